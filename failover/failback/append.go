@@ -20,16 +20,16 @@ import (
 	"lockstep/replicator/term"
 )
 
-// appending is a try to append records of one cluster to topics of the other. It is kept before anything is sent: the batches of
+// appendAttempt is a try to append records of one cluster to topics of the other. It is kept before anything is sent: the batches of
 // its producer id are those records, so that whoever goes on counts what stands there already, and no link copies them back.
-type appending struct {
+type appendAttempt struct {
 	Producer int64 `json:"pid"`
 	// Ends are where partitions ended before it that no earlier try had appended to.
 	Ends []partEnd `json:"ends,omitempty"`
 }
 
-// endsPerTry keeps an appending within a record of the journal. A try with more partitions is stored as several.
-const endsPerTry = 1000
+// endsPerAttempt keeps an appending within a record of the journal. A try with more partitions is stored as several.
+const endsPerAttempt = 1000
 
 type partEnd struct {
 	T   string `json:"t"`
@@ -37,48 +37,50 @@ type partEnd struct {
 	End int64  `json:"end"`
 }
 
-// moved are the records of one partition that are appended to one of the other cluster.
-type moved struct {
+// appendRange are the records of one partition that are appended to one of the other cluster.
+type appendRange struct {
 	from, to   kafka.Part
 	first, end int64
 }
 
 // appender appends records to topics of another cluster, each once and in order, however often it is begun anew.
 type appender struct {
-	from, to  *kafka.Cluster
-	codecs    *batch.Codecs
-	committed bool // only what consumers of committed records see
-	restores  bool // records must keep their timestamps, and none may be missing
-	journal   *failover.Journal
-	run       string
-	hold      *failover.Hold // nil for one who only looks
-	log       *slog.Logger
-	progress  progress
+	from, to      *kafka.Cluster
+	codecs        *batch.Codecs
+	readCommitted bool // only what consumers of committed records see
+	isRestore     bool // records must keep their timestamps, and none may be missing
+	journal       *failover.Journal
+	runID         string
+	hold          *failover.Hold // nil for one who only looks
+	log           *slog.Logger
+	progress      progress
 }
 
-func (a *appender) records(ctx context.Context, m moved) iter.Seq2[batch.Record, error] {
-	return records(ctx, a.from, a.codecs, m.from, m.first, m.end, a.committed)
+func (a *appender) records(ctx context.Context, m appendRange) iter.Seq2[batch.Record, error] {
+	return records(ctx, a.from, a.codecs, m.from, m.first, m.end, a.readCommitted)
 }
 
-// tries returns the tries so far.
-func (a *appender) tries() ([]appending, error) {
-	return failover.KeptOf[appending](a.journal, a.run, keptAppending)
+// attempts returns the tries so far.
+func (a *appender) attempts() ([]appendAttempt, error) {
+	return failover.KeptOf[appendAttempt](a.journal, a.runID, keptAttempts)
 }
 
-// shut ends the producers of earlier tries on each partition. Whoever was frozen in one may wake up and go on, and what it sent would
+// fenceEarlierAttempts ends the producers of earlier tries on each partition. Whoever was frozen in one may wake up and go on, and what it sent would
 // stand there twice.
-func (a *appender) shut(ctx context.Context, all []moved) error {
-	tries, err := a.tries()
+func (a *appender) fenceEarlierAttempts(ctx context.Context, ranges []appendRange) error {
+	attempts, err := a.attempts()
 	if err != nil {
 		return err
 	}
-	sealer := term.NewSealer(a.to, a.run, term.Options{Logger: a.log})
-	for _, t := range slices.CompactFunc(tries, func(a, b appending) bool { return a.Producer == b.Producer }) {
-		targets := xslices.Map(all, func(m moved) term.Target { return term.Target{Part: m.to, Ends: model.Term{N: 1, PID: t.Producer}} })
+	sealer := term.NewSealer(a.to, a.runID, term.Options{Logger: a.log})
+	for _, t := range slices.CompactFunc(attempts, func(a, b appendAttempt) bool { return a.Producer == b.Producer }) {
+		targets := xslices.Map(ranges, func(m appendRange) term.Target {
+			return term.Target{Part: m.to, Ends: model.Term{N: 1, PID: t.Producer}}
+		})
 		outcomes, _ := sealer.Seal(ctx, model.Term{N: 2, PID: -1}, targets)
 		for p, o := range outcomes {
 			if errors.Is(o.Err, term.ErrOldID) || errors.Is(o.Err, term.ErrNoSeal) {
-				a.log.Warn("an earlier attempt of this run cannot be fenced without direct markers: make sure that its process has exited", "run", a.run, "cluster", a.to.Name(), "error", o.Err)
+				a.log.Warn("an earlier attempt of this run cannot be fenced without direct markers: make sure that its process has exited", "run", a.runID, "cluster", a.to.Name(), "error", o.Err)
 				return nil
 			}
 			if o.Err != nil {
@@ -89,13 +91,13 @@ func (a *appender) shut(ctx context.Context, all []moved) error {
 	return nil
 }
 
-// all appends, and returns how many records stand there by now.
-func (a *appender) all(ctx context.Context, all []moved) (n int, err error) {
-	if err := a.shut(ctx, all); err != nil {
+// appendAll appends, and returns how many records stand there by now.
+func (a *appender) appendAll(ctx context.Context, ranges []appendRange) (n int, err error) {
+	if err := a.fenceEarlierAttempts(ctx, ranges); err != nil {
 		return 0, err
 	}
 	var topics []string
-	for _, m := range all {
+	for _, m := range ranges {
 		a.progress.expect(m.end - m.first)
 		if !slices.Contains(topics, m.to.Topic) {
 			topics = append(topics, m.to.Topic)
@@ -105,46 +107,46 @@ func (a *appender) all(ctx context.Context, all []moved) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	most := func(topic string) int { return limits[topic] }
+	limitOf := func(topic string) int { return limits[topic] }
 	for len(topics) > 0 { // topics that take batches of the same size go together
-		size := most(topics[0])
-		now, err := a.some(ctx, all, func(m moved) bool { return most(m.to.Topic) == size }, size)
-		if n += now; err != nil {
+		size := limitOf(topics[0])
+		appended, err := a.appendWithLimit(ctx, ranges, func(m appendRange) bool { return limitOf(m.to.Topic) == size }, size)
+		if n += appended; err != nil {
 			return n, fmt.Errorf("append records to cluster %s: %w", a.to.Name(), err)
 		}
-		topics = slices.DeleteFunc(topics, func(t string) bool { return most(t) == size })
+		topics = slices.DeleteFunc(topics, func(t string) bool { return limitOf(t) == size })
 	}
 	return n, ctx.Err()
 }
 
-// some appends to topics that take batches of the same size.
-func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool, size int) (n int, err error) {
+// appendWithLimit appends to topics that take batches of the same size.
+func (a *appender) appendWithLimit(ctx context.Context, ranges []appendRange, selected func(appendRange) bool, size int) (n int, err error) {
 	cl, err := produce.NewProducer(a.to, "tail", size, kgo.ManualPartitioner())
 	if err != nil {
 		return 0, err
 	}
 	defer cl.Close()
-	tries, err := a.begin(ctx, all, cl.Client)
+	attempts, err := a.beginAttempt(ctx, ranges, cl.Client)
 	if err != nil {
 		return 0, err
 	}
-	for _, m := range all {
-		if !mine(m) {
+	for _, m := range ranges {
+		if !selected(m) {
 			continue
 		}
-		there, err := a.standing(ctx, m, tries)
+		appended, err := a.findAppended(ctx, m, attempts)
 		if err != nil {
 			return n, err
 		}
 		for r, err := range a.progress.counting(a.records(ctx, m), m.first, m.end) {
-			if err == nil && a.restores && there.n == 1 {
-				err = a.checkLast(ctx, m, there, r)
+			if err == nil && a.isRestore && appended.count == 1 {
+				err = a.checkLast(ctx, m, appended, r)
 			}
 			if err != nil {
 				return n, err
 			}
-			if n++; there.n > 0 {
-				there.n--
+			if n++; appended.count > 0 {
+				appended.count--
 				continue
 			}
 			rec := produce.RecordOf(r)
@@ -157,9 +159,9 @@ func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool,
 	return n, cl.Flush(ctx)
 }
 
-// begin keeps the producer id of a new try, and where partitions end now that none has appended to yet.
-func (a *appender) begin(ctx context.Context, all []moved, cl *kgo.Client) ([]appending, error) {
-	tries, err := a.tries()
+// beginAttempt keeps the producer id of a new try, and where partitions end now that none has appended to yet.
+func (a *appender) beginAttempt(ctx context.Context, ranges []appendRange, cl *kgo.Client) ([]appendAttempt, error) {
+	attempts, err := a.attempts()
 	if err != nil {
 		return nil, err
 	}
@@ -167,10 +169,10 @@ func (a *appender) begin(ctx context.Context, all []moved, cl *kgo.Client) ([]ap
 	if err != nil {
 		return nil, fmt.Errorf("get a producer id: %w", err)
 	}
-	next := appending{Producer: pid}
+	next := appendAttempt{Producer: pid}
 	var fresh []kafka.Part
-	for _, m := range all {
-		if _, ok := began(tries, m.to); !ok {
+	for _, m := range ranges {
+		if _, ok := endBeforeAppend(attempts, m.to); !ok {
 			fresh = append(fresh, m.to)
 		}
 	}
@@ -179,19 +181,19 @@ func (a *appender) begin(ctx context.Context, all []moved, cl *kgo.Client) ([]ap
 			if o.Err != nil {
 				return nil, o.Err
 			}
-			if len(next.Ends) == endsPerTry {
-				tries, next = append(tries, next), appending{Producer: pid}
+			if len(next.Ends) == endsPerAttempt {
+				attempts, next = append(attempts, next), appendAttempt{Producer: pid}
 			}
 			next.Ends = append(next.Ends, partEnd{p.Topic, p.Partition, o.Offset})
 		}
 	}
-	tries = append(tries, next)
-	return tries, failover.KeepAll(ctx, a.hold, keptAppending, tries)
+	attempts = append(attempts, next)
+	return attempts, failover.KeepAll(ctx, a.hold, keptAttempts, attempts)
 }
 
-// began returns where a partition ended before the first try that appended to it.
-func began(tries []appending, p kafka.Part) (int64, bool) {
-	for _, t := range tries {
+// endBeforeAppend returns where a partition ended before the first try that appended to it.
+func endBeforeAppend(attempts []appendAttempt, p kafka.Part) (int64, bool) {
+	for _, t := range attempts {
 		for _, e := range t.Ends {
 			if e.T == p.Topic && e.P == p.Partition {
 				return e.End, true
@@ -201,19 +203,19 @@ func began(tries []appending, p kafka.Part) (int64, bool) {
 	return 0, false
 }
 
-// standing is what stands already of one partition's records.
-type standing struct {
-	n     int          // records
+// appendedRecords is what stands already of one partition's records.
+type appendedRecords struct {
+	count int          // records
 	spans []model.Span // where: their offsets are in Src, and in Dst the numbers of the records, from 0 on
 }
 
-// standing finds what earlier tries have appended.
-func (a *appender) standing(ctx context.Context, m moved, tries []appending) (s standing, err error) {
-	from, ok := began(tries, m.to)
+// findAppended finds what earlier tries have appended.
+func (a *appender) findAppended(ctx context.Context, m appendRange, attempts []appendAttempt) (s appendedRecords, err error) {
+	from, ok := endBeforeAppend(attempts, m.to)
 	if !ok {
 		return s, nil
 	}
-	if a.restores { // the topic may have been recreated since
+	if a.isRestore { // the topic may have been recreated since
 		start := a.to.ListOffsets(ctx, []kafka.Part{m.to}, kafka.AtStart, false)[m.to]
 		if start.Err != nil {
 			return s, start.Err
@@ -228,44 +230,44 @@ func (a *appender) standing(ctx context.Context, m moved, tries []appending) (s 
 		if err != nil {
 			return s, err
 		}
-		if h.Control() || !slices.ContainsFunc(tries, func(f appending) bool { return f.Producer == h.PID }) {
+		if h.Control() || !slices.ContainsFunc(attempts, func(f appendAttempt) bool { return f.Producer == h.PID }) {
 			continue
 		}
 		if err := a.checkBatch(m, h); err != nil {
 			return s, err
 		}
-		s.spans = append(s.spans, model.Span{Src: h.BaseOffset, Dst: int64(s.n), N: int64(h.Count)})
-		s.n += int(h.Count)
+		s.spans = append(s.spans, model.Span{Src: h.BaseOffset, Dst: int64(s.count), N: int64(h.Count)})
+		s.count += int(h.Count)
 	}
 	return s, nil
 }
 
-// joined says where the appended records stand, in Src, and where they came from, in Dst.
-func (a *appender) joined(ctx context.Context, m moved, there standing) (out []model.Span, err error) {
-	next, in := 0, int64(0) // the span, and the record in it
+// mapAppended says where the appended records stand, in Src, and where they came from, in Dst.
+func (a *appender) mapAppended(ctx context.Context, m appendRange, appended appendedRecords) (out []model.Span, err error) {
+	span, inSpan := 0, int64(0) // the span, and the record in it
 	for r, err := range a.records(ctx, m) {
 		if err != nil {
 			return nil, err
 		}
-		if next == len(there.spans) {
-			if a.restores {
-				return nil, a.inexact(m, whyRemoved)
+		if span == len(appended.spans) {
+			if a.isRestore {
+				return nil, a.inexactError(m, whyRemoved)
 			}
 			break
 		}
-		now := there.spans[next].Src + in
-		if n := len(out); n > 0 && out[n-1].Src+out[n-1].N == now && out[n-1].Dst+out[n-1].N == r.Offset {
+		appendedAt := appended.spans[span].Src + inSpan
+		if n := len(out); n > 0 && out[n-1].Src+out[n-1].N == appendedAt && out[n-1].Dst+out[n-1].N == r.Offset {
 			out[n-1].N++
 		} else {
-			out = append(out, model.Span{Src: now, Dst: r.Offset, N: 1})
+			out = append(out, model.Span{Src: appendedAt, Dst: r.Offset, N: 1})
 		}
-		if in++; in == there.spans[next].N {
-			next, in = next+1, 0
+		if inSpan++; inSpan == appended.spans[span].N {
+			span, inSpan = span+1, 0
 		}
 	}
-	if next < len(there.spans) {
-		if a.restores {
-			return nil, a.inexact(m, whyRemoved)
+	if span < len(appended.spans) {
+		if a.isRestore {
+			return nil, a.inexactError(m, whyRemoved)
 		}
 		return nil, fmt.Errorf("%s has lost records since they were copied, so the offsets of the others cannot be mapped", m.from)
 	}

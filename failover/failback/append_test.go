@@ -30,14 +30,14 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 		const records = 500
 		kafkatest.Produce(t, kc, from, 0, kafkatest.Records(records, 1))
 		a := appenderOn(ctx, t, kc)
-		tail := []moved{{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}, end: records}}
+		tail := []appendRange{{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}, end: records}}
 
 		frozen, err := produce.NewProducer(a.to, "tail", produce.DefaultMessageBytes, kgo.ManualPartitioner())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer frozen.Close()
-		if _, err := a.begin(ctx, tail, frozen.Client); err != nil {
+		if _, err := a.beginAttempt(ctx, tail, frozen.Client); err != nil {
 			t.Fatal(err)
 		}
 		var rs []*kgo.Record
@@ -51,7 +51,7 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 		if err := frozen.ProduceSync(ctx, rs[:20]...).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		if n, err := a.all(ctx, tail); err != nil || n != records {
+		if n, err := a.appendAll(ctx, tail); err != nil || n != records {
 			t.Fatalf("%d records, %v", n, err)
 		}
 		if err := frozen.ProduceSync(ctx, rs[20]).FirstErr(); err == nil {
@@ -70,7 +70,7 @@ func appenderOn(ctx context.Context, t *testing.T, kc *kafkatest.Cluster) *appen
 		t.Fatal(err)
 	}
 	journal, hold := runOf(ctx, t, c, "link-"+kafkatest.Nonce(8))
-	return &appender{from: c, to: c, codecs: codecs, committed: true, journal: journal, run: "run", hold: hold, log: slog.New(slog.DiscardHandler)}
+	return &appender{from: c, to: c, codecs: codecs, readCommitted: true, journal: journal, runID: "run", hold: hold, log: slog.New(slog.DiscardHandler)}
 }
 
 // runOf returns the journal of a link whose state is on a cluster, and the right to be at a run of it.

@@ -15,15 +15,15 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-var nouns = map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota"}
+var kindNouns = map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota"}
 
 // checkChanges lists what was changed on either cluster since the failover, and what the failback does about it.
 func (j *job) checkChanges(ctx context.Context, f *findings) {
-	if j.back != nil && j.copies() {
+	if j.reverseState != nil && j.reverseIsCopying() {
 		return
 	}
-	if j.back != nil {
-		for _, p := range xslices.Filter(j.back.View.Pauses(), func(p model.Pause) bool { return !p.Final }) {
+	if j.reverseState != nil {
+		for _, p := range xslices.Filter(j.reverseState.View.Pauses(), func(p model.Pause) bool { return !p.Final }) {
 			detail := strings.TrimSuffix(j.Back.Name+":"+p.Topic, ":") + " is paused, so its records will not reach " + j.Forth.Src.Name()
 			f.others = append(f.others, finding.ReversePaused.New(detail, p.Advice(j.Back.Name).Prefixed("after the failback: ")))
 		}
@@ -31,23 +31,23 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 	all, err := j.handOver(ctx, true)
 	f.unchecked(err)
 	for _, h := range all {
-		if h.unread != nil {
-			f.others = append(f.others, j.unread(h))
+		if h.readErr != nil {
+			f.others = append(f.others, j.unreadFinding(h))
 		}
-		of := make(map[drift.State][]string)
+		byState := make(map[drift.State][]string)
 		for _, i := range h.items {
-			of[i.State] = append(of[i.State], describe(i))
+			byState[i.State] = append(byState[i.State], describeChange(i))
 		}
 		for _, state := range []drift.State{drift.Pending, drift.Excluded, drift.Kept, drift.Missing, drift.Unavailable} {
-			if len(of[state]) > 0 {
-				f.others = append(f.others, j.finding(h.kind, state, of[state]))
+			if len(byState[state]) > 0 {
+				f.others = append(f.others, j.changeFinding(h.kind, state, byState[state]))
 			}
 		}
 		if h.kind == drift.ACL && slices.ContainsFunc(h.items, func(i drift.Item) bool { return i.State == drift.Pending && i.Source == nil }) {
 			f.recommend(ctx, j.Forth.Src, "the revoked ACLs still apply there", grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
 		}
-		if h.unread == nil && len(of[drift.Excluded]) == 0 && j.stopsSyncing(h.kind) {
-			detail := fmt.Sprintf("link %s does not sync %ss, so changes on %s will not reach %s", j.Back.Name, nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name())
+		if h.readErr == nil && len(byState[drift.Excluded]) == 0 && j.stopsSyncing(h.kind) {
+			detail := fmt.Sprintf("link %s does not sync %ss, so changes on %s will not reach %s", j.Back.Name, kindNouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name())
 			f.others = append(f.others, finding.NotSynced.Of(string(h.kind)).New(detail, model.Say(j.syncRemedy(h.kind))))
 		}
 	}
@@ -71,8 +71,8 @@ func (j *job) syncRemedy(kind drift.Kind) string {
 	return "remove them from configs.exclude of link " + j.Back.Name
 }
 
-// describe words an item as a change of the old source.
-func describe(i drift.Item) string {
+// describeChange words an item as a change of the old source.
+func describeChange(i drift.Item) string {
 	unset := drift.Text("unset")
 	switch {
 	case i.State == drift.Unavailable:
@@ -87,32 +87,32 @@ func describe(i drift.Item) string {
 	return "add " + i.Name
 }
 
-// finding words the items of one kind and state; see drift.Handover.
-func (j *job) finding(kind drift.Kind, state drift.State, items []string) model.Finding {
-	old, now, changes := j.Forth.Src.Name(), j.Forth.Dst.Name(), phrase.Count(len(items), nouns[kind]+" change")
+// changeFinding words the items of one kind and state; see drift.Handover.
+func (j *job) changeFinding(kind drift.Kind, state drift.State, items []string) model.Finding {
+	oldSource, newSource, changes := j.Forth.Src.Name(), j.Forth.Dst.Name(), phrase.Count(len(items), kindNouns[kind]+" change")
 	found := func(k finding.Kind, detail, remedy string) model.Finding {
 		return k.Of(string(kind)).New(detail, model.Say(remedy), items...)
 	}
 	switch state {
 	case drift.Pending:
-		return found(finding.Changed, fmt.Sprintf("%s gets %s from %s", old, changes, now), "")
+		return found(finding.Changed, fmt.Sprintf("%s gets %s from %s", oldSource, changes, newSource), "")
 	case drift.Excluded:
-		return found(finding.NotSynced, fmt.Sprintf("link %s does not sync %s from %s to %s", j.Back.Name, changes, now, old), j.syncRemedy(kind))
+		return found(finding.NotSynced, fmt.Sprintf("link %s does not sync %s from %s to %s", j.Back.Name, changes, newSource, oldSource), j.syncRemedy(kind))
 	case drift.Kept:
-		return found(finding.Kept, fmt.Sprintf("%s keeps what another client set or removed there, and does not get %s from %s", old, changes, now),
+		return found(finding.Kept, fmt.Sprintf("%s keeps what another client set or removed there, and does not get %s from %s", oldSource, changes, newSource),
 			"make them the same on both clusters before the failback")
 	case drift.Missing:
-		return found(finding.ACLsCovered, fmt.Sprintf("%s removed on %s will still apply on %s", phrase.Count(len(items), "ACL"), now, old), "narrow or delete the broader ACL on "+old)
+		return found(finding.ACLsCovered, fmt.Sprintf("%s removed on %s will still apply on %s", phrase.Count(len(items), "ACL"), newSource, oldSource), "narrow or delete the broader ACL on "+oldSource)
 	default:
-		return found(finding.Unread, fmt.Sprintf("changes to the configs of %s may not reach %s", phrase.Count(len(items), "topic"), old),
+		return found(finding.Unread, fmt.Sprintf("changes to the configs of %s may not reach %s", phrase.Count(len(items), "topic"), oldSource),
 			"grant DESCRIBE_CONFIGS on them on both clusters before the failback")
 	}
 }
 
-func (j *job) unread(h handed) model.Finding {
+func (j *job) unreadFinding(h handoverResult) model.Finding {
 	f := finding.Unread.Of(string(h.kind)).New(
-		fmt.Sprintf("%ss that were changed or removed on %s may stay as they are on %s: %v", nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name(), h.unread), nil)
-	if drift.Denied(h.unread) {
+		fmt.Sprintf("%ss that were changed or removed on %s may stay as they are on %s: %v", kindNouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name(), h.readErr), nil)
+	if drift.Denied(h.readErr) {
 		f.Remedy = "grant DESCRIBE and DESCRIBE_CONFIGS on both clusters before the failback"
 	}
 	return f

@@ -13,31 +13,31 @@ import (
 // deletedTopics names the old source's topics whose mirrors were deleted since they were copied.
 func (j *job) deletedTopics() (out []model.Finding) {
 	var deleted, unmirrored, recreated []string
-	for _, l := range j.p.lanes {
+	for _, l := range j.observed.lanes {
 		switch {
-		case l.Partition != 0, !l.there, !j.returns(l):
-		case l.found && !l.here:
+		case l.Partition != 0, !l.onOldSource, !j.copiesBack(l):
+		case l.hasState && !l.onNewSource:
 			deleted = append(deleted, l.Topic)
 			if l.mirrorLost() {
 				unmirrored = append(unmirrored, l.Topic)
 			}
-		case !l.found && l.remade:
+		case !l.hasState && l.recreated:
 			recreated = append(recreated, l.Topic)
 		}
 	}
-	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
+	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	if len(deleted) > 0 {
-		remedy := "to retire a topic, delete it on " + old + " too"
+		remedy := "to retire a topic, delete it on " + oldSource + " too"
 		if len(unmirrored) > 0 {
-			remedy = "keep " + phrase.List(unmirrored) + " on " + old + ", which may have the only copy: the failover found no mirror, and the export omits what had been copied"
+			remedy = "keep " + phrase.List(unmirrored) + " on " + oldSource + ", which may have the only copy: the failover found no mirror, and the export omits what had been copied"
 		}
 		out = append(out, finding.TopicsDeleted.New(fmt.Sprintf("%s deleted on %s will stay on %s, and be copied to %[2]s again after the failback of link %[4]s",
-			phrase.Count(len(deleted), "topic"), now, old, j.Back.Name),
+			phrase.Count(len(deleted), "topic"), newSource, oldSource, j.Back.Name),
 			model.Say(remedy), deleted...))
 	}
 	if len(recreated) > 0 {
-		f := finding.TopicsRecreated.New(fmt.Sprintf("%s still has the former version of %s deleted and created again on %s", old, phrase.Count(len(recreated), "topic"), now), nil, recreated...)
-		f.Remedy = "if a former topic is not needed, delete it on " + old + ", and the failback copies the new one"
+		f := finding.TopicsRecreated.New(fmt.Sprintf("%s still has the former version of %s deleted and created again on %s", oldSource, phrase.Count(len(recreated), "topic"), newSource), nil, recreated...)
+		f.Remedy = "if a former topic is not needed, delete it on " + oldSource + ", and the failback copies the new one"
 		out = append(out, f)
 	}
 	return out
@@ -46,27 +46,27 @@ func (j *job) deletedTopics() (out []model.Finding) {
 // deletedRecords names the partitions in which a cluster no longer has all that it had.
 func (j *job) deletedRecords() (out []model.Finding) {
 	var kept, missed, truncated []string
-	for _, l := range j.turning() {
+	for _, l := range j.reversedLanes() {
 		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
-		if !l.found || !l.there || l.remade || j.o.Tail == TailRebuild && !l.truncated() {
+		if !l.hasState || !l.onOldSource || l.recreated || j.choices.Tail == TailRebuild && !l.truncated() {
 			continue
 		}
 		switch m := l.state.Map; {
 		case l.truncated():
 			truncated = append(truncated, name)
-		case l.nowStart > l.Next:
+		case l.newStart > l.Next:
 			missed = append(missed, name)
-		case m.Records(m.Translate(l.start).Offset, l.nowStart) > 0:
+		case m.Records(m.Translate(l.oldStart).Offset, l.newStart) > 0:
 			kept = append(kept, name)
 		}
 	}
-	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
+	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	all := []model.Finding{
-		finding.TailDeleted.New(old+" has lost or deleted offsets that were never copied: their records are not counted or exported", nil, j.deletedTails()...),
-		finding.RecordsTruncated.New(now+" has lost copied records from the end of the log: they count as never copied", nil, truncated...),
-		finding.RecordsMissed.New(fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", now, j.Back.Name),
+		finding.TailDeleted.New(oldSource+" has lost or deleted offsets that were never copied: their records are not counted or exported", nil, j.deletedTails()...),
+		finding.RecordsTruncated.New(newSource+" has lost copied records from the end of the log: they count as never copied", nil, truncated...),
+		finding.RecordsMissed.New(fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", newSource, j.Back.Name),
 			model.Say("with on_gap: pause, resume those lanes afterwards"), missed...),
-		finding.RecordsKept.New(fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", now, old), nil, kept...),
+		finding.RecordsKept.New(fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", newSource, oldSource), nil, kept...),
 	}
 	for _, f := range all {
 		if len(f.Items) > 0 {
@@ -79,8 +79,8 @@ func (j *job) deletedRecords() (out []model.Finding) {
 
 // deletedTails names the partitions in which the old source no longer has all the offsets that were never copied.
 func (j *job) deletedTails() (names []string) {
-	frozen := j.frozen()
-	for _, l := range j.p.lanes {
+	frozen := j.cursorsAtFailover()
+	for _, l := range j.observed.lanes {
 		if l.tailDeleted(frozen[l.Lane].Readable) {
 			names = append(names, fmt.Sprintf("%s/%d", l.Topic, l.Partition))
 		}
@@ -89,13 +89,13 @@ func (j *job) deletedTails() (names []string) {
 }
 
 // tailDeleted reports whether uncopied offsets are gone from the old source. had is its end offset as the failover saw it.
-func (l *lane) tailDeleted(had int64) bool {
+func (l *lane) tailDeleted(endAtFailover int64) bool {
 	from := l.state.Cursor.Src
-	return l.found && (from < had && (l.remade || l.End < had) || !l.remade && l.start > from)
+	return l.hasState && (from < endAtFailover && (l.recreated || l.End < endAtFailover) || !l.recreated && l.oldStart > from)
 }
 
-// endsSeen returns the topics whose end offsets a failover could still read on the source.
-func (j *job) endsSeen() map[string]bool {
+// topicsWithKnownEnds returns the topics whose end offsets a failover could still read on the source.
+func (j *job) topicsWithKnownEnds() map[string]bool {
 	seen := make(map[string]bool)
 	for _, stop := range j.Forth.View.Stops() {
 		run, _ := j.Forth.Journal.Run(stop.ID)
@@ -109,18 +109,18 @@ func (j *job) endsSeen() map[string]bool {
 }
 
 // mirrorLost reports whether the failover found no mirror of a partition that had been copied.
-func (l *lane) mirrorLost() bool { return l.found && !l.here && !replicator.Ended(l.state) }
+func (l *lane) mirrorLost() bool { return l.hasState && !l.onNewSource && !replicator.Ended(l.state) }
 
-// lostMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were deleted on the
+// lostReverseMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were deleted on the
 // old source since. The link that failed over may never have seen them, and the reverse link would stop at them as target_lost.
-func (j *job) lostMirrors(old kafka.Meta) (ids []model.Lane) {
-	if j.back == nil {
+func (j *job) lostReverseMirrors(old kafka.Meta) (ids []model.Lane) {
+	if j.reverseState == nil {
 		return nil
 	}
-	for _, id := range j.back.View.Lanes() {
+	for _, id := range j.reverseState.View.Lanes() {
 		mirror := j.Back.TargetTopic(id.Topic)
 		selected, _ := j.Back.Selects(id.Topic)
-		if _, there := partOf(old, mirror, id.Partition); selected && !there {
+		if _, exists := partOf(old, mirror, id.Partition); selected && !exists {
 			ids = append(ids, model.Lane{Link: j.Forth.Link.Name, Topic: mirror, Partition: id.Partition})
 		}
 	}

@@ -14,12 +14,12 @@ func (j *job) emptier() tail.Emptier {
 	return tail.Emptier{Cluster: j.Forth.Src, Topics: j.oldTopics()}
 }
 
-// empty deletes what the old source holds of the topics that are copied back.
-func (j *job) empty(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+// emptyOldTopics deletes what the old source holds of the topics that are copied back.
+func (j *job) emptyOldTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	before := make(map[kafka.Part]int64)
-	for _, l := range j.turning() {
-		if l.there && l.End > l.start {
-			before[l.old] = l.End
+	for _, l := range j.reversedLanes() {
+		if l.onOldSource && l.End > l.oldStart {
+			before[l.oldPart] = l.End
 		}
 	}
 	if err := j.emptier().Empty(ctx, j.Forth.Journal, j.hold, run.ID, before); err != nil {

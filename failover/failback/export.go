@@ -18,27 +18,27 @@ func (o Options) exportPlace() tail.Place {
 	return tail.Place{Name: o.Export, Fallback: o.Fallback, Node: o.Node}
 }
 
-// tailOf yields what of a lane never arrived.
-func (j *job) tailOf(ctx context.Context, l *lane) func(func(batch.Record, error) bool) {
-	return records(ctx, j.Forth.Src, j.codecs, l.old, max(l.From, l.start), l.End, j.Forth.Link.Isolation != "read_uncommitted")
+// tailRecords yields what of a lane never arrived.
+func (j *job) tailRecords(ctx context.Context, l *lane) func(func(batch.Record, error) bool) {
+	return records(ctx, j.Forth.Src, j.codecs, l.oldPart, max(l.From, l.oldStart), l.End, j.Forth.Link.Isolation != "read_uncommitted")
 }
 
 // export writes what never arrived to a file and to a topic. The file is written anew by each try, the topic is gone on with.
 func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := j.settled(run); err != nil {
+	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
 	}
-	if j.tail() == 0 {
+	if j.tailOffsets() == 0 {
 		return failover.Result{Detail: "no uncopied records were found", Skipped: true}, nil
 	}
-	if j.o.Tail == TailForward && run.Step(StepTail).State == model.RunWaiting { // the tail may have grown since the plan
-		if err := j.canForward(ctx); err != nil {
+	if j.choices.Tail == TailForward && run.Step(StepTail).State == model.RunWaiting { // the tail may have grown since the plan
+		if err := j.checkTailFits(ctx); err != nil {
 			return failover.Result{}, fmt.Errorf("%w; or abort the run", err)
 		}
 	}
 	place := j.exportPlace()
 	name := place.File(run.ID)
-	if j.o.Tail == TailRebuild && run.Step(StepTail).State != model.RunWaiting {
+	if j.choices.Tail == TailRebuild && run.Step(StepTail).State != model.RunWaiting {
 		name = tail.Further(name)
 	}
 	var topic *tailWriter
@@ -62,28 +62,28 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 }
 
 func (j *job) exportLanes(ctx context.Context, run *model.FailoverRun, out io.Writer, topic *tailWriter) (total int, _ error) {
-	progress(j.Progress).expect(int64(j.tail()))
-	of := make(map[string]int64)
-	for _, l := range j.p.lanes {
+	progress(j.Progress).expect(int64(j.tailOffsets()))
+	byTopic := make(map[string]int64)
+	for _, l := range j.observed.lanes {
 		n, err := j.exportLane(ctx, l, out, topic)
 		if err != nil {
 			return 0, fmt.Errorf("export %s/%d: %w", l.Topic, l.Partition, err)
 		}
-		total, of[l.Topic] = total+n, of[l.Topic]+int64(n)
+		total, byTopic[l.Topic] = total+n, byTopic[l.Topic]+int64(n)
 	}
 	for i, r := range run.Plan.RPO { // now they are counted
-		n := of[r.Topic]
+		n := byTopic[r.Topic]
 		run.Plan.RPO[i].Records = &n
 	}
 	return total, topic.Flush(ctx)
 }
 
 func (j *job) exportLane(ctx context.Context, l *lane, out io.Writer, topic *tailWriter) (n int, err error) {
-	if l.tail() == 0 {
+	if l.tailOffsets() == 0 {
 		return 0, nil
 	}
 	enc := json.NewEncoder(out)
-	for r, err := range progress(j.Progress).counting(j.tailOf(ctx, l), max(l.From, l.start), l.End) {
+	for r, err := range progress(j.Progress).counting(j.tailRecords(ctx, l), max(l.From, l.oldStart), l.End) {
 		if err == nil {
 			err = enc.Encode(recordjson.Of(l.Topic, l.Partition, r))
 		}

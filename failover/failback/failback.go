@@ -112,14 +112,14 @@ func Reverse(links []config.Link, of config.Link) (config.Link, error) {
 // job is one failback under way, or planned.
 type job struct {
 	Options
-	Back       config.Link
-	o          model.FailoverOptions
-	p          picture
-	back       *State // nil while there is none
-	codecs     *batch.Codecs
-	sinks      connect.Found       // applied to Back
-	unsearched *connect.Unsearched // nil unless there may be more
-	hold       *failover.Hold      // nil in a plan
+	Back         config.Link
+	choices      model.FailoverOptions
+	observed     observedState
+	reverseState *State // nil while there is none
+	codecs       *batch.Codecs
+	sinks        connect.Found       // applied to Back
+	unsearched   *connect.Unsearched // nil unless there may be more
+	hold         *failover.Hold      // nil in a plan
 }
 
 func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {
@@ -127,7 +127,7 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Options: o, o: c, codecs: codecs}
+	j := &job{Options: o, choices: c, codecs: codecs}
 	j.Back, err = Reverse(o.Links, o.Forth.Link)
 	if err != nil {
 		return nil, err
@@ -135,19 +135,19 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 	if c.Reverse != "" && c.Reverse != j.Back.Name {
 		return nil, fmt.Errorf("the run reverses link %s with link %s, but the configuration names link %s", o.Forth.Link.Name, c.Reverse, j.Back.Name)
 	}
-	j.o.Reverse = j.Back.Name
+	j.choices.Reverse = j.Back.Name
 	if err := o.checkSource(ctx); err != nil {
 		return nil, err
 	}
 	if err := o.Forth.View.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	j.back, err = o.Open(ctx, j.Back, false)
+	j.reverseState, err = o.Open(ctx, j.Back, false)
 	if err != nil {
 		return nil, err
 	}
 	j.findSinks(ctx)
-	j.p, err = j.look(ctx)
+	j.observed, err = j.observe(ctx)
 	return j, err
 }
 
@@ -161,7 +161,7 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 		if err := o.checkSource(ctx); err != nil {
 			return nil, err
 		}
-		return o.newRestore(ctx, c.Topics)
+		return o.planRestore(ctx, c.Topics)
 	}
 	j, err := o.newJob(ctx, c)
 	if err != nil {
@@ -180,11 +180,11 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 		if err := o.checkSource(ctx); err != nil {
 			return nil, err
 		}
-		r, err := o.restore(ctx, run.Plan.Options)
+		r, err := o.newRestorer(ctx, run.Plan.Options)
 		if err != nil {
 			return nil, err
 		}
-		return r.job(run.Plan, &run), nil
+		return r.asJob(run.Plan, &run), nil
 	}
 	j, err := o.newJob(ctx, run.Plan.Options)
 	if err != nil {

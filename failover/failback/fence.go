@@ -27,7 +27,7 @@ func (j *job) fence(ctx context.Context, run *model.FailoverRun) (failover.Resul
 	if err := acl.Fence(ctx, j.Forth.Fence, topics); err != nil {
 		return failover.Result{}, err
 	}
-	blocked, err := j.blocked(ctx)
+	blocked, err := j.writeDeniedTopics(ctx)
 	if err == nil && len(blocked) > 0 {
 		err = errors.Join(fmt.Errorf("the deny ACL would block lockstep itself from writing to cluster %s, so this run adds none: make lockstep's user there a super user, "+
 			"or stop the old clients yourself, abort, and start without --fence", j.Forth.Src.Name()), acl.Unfence(ctx, j.Forth.Fence, topics))
@@ -44,8 +44,8 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	return acl.Unfence(ctx, j.Forth.Fence, topics)
 }
 
-// blocked returns the old source's topics on which an ACL denies writes to everyone, and so to Lockstep.
-func (j *job) blocked(ctx context.Context) ([]string, error) {
+// writeDeniedTopics returns the old source's topics on which an ACL denies writes to everyone, and so to Lockstep.
+func (j *job) writeDeniedTopics(ctx context.Context) ([]string, error) {
 	barred, err := acl.Barred(ctx, j.Forth.Src, j.oldTopics())
 	if err != nil || len(barred) == 0 {
 		return nil, err
@@ -53,14 +53,14 @@ func (j *job) blocked(ctx context.Context) ([]string, error) {
 	return acl.Fenced(ctx, j.Forth.Fence, barred) // for the others an ACL is missing, which the reverse link names
 }
 
-// admit lets Lockstep write to the old source: it restores the throttled quotas, and returns the topics that it unblocks.
-func (j *job) admit(ctx context.Context) ([]string, error) {
-	if limits := j.throttled(); len(limits) > 0 {
+// unblockWrites lets Lockstep write to the old source: it restores the throttled quotas, and returns the topics that it unblocks.
+func (j *job) unblockWrites(ctx context.Context) ([]string, error) {
+	if limits := j.throttledQuotas(); len(limits) > 0 {
 		if err := quota.Unslow(ctx, j.Forth.Fence, limits); err != nil {
 			return nil, err
 		}
 	}
-	blocked, err := j.blocked(ctx)
+	blocked, err := j.writeDeniedTopics(ctx)
 	if err != nil || len(blocked) == 0 {
 		return nil, err
 	}

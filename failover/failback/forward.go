@@ -11,27 +11,27 @@ import (
 	"lockstep/internal/model"
 )
 
-// forwarding appends the tail to what took over.
-func (j *job) forwarding(run *model.FailoverRun) *appender {
-	return &appender{from: j.Forth.Src, to: j.Forth.Dst, codecs: j.codecs, committed: j.Forth.Link.Isolation != "read_uncommitted",
-		journal: j.Forth.Journal, run: run.ID, hold: j.hold, log: j.Forth.Log, progress: j.Progress}
+// tailAppender appends the tail to what took over.
+func (j *job) tailAppender(run *model.FailoverRun) *appender {
+	return &appender{from: j.Forth.Src, to: j.Forth.Dst, codecs: j.codecs, readCommitted: j.Forth.Link.Isolation != "read_uncommitted",
+		journal: j.Forth.Journal, runID: run.ID, hold: j.hold, log: j.Forth.Log, progress: j.Progress}
 }
 
-func (l *lane) moved() moved {
-	return moved{from: l.old, to: l.now, first: max(l.From, l.start), end: l.End}
+func (l *lane) tailRange() appendRange {
+	return appendRange{from: l.oldPart, to: l.newPart, first: max(l.From, l.oldStart), end: l.End}
 }
 
 // forward appends the tail to what took over, each record once and in order.
 func (j *job) forward(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	lanes, _ := j.forwarded()
-	tails := xslices.Map(lanes, (*lane).moved)
-	n, err := j.forwarding(run).all(ctx, tails)
+	lanes, _ := j.lanesToForward()
+	tails := xslices.Map(lanes, (*lane).tailRange)
+	n, err := j.tailAppender(run).appendAll(ctx, tails)
 	return failover.Result{Detail: phrase.Count(n, "record") + " appended"}, err
 }
 
-// canForward reads the tail, and returns an error for the first record that is too large for the topic it would be appended to.
-func (j *job) canForward(ctx context.Context) error {
-	lanes, topics := j.forwarded()
+// checkTailFits reads the tail, and returns an error for the first record that is too large for the topic it would be appended to.
+func (j *job) checkTailFits(ctx context.Context) error {
+	lanes, topics := j.lanesToForward()
 	if len(lanes) == 0 {
 		return nil
 	}
@@ -40,14 +40,14 @@ func (j *job) canForward(ctx context.Context) error {
 		return err
 	}
 	for _, l := range lanes {
-		for r, err := range j.tailOf(ctx, l) {
+		for r, err := range j.tailRecords(ctx, l) {
 			if err != nil {
-				return fmt.Errorf("read the uncopied records of %s: %w", l.old, err)
+				return fmt.Errorf("read the uncopied records of %s: %w", l.oldPart, err)
 			}
-			if rec, limit := produce.RecordOf(r), limits[l.now.Topic]; !produce.Fits(rec, limit) {
+			if rec, limit := produce.RecordOf(r), limits[l.newPart.Topic]; !produce.Fits(rec, limit) {
 				return &tooLargeError{fmt.Sprintf("--tail forward cannot append offset %d of %s: it needs about %d bytes, and topic %s on cluster %s accepts %d; "+
 					"raise max.message.bytes, segment.bytes or socket.request.max.bytes there, or use --tail keep",
-					r.Offset, l.old, produce.BatchBytes(rec), l.now.Topic, j.Forth.Dst.Name(), limit)}
+					r.Offset, l.oldPart, produce.BatchBytes(rec), l.newPart.Topic, j.Forth.Dst.Name(), limit)}
 			}
 		}
 	}

@@ -25,8 +25,8 @@ type goneOffset struct {
 }
 
 // goneOffsets returns those of the groups that can be read on both clusters.
-func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, now checkpoint.Picture, denied []deniedGroup) (gone []goneOffset) {
-	lanes := j.byKey(func(l *lane) kafka.Part { return l.old })
+func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, newGroups checkpoint.Picture, denied []deniedGroup) (gone []goneOffset) {
+	lanes := j.lanesByKey(func(l *lane) kafka.Part { return l.oldPart })
 	oldKeys := make(map[goneOffset]checkpoint.Key)
 	for oldName, bases := range j.Forth.Bases.All() {
 		name, ok := filter.Source(oldName)
@@ -35,8 +35,8 @@ func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, now c
 		}
 		for k := range bases {
 			if l := lanes[k]; l != nil {
-				o := goneOffset{group: name, oldGroup: oldName, key: checkpoint.Key{Topic: l.now.Topic, Partition: k.Partition}}
-				if _, has := now.Groups[name].Offsets[o.key]; !has && now.Groups[name].Unstable[o.key] == nil {
+				o := goneOffset{group: name, oldGroup: oldName, key: checkpoint.Key{Topic: l.newPart.Topic, Partition: k.Partition}}
+				if _, has := newGroups.Groups[name].Offsets[o.key]; !has && newGroups.Groups[name].Unstable[o.key] == nil {
 					oldKeys[o] = k
 				}
 			}
@@ -45,9 +45,9 @@ func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, now c
 	if len(oldKeys) == 0 {
 		return nil
 	}
-	old := checkpoint.Reread(ctx, j.Forth.Src, xslices.SortedKeys(slices.Collect(maps.Keys(oldKeys)), func(o goneOffset) string { return o.oldGroup }))
+	oldGroups := checkpoint.Reread(ctx, j.Forth.Src, xslices.SortedKeys(slices.Collect(maps.Keys(oldKeys)), func(o goneOffset) string { return o.oldGroup }))
 	for o, k := range oldKeys {
-		if c, ok := old.Groups[o.oldGroup].Offsets[k]; ok {
+		if c, ok := oldGroups.Groups[o.oldGroup].Offsets[k]; ok {
 			o.offset = c.Offset
 			gone = append(gone, o)
 		}
@@ -65,10 +65,10 @@ func (j *job) checkGoneOffsets(f *findings, gone []goneOffset) {
 		model.Say("if that was intended, delete them on "+old+" too"), names...))
 }
 
-// withOutdated adds the rows that end what the reverse link knows from before its own failover. Otherwise it would take an offset
+// withOutdatedBases adds the rows that end what the reverse link knows from before its own failover. Otherwise it would take an offset
 // that was deleted since for one that has just vanished. A gone offset counts as expired: the link overwrites it if the group
 // commits again.
-func (j *job) withOutdated(rows []checkpoint.Row, gone []goneOffset) []checkpoint.Row {
+func (j *job) withOutdatedBases(rows []checkpoint.Row, gone []goneOffset) []checkpoint.Row {
 	for _, o := range gone {
 		b := checkpoint.Base{Next: o.offset, At: time.Now(), Expired: time.Now()}
 		if o.oldGroup != o.group {
@@ -77,8 +77,8 @@ func (j *job) withOutdated(rows []checkpoint.Row, gone []goneOffset) []checkpoin
 		rows = append(rows, checkpoint.Row{Group: o.group, Key: o.key, Base: b, Save: true})
 	}
 	known := xslices.Group(rows, func(r checkpoint.Row) string { return r.Group })
-	lanes := j.byKey(func(l *lane) kafka.Part { return l.now })
-	for group, bases := range j.back.Bases.All() {
+	lanes := j.lanesByKey(func(l *lane) kafka.Part { return l.newPart })
+	for group, bases := range j.reverseState.Bases.All() {
 		current := xslices.Set(known[group], func(r checkpoint.Row) checkpoint.Key { return r.Key })
 		for k := range bases {
 			if lanes[k] != nil && !current[k] {

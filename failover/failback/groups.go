@@ -16,25 +16,25 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// byKey returns the lanes that are turned round, by their partitions on one of the clusters.
-func (j *job) byKey(side func(*lane) kafka.Part) map[checkpoint.Key]*lane {
+// lanesByKey returns the lanes that are turned round, by their partitions on one of the clusters.
+func (j *job) lanesByKey(side func(*lane) kafka.Part) map[checkpoint.Key]*lane {
 	out := make(map[checkpoint.Key]*lane)
-	for _, l := range j.mapped() {
+	for _, l := range j.mappedLanes() {
 		out[checkpoint.Key{Topic: side(l).Topic, Partition: l.Partition}] = l
 	}
 	return out
 }
 
-// positions keeps where groups stand on the old source, so that an operator can bring them back there.
-func (j *job) positions(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+// saveOldOffsets keeps where groups stand on the old source, so that an operator can bring them back there.
+func (j *job) saveOldOffsets(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.awaitMembers(ctx, run); err != nil { // here the run can still be aborted
 		return failover.Result{}, err
 	}
-	p, err := j.oldGroups(ctx)
+	p, err := j.readOldGroups(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
-	lanes := j.byKey(func(l *lane) kafka.Part { return l.old })
+	lanes := j.lanesByKey(func(l *lane) kafka.Part { return l.oldPart })
 	var kept []reset.KeptPosition
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
 		for k, c := range p.Groups[name].Offsets {
@@ -58,116 +58,116 @@ func (j *job) positions(ctx context.Context, run *model.FailoverRun) (failover.R
 		reset.Keep(ctx, log, k, before)
 }
 
-// groups lets groups on the old source follow: the positions that they have there count as the way back's own from now on. One
+// handOverGroups lets groups on the old source follow: the positions that they have there count as the way back's own from now on. One
 // that has not moved since the failover put it there keeps the position that it had committed itself.
-func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := j.settled(run); err != nil {
+func (j *job) handOverGroups(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
 	}
 	if !j.Back.Groups.Sync {
 		return failover.Result{Detail: fmt.Sprintf("groups.sync of link %s is false", j.Back.Name), Skipped: true}, nil
 	}
 	released := run.Step(StepRelease).State == model.RunDone
-	if _, returned := j.left(); released && (returned || j.p.run == "") {
+	if _, returned := j.laterReverseFailover(); released && (returned || j.observed.failoverID == "") {
 		run.Plan.Groups = nil
 		return failover.Result{Detail: "cluster " + j.Forth.Src.Name() + " has taken over again since", Skipped: true}, nil
 	}
-	if err := j.back.Sinks.Store(ctx, j.sinks); err != nil {
+	if err := j.reverseState.Sinks.Store(ctx, j.sinks); err != nil {
 		return failover.Result{}, err
 	}
 	filter, err := j.Back.Groups.Filter()
 	if err != nil {
 		return failover.Result{}, err
 	}
-	now, old, denied, err := j.syncedGroups(ctx)
+	newGroups, oldGroups, denied, err := j.readGroups(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
-	f := j.following(filter)
+	f := j.newGroupHandover(filter)
 	if released { // the reverse link syncs the other groups already
-		f.back, f.since = j.back.Bases.All(), run.Began
-		maps.DeleteFunc(now.Groups, func(name string, _ checkpoint.Group) bool {
+		f.reverseBases, f.runBegan = j.reverseState.Bases.All(), run.Began
+		maps.DeleteFunc(newGroups.Groups, func(name string, _ checkpoint.Group) bool {
 			return !slices.ContainsFunc(run.Plan.Groups, func(o model.GroupOutcome) bool { return o.Group == name || o.Group == filter.Target(name) })
 		})
 	}
-	rows, left := f.follow(now, old, time.Now())
+	rows, incomplete := f.plan(newGroups, oldGroups, time.Now())
 	all := rows
 	if !released {
-		all = j.withOutdated(rows, j.goneOffsets(ctx, filter, now, denied))
+		all = j.withOutdatedBases(rows, j.goneOffsets(ctx, filter, newGroups, denied))
 	}
-	if err := j.back.Bases.Save(ctx, all); err != nil {
+	if err := j.reverseState.Bases.Save(ctx, all); err != nil {
 		return failover.Result{}, err
 	}
 	run.Plan.Groups = nil
-	for _, name := range left {
+	for _, name := range incomplete {
 		run.Plan.Groups = append(run.Plan.Groups, model.GroupOutcome{Group: name, State: string(checkpoint.StateActiveOnTarget),
 			Detail: fmt.Sprintf("the group has members on %s: stop them, then resume", j.Forth.Src.Name())})
 	}
 	for _, g := range denied {
 		run.Plan.Groups = append(run.Plan.Groups, model.GroupOutcome{Group: g.name, State: string(checkpoint.StateNotAuthorized),
 			Detail: fmt.Sprintf("skipped: DESCRIBE on the group is missing on cluster %s", g.cluster)})
-		if len(f.forth[j.oldName(g, filter)]) > 0 {
-			left = append(left, g.name)
+		if len(f.forwardBases[j.oldName(g, filter)]) > 0 {
+			incomplete = append(incomplete, g.name)
 		}
 	}
 	switch {
-	case len(left) > 0:
-		return failover.Result{Left: fmt.Sprintf("the offsets of %s cannot be committed on %s: %s", phrase.Count(len(left), "group"), j.Forth.Src.Name(), phrase.List(left))}, nil
+	case len(incomplete) > 0:
+		return failover.Result{Left: fmt.Sprintf("the offsets of %s cannot be committed on %s: %s", phrase.Count(len(incomplete), "group"), j.Forth.Src.Name(), phrase.List(incomplete))}, nil
 	case released:
 		return failover.Result{Detail: "link " + j.Back.Name + " commits the remaining offsets"}, nil
 	}
 	return failover.Result{Detail: phrase.Count(len(rows), "committed offset")}, nil
 }
 
-// following is what joins the groups of both clusters.
-type following struct {
-	forth    map[string]map[checkpoint.Key]checkpoint.Base // what the failover left on what took over, by the old source's names
-	lanes    map[checkpoint.Key]*lane                      // by the names on what took over
-	oldGroup func(string) string                           // a group's name on the old source
-	whole    bool                                          // the old source keeps its records
-	// back are the reverse link's bases once it is released. Those stored after since belong to this failback, and stay.
-	back  map[string]map[checkpoint.Key]checkpoint.Base
-	since time.Time
+// groupHandover is what joins the groups of both clusters.
+type groupHandover struct {
+	forwardBases map[string]map[checkpoint.Key]checkpoint.Base // what the failover left on what took over, by the old source's names
+	lanes        map[checkpoint.Key]*lane                      // by the names on what took over
+	oldGroupName func(string) string                           // a group's name on the old source
+	keepsRecords bool                                          // the old source keeps its records
+	// reverseBases are the reverse link's bases once it is released. Those stored after since belong to this failback, and stay.
+	reverseBases map[string]map[checkpoint.Key]checkpoint.Base
+	runBegan     time.Time
 }
 
-// follow decides what the way back has to know of positions that groups have on the old source. It also returns the groups whose
+// plan decides what the way back has to know of positions that groups have on the old source. It also returns the groups whose
 // members there keep an offset from being committed.
-func (f following) follow(now, old checkpoint.Picture, at time.Time) (rows []checkpoint.Row, active []string) {
-	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
-		oldName := f.oldGroup(name)
-		was, there := old.Groups[oldName]
-		if !there {
+func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Time) (rows []checkpoint.Row, blocked []string) {
+	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
+		oldName := f.oldGroupName(name)
+		oldGroup, exists := oldGroups.Groups[oldName]
+		if !exists {
 			continue
 		}
-		due := false
-		for _, k := range slices.SortedFunc(maps.Keys(now.Groups[name].Offsets), checkpoint.Key.Compare) {
+		needsCommit := false
+		for _, k := range slices.SortedFunc(maps.Keys(newGroups.Groups[name].Offsets), checkpoint.Key.Compare) {
 			l := f.lanes[k]
 			if l == nil {
 				continue
 			}
 			oldKey := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}
-			theirs, ok := was.Offsets[oldKey]
+			oldCommit, ok := oldGroup.Offsets[oldKey]
 			if !ok {
-				due = true
+				needsCommit = true
 				continue
 			}
-			stands := now.Groups[name].Offsets[k].Offset
-			if b := f.back[name][k]; b.At.After(f.since) {
-				due = due || theirs.Offset == b.Next && !(b.Home && b.Source == stands)
+			newOffset := newGroups.Groups[name].Offsets[k].Offset
+			if b := f.reverseBases[name][k]; b.At.After(f.runBegan) {
+				needsCommit = needsCommit || oldCommit.Offset == b.Next && !(b.Home && b.Source == newOffset)
 				continue
 			}
-			put, known := f.forth[oldName][oldKey]
-			b := checkpoint.Base{Source: stands, Next: theirs.Offset, At: at}
-			b.Home = f.whole && !l.Lost && !l.remade && known && put.Next == stands
+			atFailover, known := f.forwardBases[oldName][oldKey]
+			b := checkpoint.Base{Source: newOffset, Next: oldCommit.Offset, At: at}
+			b.Home = f.keepsRecords && !l.Lost && !l.recreated && known && atFailover.Next == newOffset
 			if oldName != name {
 				b.DstGroup = oldName
 			}
 			rows = append(rows, checkpoint.Row{Group: name, DstGroup: oldName, Key: k, Base: b, Save: true})
-			due = due || !b.Home
+			needsCommit = needsCommit || !b.Home
 		}
-		if due && !was.Idle() {
-			active = append(active, name)
+		if needsCommit && !oldGroup.Idle() {
+			blocked = append(blocked, name)
 		}
 	}
-	return rows, active
+	return rows, blocked
 }

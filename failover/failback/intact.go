@@ -19,8 +19,8 @@ import (
 
 var errInexact = errors.New("the restore is not exact")
 
-// inexact returns the error for a partition that has to be restored from the start.
-func (a *appender) inexact(m moved, why string) error {
+// inexactError returns the error for a partition that has to be restored from the start.
+func (a *appender) inexactError(m appendRange, why string) error {
 	return fmt.Errorf("%w in %s: %s; pause the tool that manages the topic's configs on both clusters, "+
 		"delete topic %s on cluster %s (records that only it has are lost), then resume", errInexact, m.to, why, m.to.Topic, a.to.Name())
 }
@@ -28,53 +28,53 @@ func (a *appender) inexact(m moved, why string) error {
 const whyRemoved = "the topic or its mirror has lost records since they were copied, as by retention or compaction"
 
 // checkBatch checks a batch that the restore has written.
-func (a *appender) checkBatch(m moved, h batch.Header) error {
+func (a *appender) checkBatch(m appendRange, h batch.Header) error {
 	switch {
-	case a.restores && h.LogAppend():
-		return a.inexact(m, "message.timestamp.type was set to LogAppendTime, which replaced timestamps")
-	case a.restores && !h.Dense():
-		return a.inexact(m, whyRemoved)
+	case a.isRestore && h.LogAppend():
+		return a.inexactError(m, "message.timestamp.type was set to LogAppendTime, which replaced timestamps")
+	case a.isRestore && !h.Dense():
+		return a.inexactError(m, whyRemoved)
 	}
 	return nil
 }
 
 // checkLast checks that the last record of earlier attempts is the one after which a restore is about to resume.
-func (a *appender) checkLast(ctx context.Context, m moved, there standing, want batch.Record) error {
-	last := there.spans[len(there.spans)-1]
+func (a *appender) checkLast(ctx context.Context, m appendRange, appended appendedRecords, want batch.Record) error {
+	last := appended.spans[len(appended.spans)-1]
 	compared := logscan.Compared(want.Timestamp >= 0) &^ logscan.Headers
 	for r, err := range records(ctx, a.to, a.codecs, m.to, last.Src+last.N-1, last.Src+last.N, false) {
 		if err != nil || logscan.DigestOf(r).Differences(logscan.DigestOf(want), compared) == 0 {
 			return err
 		}
 	}
-	return a.inexact(m, whyRemoved)
+	return a.inexactError(m, whyRemoved)
 }
 
 // prepare repeats what may have been undone since the topics were created, and waits until the source's brokers apply it. It keeps
 // other configs, such as a max.message.bytes that an operator has raised.
 func (r *restorer) prepare(ctx context.Context, run *model.FailoverRun) error {
-	if err := r.loosen(ctx, run); err != nil {
+	if err := r.suspendRetention(ctx, run); err != nil {
 		return err
 	}
 	src := r.Forth.Src
-	meta, err := src.Metadata(ctx, r.o.Topics...)
+	meta, err := src.Metadata(ctx, r.choices.Topics...)
 	if err != nil {
 		return fmt.Errorf("describe the topics of cluster %s: %w", src.Name(), err)
 	}
 	written := make(map[string]map[string]string)
 	for _, t := range r.topics {
-		written[t.name] = whole(r.Forth.Settings(t.name))
-		if len(meta.Topics[t.name].Parts) < len(t.copy.Parts) {
+		written[t.name] = keepAllConfigs(r.Forth.Settings(t.name))
+		if len(meta.Topics[t.name].Parts) < len(t.mirror.Parts) {
 			err = r.makeTopic(ctx, t, len(meta.Brokers))
 		} else {
-			err = alterTopics(ctx, src, setting(written[t.name]), t.name)
+			err = alterTopics(ctx, src, setConfigs(written[t.name]), t.name)
 		}
 		if err != nil {
 			return fmt.Errorf("prepare topic %s on cluster %s: %w", t.name, src.Name(), err)
 		}
 	}
 	configs.Await(ctx, src, written)
-	return r.led(ctx)
+	return r.awaitTopicLeaders(ctx)
 }
 
 // step is the Do of a failover.Action.
@@ -87,7 +87,7 @@ func (r *restorer) orCopyAgain(do step) step {
 		if r.copied || !errors.Is(err, errInexact) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return result, err
 		}
-		for _, earlier := range []step{r.copy, r.join} {
+		for _, earlier := range []step{r.copyRecords, r.storeOffsetMaps} {
 			if _, err := earlier(ctx, run); err != nil {
 				return failover.Result{}, err
 			}

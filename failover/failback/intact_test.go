@@ -15,26 +15,26 @@ func TestAppender_RestoreThatIsNotExact(t *testing.T) {
 		ctx, from := t.Context(), kafkatest.Topic(t, kc)
 		kafkatest.Produce(t, kc, from, 0, kafkatest.Records(20, 1))
 		a := appenderOn(ctx, t, kc)
-		a.restores = true
+		a.isRestore = true
 		for timestamps, deleted := range map[string]int64{"LogAppendTime": 0, "CreateTime": 10} {
 			to := kafkatest.Topic(t, kc, kafkatest.TopicOptions{Configs: map[string]string{"message.timestamp.type": timestamps}})
-			m := moved{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}}
+			m := appendRange{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}}
 			var before int64 // where the second attempt starts
 			for _, m.end = range []int64{deleted, 20} {
 				before = kafkatest.End(t, kc, to, 0)
-				if _, err := a.all(ctx, []moved{m}); err != nil {
+				if _, err := a.appendAll(ctx, []appendRange{m}); err != nil {
 					t.Fatal(err)
 				}
 			}
-			tries, err := a.tries()
+			tries, err := a.attempts()
 			if err = errors.Join(err, a.to.DeleteRecords(ctx, map[kafka.Part]int64{m.to: before})[m.to].Err); err != nil {
 				t.Fatal(err)
 			}
-			there, err := a.standing(ctx, m, tries)
+			there, err := a.findAppended(ctx, m, tries)
 			if err == nil {
-				_, err = a.joined(ctx, m, there)
+				_, err = a.mapAppended(ctx, m, there)
 			}
-			if _, again := a.all(ctx, []moved{m}); !errors.Is(err, errInexact) || !errors.Is(again, errInexact) {
+			if _, again := a.appendAll(ctx, []appendRange{m}); !errors.Is(err, errInexact) || !errors.Is(again, errInexact) {
 				t.Errorf("%s, %d deleted: mapping offsets: %v; resuming: %v", timestamps, deleted, err, again)
 			}
 		}

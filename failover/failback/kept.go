@@ -7,14 +7,14 @@ import (
 
 // What a failback keeps with its run, besides what the failover before it has kept.
 const (
-	keptFenced    = "barred"    // topics that the run keeps writers from
-	keptStands    = "stands"    // where each lane stood when the old source was at rest
-	keptExport    = "export"    // where the exported tail begins in its topic
-	keptAppending = "appending" // see appending
+	keptFenced      = "barred"    // topics that the run keeps writers from
+	keptDivergences = "stands"    // where each lane stood when the old source was at rest
+	keptExport      = "export"    // where the exported tail begins in its topic
+	keptAttempts    = "appending" // see appending
 )
 
-// frozen is where lanes stood when the failover began.
-func (j *job) frozen() map[model.Lane]failover.Frozen {
+// cursorsAtFailover is where lanes stood when the failover began.
+func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	out := make(map[model.Lane]failover.Frozen)
 	for _, s := range j.Forth.View.Stops() {
 		if s.Lifted {
@@ -29,19 +29,19 @@ func (j *job) frozen() map[model.Lane]failover.Frozen {
 	return out
 }
 
-// settled makes the lanes stand as they did when the run found the old source at rest.
-func (j *job) settled(run *model.FailoverRun) error {
-	all, err := failover.KeptOf[stand](j.Forth.Journal, run.ID, keptStands)
+// loadDivergences makes the lanes stand as they did when the run found the old source at rest.
+func (j *job) loadDivergences(run *model.FailoverRun) error {
+	all, err := failover.KeptOf[divergence](j.Forth.Journal, run.ID, keptDivergences)
 	if err != nil {
 		return err
 	}
-	of := make(map[model.Lane]stand, len(all))
+	byLane := make(map[model.Lane]divergence, len(all))
 	for _, s := range all {
-		of[model.Lane{Link: j.Forth.Link.Name, Topic: s.T, Partition: s.P}] = s
+		byLane[model.Lane{Link: j.Forth.Link.Name, Topic: s.T, Partition: s.P}] = s
 	}
-	for _, l := range j.p.lanes {
-		if s, ok := of[l.Lane]; ok {
-			l.stand = s
+	for _, l := range j.observed.lanes {
+		if s, ok := byLane[l.Lane]; ok {
+			l.divergence = s
 		}
 	}
 	return nil

@@ -17,17 +17,17 @@ import (
 
 const (
 	// sessionWait is Kafka's default session timeout of 45 seconds, and a margin. Brokers do not report a member's own.
-	sessionWait  = 50 * time.Second
-	membersEvery = time.Second
+	sessionWait         = 50 * time.Second
+	membersPollInterval = time.Second
 )
 
-func (j *job) following(filter checkpoint.Filter) following {
-	return following{forth: j.Forth.Bases.All(), lanes: j.byKey(func(l *lane) kafka.Part { return l.now }), oldGroup: filter.Target, whole: j.o.Tail != TailRebuild}
+func (j *job) newGroupHandover(filter checkpoint.Filter) groupHandover {
+	return groupHandover{forwardBases: j.Forth.Bases.All(), lanes: j.lanesByKey(func(l *lane) kafka.Part { return l.newPart }), oldGroupName: filter.Target, keepsRecords: j.choices.Tail != TailRebuild}
 }
 
 // blockedGroups returns the groups whose members on the old source keep an offset from being committed, by their names there.
-func (j *job) blockedGroups(filter checkpoint.Filter, now, old checkpoint.Picture) []string {
-	_, active := j.following(filter).follow(now, old, time.Now())
+func (j *job) blockedGroups(filter checkpoint.Filter, newGroups, oldGroups checkpoint.Picture) []string {
+	_, active := j.newGroupHandover(filter).plan(newGroups, oldGroups, time.Now())
 	return xslices.Map(active, filter.Target)
 }
 
@@ -51,16 +51,16 @@ func (j *job) awaitMembers(ctx context.Context, run *model.FailoverRun) error {
 	defer wait.End(ctx)
 	until := time.Now().Add(min(sessionWait, time.Until(run.Began.Add(sessionWait)))) // another machine's clock may be ahead
 	for {
-		now, old, _, err := j.settledGroups(ctx)
+		newGroups, oldGroups, _, err := j.readGroupsWithRetry(ctx)
 		if err != nil {
 			return err
 		}
-		blocked := j.blockedGroups(filter, now, old)
+		blocked := j.blockedGroups(filter, newGroups, oldGroups)
 		if len(blocked) == 0 || time.Now().After(until) {
 			return nil
 		}
 		wait.Because(phrase.List(blocked))
-		if !pause.For(ctx, membersEvery) {
+		if !pause.For(ctx, membersPollInterval) {
 			return context.Cause(ctx)
 		}
 	}

@@ -27,13 +27,13 @@ import (
 
 // findings are the reasons against a run, and what its operator should know.
 type findings struct {
-	because, notes []string
-	others         []model.Finding // warnings and notes with kinds of their own
+	blockers, notes []string
+	others          []model.Finding // warnings and notes with kinds of their own
 }
 
 func (f *findings) fail(err error) {
 	if err != nil {
-		f.because = append(f.because, err.Error())
+		f.blockers = append(f.blockers, err.Error())
 	}
 }
 
@@ -71,19 +71,19 @@ const aclsTimeout = 20 * time.Second
 
 // require says no if a cluster's user is known to lack ACLs. Only those count, since a failback cannot be forced.
 func (f *findings) require(ctx context.Context, c *kafka.Cluster, needed ...grants.Grant) {
-	f.fail(f.lacking(ctx, c, needed))
+	f.fail(f.checkACLs(ctx, c, needed))
 }
 
 // recommend warns of missing ACLs without which a run may still finish. otherwise is what their lack leads to.
 func (f *findings) recommend(ctx context.Context, c *kafka.Cluster, otherwise string, needed ...grants.Grant) {
-	if err := f.lacking(ctx, c, needed); err != nil {
+	if err := f.checkACLs(ctx, c, needed); err != nil {
 		f.others = append(f.others, finding.GrantsMissing.New(err.Error()+": "+otherwise,
 			model.CmdValidate.With().In("", " prints the commands that grant them")))
 	}
 }
 
-// lacking returns an error that names the ACLs which a cluster's user is known to lack.
-func (f *findings) lacking(ctx context.Context, c *kafka.Cluster, needed []grants.Grant) error {
+// checkACLs returns an error that names the ACLs which a cluster's user is known to lack.
+func (f *findings) checkACLs(ctx context.Context, c *kafka.Cluster, needed []grants.Grant) error {
 	if len(needed) == 0 {
 		return nil
 	}
@@ -98,8 +98,8 @@ func (f *findings) lacking(ctx context.Context, c *kafka.Cluster, needed []grant
 	return fmt.Errorf("the user of cluster %s lacks %s", c.Name(), phrase.List(missing))
 }
 
-// on returns the ACLs for operations of a step on resources.
-func on(r grants.Resource, names []string, step string, ops ...grants.Operation) (out []grants.Grant) {
+// grantsOn returns the ACLs for operations of a step on resources.
+func grantsOn(r grants.Resource, names []string, step string, ops ...grants.Operation) (out []grants.Grant) {
 	for _, name := range names {
 		for _, op := range ops {
 			out = append(out, grants.Grant{Resource: r, Name: grants.Name{Text: name}, Operation: op, For: step})
@@ -110,34 +110,34 @@ func on(r grants.Resource, names []string, step string, ops ...grants.Operation)
 
 // checkNeeds checks what a failback needs from its tail step on.
 func (j *job) checkNeeds(ctx context.Context) (f findings) {
-	if _, left := j.left(); left || j.p.run == "" || j.p.partly {
+	if _, returned := j.laterReverseFailover(); returned || j.observed.failoverID == "" || j.observed.onlyWaves {
 		return f // there is nothing to reverse
 	}
-	old := on(grants.Topic, []string{statelog.Topic(j.Back.Name)}, StepTurn, grants.Read, grants.Write)
-	switch j.o.Tail {
+	onOldSource := grantsOn(grants.Topic, []string{statelog.Topic(j.Back.Name)}, StepTurn, grants.Read, grants.Write)
+	switch j.choices.Tail {
 	case TailRebuild:
-		old = slices.Concat(old, on(grants.Topic, j.toEmpty(), StepTail, grants.Delete), on(grants.Topic, j.oldTopics(), StepTail, grants.DescribeConfigs))
+		onOldSource = slices.Concat(onOldSource, grantsOn(grants.Topic, j.topicsToEmpty(), StepTail, grants.Delete), grantsOn(grants.Topic, j.oldTopics(), StepTail, grants.DescribeConfigs))
 	case TailForward:
-		_, topics := j.forwarded()
-		f.require(ctx, j.Forth.Dst, on(grants.Topic, topics, StepTail, grants.Write)...)
+		_, topics := j.lanesToForward()
+		f.require(ctx, j.Forth.Dst, grantsOn(grants.Topic, topics, StepTail, grants.Write)...)
 	}
-	f.require(ctx, j.Forth.Src, old...)
-	if j.tail() > 0 {
+	f.require(ctx, j.Forth.Src, onOldSource...)
+	if j.tailOffsets() > 0 {
 		f.fail(j.exportPlace().Check())
-		f.recommend(ctx, j.Forth.Dst, "the uncopied records cannot be exported", on(grants.Topic, []string{j.tailTopic()}, StepExport, grants.Write)...)
+		f.recommend(ctx, j.Forth.Dst, "the uncopied records cannot be exported", grantsOn(grants.Topic, []string{j.tailTopic()}, StepExport, grants.Write)...)
 	}
 	f.failIfKnown(j.checkStateTopic(ctx))
-	f.failIfKnown(j.checkGoneTopics(ctx))
+	f.failIfKnown(j.checkMissingTopics(ctx))
 	j.checkGroups(ctx, &f)
 	j.checkFence(ctx, &f)
 	j.checkChanges(ctx, &f)
 	return f
 }
 
-// toEmpty returns the old source's topics from which a rebuild deletes records.
-func (j *job) toEmpty() (names []string) {
-	for _, l := range j.turning() {
-		if l.there && l.End > l.start {
+// topicsToEmpty returns the old source's topics from which a rebuild deletes records.
+func (j *job) topicsToEmpty() (names []string) {
+	for _, l := range j.reversedLanes() {
+		if l.onOldSource && l.End > l.oldStart {
 			names = append(names, l.Topic)
 		}
 	}
@@ -158,24 +158,24 @@ func (j *job) checkStateTopic(ctx context.Context) error {
 	return log.CheckWritable(ctx)
 }
 
-// checkGoneTopics returns why a topic or partition that the old source lacks could not be created.
-func (j *job) checkGoneTopics(ctx context.Context) error {
+// checkMissingTopics returns why a topic or partition that the old source lacks could not be created.
+func (j *job) checkMissingTopics(ctx context.Context) error {
 	var mirrors []string
-	for _, l := range j.turning() {
-		if !l.there {
-			mirrors = append(mirrors, l.now.Topic)
+	for _, l := range j.reversedLanes() {
+		if !l.onOldSource {
+			mirrors = append(mirrors, l.newPart.Topic)
 		}
 	}
 	if len(mirrors) == 0 {
 		return nil
 	}
-	now, nowErr := j.Forth.Dst.Metadata(ctx, slices.Compact(mirrors)...)
-	old, oldErr := j.Forth.Src.Metadata(ctx)
-	if err := errors.Join(nowErr, oldErr); err != nil {
+	newMeta, newErr := j.Forth.Dst.Metadata(ctx, slices.Compact(mirrors)...)
+	oldMeta, oldErr := j.Forth.Src.Metadata(ctx)
+	if err := errors.Join(newErr, oldErr); err != nil {
 		return err
 	}
-	wanted, _ := topicsync.Select(j.Back, now.Topics, old.Topics, nil)
-	for _, r := range topicsync.Preview(ctx, j.Back, j.Forth.Dst, j.Forth.Src, wanted, len(old.Brokers)) {
+	wanted, _ := topicsync.Select(j.Back, newMeta.Topics, oldMeta.Topics, nil)
+	for _, r := range topicsync.Preview(ctx, j.Back, j.Forth.Dst, j.Forth.Src, wanted, len(oldMeta.Brokers)) {
 		if r.Err != nil {
 			return r.Err
 		}
@@ -185,10 +185,10 @@ func (j *job) checkGoneTopics(ctx context.Context) error {
 
 // checkFence names the ACLs that the last step deletes, which may be an operator's, and checks that it may remove the fence.
 func (j *job) checkFence(ctx context.Context, f *findings) {
-	if len(j.throttled()) > 0 {
+	if len(j.throttledQuotas()) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepRelease})
 	}
-	blocked, err := j.blocked(ctx)
+	blocked, err := j.writeDeniedTopics(ctx)
 	f.failIfKnown(err)
 	if len(blocked) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
@@ -199,13 +199,13 @@ func (j *job) checkFence(ctx context.Context, f *findings) {
 
 // checkNeeds returns what restoring topics would lack after their lanes are sealed. rows are the offsets that it commits.
 func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f findings) {
-	meta, err := r.Forth.Src.Metadata(ctx, r.o.Topics...)
+	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	var mirrors, recreated, groups []string
 	for _, t := range r.topics {
-		if mirrors = append(mirrors, t.copy.Name); t.anew {
+		if mirrors = append(mirrors, t.mirror.Name); t.recreated {
 			recreated = append(recreated, t.name)
 		}
-		if err == nil && t.copy.Err == nil { // one cause usually fails all topics
+		if err == nil && t.mirror.Err == nil { // one cause usually fails all topics
 			if _, rejected := r.create(ctx, true, t, len(meta.Brokers)); rejected != nil && !errors.Is(rejected, kerr.TopicAlreadyExists) {
 				err = fmt.Errorf("topic %s cannot be created on cluster %s: %w", t.name, r.Forth.Src.Name(), rejected)
 			}
@@ -215,9 +215,9 @@ func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f fin
 	for _, row := range rows {
 		groups = append(groups, row.Group)
 	}
-	f.require(ctx, r.Forth.Dst, on(grants.Topic, mirrors, StepMake, grants.AlterConfigs)...)
-	f.require(ctx, r.Forth.Src, slices.Concat(on(grants.Topic, recreated, StepMake, grants.Alter), on(grants.Topic, r.o.Topics, StepCopy, grants.Write, grants.Read),
-		on(grants.Group, slices.Compact(groups), StepGroups, grants.Read), on(grants.Topic, r.o.Topics, StepRelease, grants.AlterConfigs))...)
+	f.require(ctx, r.Forth.Dst, grantsOn(grants.Topic, mirrors, StepMake, grants.AlterConfigs)...)
+	f.require(ctx, r.Forth.Src, slices.Concat(grantsOn(grants.Topic, recreated, StepMake, grants.Alter), grantsOn(grants.Topic, r.choices.Topics, StepCopy, grants.Write, grants.Read),
+		grantsOn(grants.Group, slices.Compact(groups), StepGroups, grants.Read), grantsOn(grants.Topic, r.choices.Topics, StepRelease, grants.AlterConfigs))...)
 	if part, names := r.aclPart(); part != nil && r.Forth.Link.ACLs.Sync {
 		missing, err := part.ToRestore(ctx, r.Forth.Fence, names)
 		f.failIfKnown(err)

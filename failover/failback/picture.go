@@ -21,33 +21,33 @@ import (
 	"lockstep/replicator"
 )
 
-// picture is how both clusters stand.
-type picture struct {
-	at     time.Time
-	other  bool // what answers there is another cluster than the one that was copied
-	lanes  []*lane
-	run    string // the run that ended the link; "" when none did
-	partly bool   // only some of its topics were ended
-	// unnamed are topics of what took over that stay there alone, since the link gives no topic such a name.
-	unnamed []string
+// observedState is how both clusters stand.
+type observedState struct {
+	at                time.Time
+	oldSourceReplaced bool // what answers there is another cluster than the one that was copied
+	lanes             []*lane
+	failoverID        string // the run that ended the link; "" when none did
+	onlyWaves         bool   // only some of its topics were ended
+	// unprefixedTopics are topics of what took over that stay there alone, since the link gives no topic such a name.
+	unprefixedTopics []string
 }
 
 // lane is one partition that the link copies, on one of the clusters or both.
 type lane struct {
 	model.Lane       // of the link that failed over
-	found            bool
+	hasState         bool
 	state            offsetsync.LaneState
-	old, now         kafka.Part // on the old source, and on what took over
-	there            bool       // the old source has it
-	here             bool       // what took over has it
-	remade           bool       // the topic is another one on a side than the one that was copied, or its copy
-	start            int64      // of the old source's log
-	nowStart, nowEnd int64      // of the log on what took over
-	stand
+	oldPart, newPart kafka.Part // on the old source, and on what took over
+	onOldSource      bool       // the old source has it
+	onNewSource      bool       // what took over has it
+	recreated        bool       // the topic is another one on a side than the one that was copied, or its copy
+	oldStart         int64      // of the old source's log
+	newStart, newEnd int64      // of the log on what took over
+	divergence
 }
 
-// stand is where a lane stands when the old source is at rest. It is kept with the run: later steps change what it was made from.
-type stand struct {
+// divergence is where a lane stands when the old source is at rest. It is kept with the run: later steps change what it was made from.
+type divergence struct {
 	T string `json:"t"`
 	P int32  `json:"p"`
 	// From is the first offset of the old source that never arrived, or that it has lost and written anew since. End is its log's
@@ -60,27 +60,27 @@ type stand struct {
 	Lost bool `json:"lost,omitempty"`
 }
 
-// tail is how many offsets of the old source never arrived.
-func (l *lane) tail() int64 { return max(0, l.End-max(l.From, l.start)) }
+// tailOffsets is how many offsets of the old source never arrived.
+func (l *lane) tailOffsets() int64 { return max(0, l.End-max(l.From, l.oldStart)) }
 
 // truncated reports whether what took over has lost copied records from the end of its log, as in an unclean election.
 func (l *lane) truncated() bool {
-	if !l.found || !l.here || l.remade {
+	if !l.hasState || !l.onNewSource || l.recreated {
 		return false
 	}
 	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
-	return copied && last.Dst >= l.nowEnd
+	return copied && last.Dst >= l.newEnd
 }
 
-// sourcePatience bounds waiting for an old source that does not take connections.
-const sourcePatience = 5 * time.Second
+// sourceTimeout bounds waiting for an old source that does not take connections.
+const sourceTimeout = 5 * time.Second
 
 // ErrSourceDown says that the old source accepts no connections.
 var ErrSourceDown = errors.New("must be back before a failback")
 
 // checkSource fails if the old source is down: every failback reads it and writes to it.
 func (o Options) checkSource(ctx context.Context) error {
-	reach, cancel := context.WithTimeoutCause(ctx, sourcePatience, errors.New("no broker accepts connections"))
+	reach, cancel := context.WithTimeoutCause(ctx, sourceTimeout, errors.New("no broker accepts connections"))
 	defer cancel()
 	if err := o.Forth.Src.Reachable(reach); err != nil {
 		return fmt.Errorf("cluster %s %w: start it, then try again (%w)", o.Forth.Src.Name(), ErrSourceDown, err)
@@ -88,36 +88,36 @@ func (o Options) checkSource(ctx context.Context) error {
 	return nil
 }
 
-// look takes a picture. It writes nothing.
-func (j *job) look(ctx context.Context) (picture, error) {
-	p := picture{at: time.Now()}
+// observe takes a picture. It writes nothing.
+func (j *job) observe(ctx context.Context) (observedState, error) {
+	p := observedState{at: time.Now()}
 	for _, s := range j.Forth.View.Stops() {
 		if !s.Lifted && s.ID != BirthStop && len(s.Topics) == 0 { // a way back that was never in force was not failed over
-			p.run = s.ID
+			p.failoverID = s.ID
 		}
 	}
-	p.partly = p.run == "" && len(j.Forth.WaveTopics()) > 0
-	now, err := j.Forth.Dst.Metadata(ctx)
+	p.onlyWaves = p.failoverID == "" && len(j.Forth.WaveTopics()) > 0
+	newMeta, err := j.Forth.Dst.Metadata(ctx)
 	if err != nil {
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", j.Forth.Dst.Name(), err)
 	}
-	old, err := j.Forth.Src.Metadata(ctx)
+	oldMeta, err := j.Forth.Src.Metadata(ctx)
 	if err != nil {
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", j.Forth.Src.Name(), err)
 	}
 	claim, ok := j.Forth.View.Claim()
-	p.other = ok && claim.SourceCluster != old.ClusterID
-	p.lanes, p.unnamed = j.gather(old, now), j.unnamed(now)
+	p.oldSourceReplaced = ok && claim.SourceCluster != oldMeta.ClusterID
+	p.lanes, p.unprefixedTopics = j.collectLanes(oldMeta, newMeta), j.unprefixedTopics(newMeta)
 	if err := j.markRecreated(ctx, p.lanes); err != nil {
 		return p, err
 	}
-	return p, j.measure(ctx, p.lanes)
+	return p, j.measureLanes(ctx, p.lanes)
 }
 
-// gather joins what both clusters have with what the link knows.
-func (j *job) gather(old, now kafka.Meta) (lanes []*lane) {
-	ids := xslices.SetOf(slices.Concat(j.Forth.View.Lanes(), j.lostMirrors(old)))
-	for name, t := range old.Topics {
+// collectLanes joins what both clusters have with what the link knows.
+func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {
+	ids := xslices.SetOf(slices.Concat(j.Forth.View.Lanes(), j.lostReverseMirrors(oldMeta)))
+	for name, t := range oldMeta.Topics {
 		if ok, _ := j.Forth.Link.Selects(name); ok {
 			for _, p := range t.Parts {
 				ids[model.Lane{Link: j.Forth.Link.Name, Topic: name, Partition: p.Partition}] = true
@@ -127,15 +127,15 @@ func (j *job) gather(old, now kafka.Meta) (lanes []*lane) {
 	for id := range ids {
 		l := &lane{Lane: id}
 		l.T, l.P = id.Topic, id.Partition
-		l.state, l.found = j.Forth.View.Lane(id)
-		l.old, l.there = partOf(old, id.Topic, id.Partition)
-		l.now, l.here = partOf(now, cmp.Or(l.state.Opening.Identity.DstTopic, j.Forth.Link.TargetTopic(id.Topic)), id.Partition)
-		was := l.state.Opening.Identity.Src
-		l.remade = l.found && l.there && was.Differs(l.old.ID)
-		if d := l.state.Opening.Identity.Dst; l.found && l.here && d.Differs(l.now.ID) {
-			l.found, l.remade = false, true // and so is what took over
+		l.state, l.hasState = j.Forth.View.Lane(id)
+		l.oldPart, l.onOldSource = partOf(oldMeta, id.Topic, id.Partition)
+		l.newPart, l.onNewSource = partOf(newMeta, cmp.Or(l.state.Opening.Identity.DstTopic, j.Forth.Link.TargetTopic(id.Topic)), id.Partition)
+		copiedID := l.state.Opening.Identity.Src
+		l.recreated = l.hasState && l.onOldSource && copiedID.Differs(l.oldPart.ID)
+		if d := l.state.Opening.Identity.Dst; l.hasState && l.onNewSource && d.Differs(l.newPart.ID) {
+			l.hasState, l.recreated = false, true // and so is what took over
 		}
-		if l.there || l.here {
+		if l.onOldSource || l.onNewSource {
 			lanes = append(lanes, l)
 		}
 	}
@@ -148,26 +148,26 @@ func (j *job) markRecreated(ctx context.Context, lanes []*lane) error {
 	var mirrors []*lane
 	var states []offsetsync.LaneState
 	for _, l := range lanes {
-		if l.found && l.here && l.state.Opening.Identity.Dst.IsZero() {
+		if l.hasState && l.onNewSource && l.state.Opening.Identity.Dst.IsZero() {
 			mirrors, states = append(mirrors, l), append(states, l.state)
 		}
 	}
 	for i, got := range replicator.CompareMirrors(ctx, j.Forth.Dst, j.Forth.View.Terms(), states) {
 		if got.Err != nil {
-			return fmt.Errorf("check whether %s was recreated on cluster %s: %w", mirrors[i].now, j.Forth.Dst.Name(), got.Err)
+			return fmt.Errorf("check whether %s was recreated on cluster %s: %w", mirrors[i].newPart, j.Forth.Dst.Name(), got.Err)
 		}
 		if got.Recreated != "" {
-			mirrors[i].found, mirrors[i].remade = false, true
+			mirrors[i].hasState, mirrors[i].recreated = false, true
 		}
 	}
 	return nil
 }
 
-// unnamed returns the topics of what took over that the link's patterns match, but that lack its prefix, and that no other link
+// unprefixedTopics returns the topics of what took over that the link's patterns match, but that lack its prefix, and that no other link
 // copies to the old source.
-func (j *job) unnamed(now kafka.Meta) (names []string) {
+func (j *job) unprefixedTopics(newMeta kafka.Meta) (names []string) {
 	forth := j.Forth.Link
-	for _, name := range slices.Sorted(maps.Keys(now.Topics)) {
+	for _, name := range slices.Sorted(maps.Keys(newMeta.Topics)) {
 		_, named := forth.SourceTopic(name)
 		if selected, _ := forth.Selects(name); named || !selected {
 			continue
@@ -191,69 +191,69 @@ func partOf(m kafka.Meta, topic string, partition int32) (kafka.Part, bool) {
 // readAtOnce is how many logs are read at a time.
 const readAtOnce = 32
 
-// measure finds out where lanes stand.
-func (j *job) measure(ctx context.Context, lanes []*lane) error {
-	var old, now []kafka.Part
+// measureLanes finds out where lanes stand.
+func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
+	var oldParts, newParts []kafka.Part
 	for _, l := range lanes {
-		if l.there {
-			old = append(old, l.old)
+		if l.onOldSource {
+			oldParts = append(oldParts, l.oldPart)
 		}
-		if l.here {
-			now = append(now, l.now)
+		if l.onNewSource {
+			newParts = append(newParts, l.newPart)
 		}
 	}
-	starts, ends := j.Forth.Src.ListOffsets(ctx, old, kafka.AtStart, false), j.Forth.Src.ListOffsets(ctx, old, kafka.AtEnd, false)
-	begin, last := j.Forth.Dst.ListOffsets(ctx, now, kafka.AtStart, false), j.Forth.Dst.ListOffsets(ctx, now, kafka.AtEnd, false)
-	frozen := j.frozen()
+	oldStarts, oldEnds := j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtStart, false), j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtEnd, false)
+	newStarts, newEnds := j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtStart, false), j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtEnd, false)
+	frozen := j.cursorsAtFailover()
 	var g errgroup.Group
 	g.SetLimit(readAtOnce)
 	for _, l := range lanes {
-		for _, o := range []kafka.Offset{starts[l.old], ends[l.old], begin[l.now], last[l.now]} { // no answer was asked of a side that lacks it
+		for _, o := range []kafka.Offset{oldStarts[l.oldPart], oldEnds[l.oldPart], newStarts[l.newPart], newEnds[l.newPart]} { // no answer was asked of a side that lacks it
 			if o.Err != nil {
 				return fmt.Errorf("list the offsets of %s/%d: %w", l.Topic, l.Partition, o.Err)
 			}
 		}
 		g.Go(func() error {
-			l.start, l.End = starts[l.old].Offset, ends[l.old].Offset
-			l.nowStart, l.nowEnd = begin[l.now].Offset, last[l.now].Offset
-			return j.place(ctx, l, frozen)
+			l.oldStart, l.End = oldStarts[l.oldPart].Offset, oldEnds[l.oldPart].Offset
+			l.newStart, l.newEnd = newStarts[l.newPart].Offset, newEnds[l.newPart].Offset
+			return j.findDivergence(ctx, l, frozen)
 		})
 	}
 	return g.Wait()
 }
 
-// place finds out where one lane's sides part.
-func (j *job) place(ctx context.Context, l *lane, frozen map[model.Lane]failover.Frozen) error {
+// findDivergence finds out where one lane's sides part.
+func (j *job) findDivergence(ctx context.Context, l *lane, frozen map[model.Lane]failover.Frozen) error {
 	l.From = 0
-	l.Next = l.nowStart
+	l.Next = l.newStart
 	l.Lost = false
 	switch {
-	case !l.found || !l.there || l.remade:
+	case !l.hasState || !l.onOldSource || l.recreated:
 		return nil // nothing of what is there was copied
-	case !l.here:
+	case !l.onNewSource:
 		l.From = l.state.Cursor.Src
 		return nil
 	}
-	held := l.state
+	surviving := l.state
 	if l.truncated() {
-		held.Cursor.Src = held.Map.Invert(l.nowEnd).Offset
+		surviving.Cursor.Src = surviving.Map.Invert(l.newEnd).Offset
 	}
-	common, err := replicator.CommonUnder(ctx, j.Forth.Rules, j.Forth.Src, j.Forth.Dst, j.codecs, l.old, l.now, held, l.start, l.End)
+	common, err := replicator.CommonUnder(ctx, j.Forth.Rules, j.Forth.Src, j.Forth.Dst, j.codecs, l.oldPart, l.newPart, surviving, l.oldStart, l.End)
 	if err != nil {
 		return fmt.Errorf("compare %s/%d on both clusters: %w", l.Topic, l.Partition, err)
 	}
 	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
-	l.From, l.Next = common, min(l.state.Cursor.Dst, l.nowEnd)
+	l.From, l.Next = common, min(l.state.Cursor.Dst, l.newEnd)
 	l.Lost = copied && last.Src >= common
 	if l.Lost {
-		l.Next = min(l.state.Map.Translate(common).Offset, l.nowEnd)
+		l.Next = min(l.state.Map.Translate(common).Offset, l.newEnd)
 		return nil
 	}
 	if j.tailIsNoops(ctx, l) {
 		l.From = l.End
 	}
-	if f, ok := frozen[l.Lane]; ok && l.nowEnd >= l.state.Cursor.Dst {
-		l.Next, err = j.Forth.FirstStranger(ctx, l.now, l.state, max(f.Dst, l.nowStart))
+	if f, ok := frozen[l.Lane]; ok && l.newEnd >= l.state.Cursor.Dst {
+		l.Next, err = j.Forth.FirstStranger(ctx, l.newPart, l.state, max(f.Dst, l.newStart))
 	}
 	return err
 }
@@ -263,6 +263,6 @@ func (j *job) tailIsNoops(ctx context.Context, l *lane) bool {
 	if l.Partition != 0 { // a registry's topic has no other
 		return false
 	}
-	n, _ := logscan.Log{Cluster: j.Forth.Src, Part: l.old, Isolation: logscan.Uncommitted}.CountNoops(ctx, max(l.From, l.start), l.End)
+	n, _ := logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart, Isolation: logscan.Uncommitted}.CountNoops(ctx, max(l.From, l.oldStart), l.End)
 	return n > 0
 }

@@ -30,104 +30,104 @@ const (
 
 // actions are the steps of a failback, in order. Up to the tail nothing is changed that somebody would miss.
 func (j *job) actions() []failover.Action {
-	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
-	lanes, tail, topics := j.turning(), j.tail(), j.tailTopics()
+	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
+	lanes, tail, topics := j.reversedLanes(), j.tailOffsets(), j.tailTopics()
 	var out []failover.Action
-	if j.o.Fence != "" {
+	if j.choices.Fence != "" {
 		out = append(out, failover.Action{Name: StepFence, CanUndo: true, Do: j.fence, Undo: j.unfence,
-			Does: fmt.Sprintf("denies writes to %s of %s, except for super users", phrase.Count(len(j.oldTopics()), "topic"), old)})
+			Does: fmt.Sprintf("denies writes to %s of %s, except for super users", phrase.Count(len(j.oldTopics()), "topic"), oldSource)})
 	}
-	exports := "nothing: " + old + " has no uncopied records"
+	exports := "nothing: " + oldSource + " has no uncopied records"
 	if tail > 0 {
-		exports = fmt.Sprintf("saves the uncopied records of %s to %s and to topic %s of %s", phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), now)
+		exports = fmt.Sprintf("saves the uncopied records of %s to %s and to topic %s of %s", phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), newSource)
 	}
 	return append(out,
-		failover.Action{Name: StepQuiet, CanUndo: true, Do: j.quiet, Does: fmt.Sprintf("waits until %s has had no writes for %s", old, failover.QuietFor(j.o))},
+		failover.Action{Name: StepQuiet, CanUndo: true, Do: j.awaitQuiet, Does: fmt.Sprintf("waits until %s has had no writes for %s", oldSource, failover.QuietFor(j.choices))},
 		failover.Action{Name: StepExport, CanUndo: true, Do: j.export, Does: exports},
-		failover.Action{Name: StepPositions, CanUndo: true, Once: true, Do: j.positions, Does: "saves the committed offsets on " + old + ", for lockstep offsets undo"},
-		failover.Action{Name: StepTail, Do: j.doTail, Does: j.tailDoes(tail)},
+		failover.Action{Name: StepPositions, CanUndo: true, Once: true, Do: j.saveOldOffsets, Does: "saves the committed offsets on " + oldSource + ", for lockstep offsets undo"},
+		failover.Action{Name: StepTail, Do: j.handleTail, Does: j.describeTailStep(tail)},
 		failover.Action{Name: StepTurn, Lanes: len(lanes), Do: j.turn,
-			Does: fmt.Sprintf("stores for link %s the offset map from %s to %s, and where to resume", j.Back.Name, now, old)},
-		failover.Action{Name: StepGroups, Do: j.groups, Does: "syncs committed offsets from " + now + " to " + old},
-		failover.Action{Name: StepRelease, Once: true, Do: j.release, Does: fmt.Sprintf("lets link %s copy from %s to %s", j.Back.Name, now, old)})
+			Does: fmt.Sprintf("stores for link %s the offset map from %s to %s, and where to resume", j.Back.Name, newSource, oldSource)},
+		failover.Action{Name: StepGroups, Do: j.handOverGroups, Does: "syncs committed offsets from " + newSource + " to " + oldSource},
+		failover.Action{Name: StepRelease, Once: true, Do: j.release, Does: fmt.Sprintf("lets link %s copy from %s to %s", j.Back.Name, newSource, oldSource)})
 }
 
-func (j *job) tailDoes(tail int) string {
-	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
+func (j *job) describeTailStep(tail int) string {
+	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	switch {
-	case j.o.Tail == TailRebuild:
-		return fmt.Sprintf("empties %s of %s, which are then copied again from %s", phrase.Count(len(j.oldTopics()), "topic"), old, now)
+	case j.choices.Tail == TailRebuild:
+		return fmt.Sprintf("empties %s of %s, which are then copied again from %s", phrase.Count(len(j.oldTopics()), "topic"), oldSource, newSource)
 	case tail == 0:
 		return "prepares the reversal; no uncopied records were found"
-	case j.o.Tail == TailForward:
-		return fmt.Sprintf("appends the uncopied records to %s, before any new ones", now)
+	case j.choices.Tail == TailForward:
+		return fmt.Sprintf("appends the uncopied records to %s, before any new ones", newSource)
 	}
-	return "leaves the uncopied records on " + old + "; groups that are past them skip them"
+	return "leaves the uncopied records on " + oldSource + "; groups that are past them skip them"
 }
 
-// turning are the lanes that the way back copies from now on.
-func (j *job) turning() []*lane {
-	return xslices.Filter(j.p.lanes, func(l *lane) bool { return l.here && j.returns(l) })
+// reversedLanes are the lanes that the way back copies from now on.
+func (j *job) reversedLanes() []*lane {
+	return xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.onNewSource && j.copiesBack(l) })
 }
 
-// mapped are the lanes whose offset maps the reverse link gets: those that it copies, and those that it has copied before and
+// mappedLanes are the lanes whose offset maps the reverse link gets: those that it copies, and those that it has copied before and
 // excludes now. What it knows of these is outdated, and would stop them or duplicate records if they were selected again.
-func (j *job) mapped() []*lane {
-	return xslices.Filter(j.p.lanes, func(l *lane) bool { return l.here && (j.returns(l) || j.outdated(l)) })
+func (j *job) mappedLanes() []*lane {
+	return xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.onNewSource && (j.copiesBack(l) || j.hasOutdatedMap(l)) })
 }
 
-func (j *job) outdated(l *lane) bool {
-	if j.back == nil || !l.found || !l.there || l.remade || j.o.Tail == TailRebuild {
+func (j *job) hasOutdatedMap(l *lane) bool {
+	if j.reverseState == nil || !l.hasState || !l.onOldSource || l.recreated || j.choices.Tail == TailRebuild {
 		return false
 	}
 	copied, _ := j.Forth.Link.Selects(l.Topic)
-	was := j.back.View.Mapped(model.Lane{Link: j.Back.Name, Topic: l.now.Topic, Partition: l.Partition})
+	was := j.reverseState.View.Mapped(model.Lane{Link: j.Back.Name, Topic: l.newPart.Topic, Partition: l.Partition})
 	return copied && was.Map != nil && was.Identity.DstTopic == l.Topic
 }
 
-// returns reports whether the reverse link copies a lane's mirror into the topic that it came from.
-func (j *job) returns(l *lane) bool {
-	ok, _ := j.Back.Selects(l.now.Topic)
-	return ok && j.Back.TargetTopic(l.now.Topic) == l.Topic
+// copiesBack reports whether the reverse link copies a lane's mirror into the topic that it came from.
+func (j *job) copiesBack(l *lane) bool {
+	ok, _ := j.Back.Selects(l.newPart.Topic)
+	return ok && j.Back.TargetTopic(l.newPart.Topic) == l.Topic
 }
 
-// misnamed returns a lane whose mirror has another name than the configuration gives it now.
-func (j *job) misnamed() (*lane, bool) {
-	for _, l := range j.p.lanes {
-		if selected, _ := j.Forth.Link.Selects(l.Topic); selected && l.here && l.now.Topic != j.Forth.Link.TargetTopic(l.Topic) {
+// misnamedLane returns a lane whose mirror has another name than the configuration gives it now.
+func (j *job) misnamedLane() (*lane, bool) {
+	for _, l := range j.observed.lanes {
+		if selected, _ := j.Forth.Link.Selects(l.Topic); selected && l.onNewSource && l.newPart.Topic != j.Forth.Link.TargetTopic(l.Topic) {
 			return l, true
 		}
 	}
 	return nil, false
 }
 
-// misdirected returns a lane whose mirror the reverse link would copy into another topic than it came from.
-func (j *job) misdirected() (*lane, bool) {
-	for _, l := range j.p.lanes {
+// misdirectedLane returns a lane whose mirror the reverse link would copy into another topic than it came from.
+func (j *job) misdirectedLane() (*lane, bool) {
+	for _, l := range j.observed.lanes {
 		forth, _ := j.Forth.Link.Selects(l.Topic)
-		if back, _ := j.Back.Selects(l.now.Topic); forth && back && l.found && l.here && !j.returns(l) && len(j.Forth.Link.Topics.Renames) > 0 {
+		if back, _ := j.Back.Selects(l.newPart.Topic); forth && back && l.hasState && l.onNewSource && !j.copiesBack(l) && len(j.Forth.Link.Topics.Renames) > 0 {
 			return l, true
 		}
 	}
 	return nil, false
 }
 
-// tail counts the offsets that never arrived.
-func (j *job) tail() (n int) {
-	for _, l := range j.p.lanes {
-		n += int(l.tail())
+// tailOffsets counts the offsets that never arrived.
+func (j *job) tailOffsets() (n int) {
+	for _, l := range j.observed.lanes {
+		n += int(l.tailOffsets())
 	}
 	return n
 }
 
 func (j *job) tailTopics() []string {
-	lanes := xslices.Filter(j.p.lanes, func(l *lane) bool { return l.tail() > 0 })
+	lanes := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.tailOffsets() > 0 })
 	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
 }
 
 // oldTopics are the topics that the old source still has of those that are turned round.
 func (j *job) oldTopics() []string {
-	lanes := xslices.Filter(j.turning(), func(l *lane) bool { return l.there })
+	lanes := xslices.Filter(j.reversedLanes(), func(l *lane) bool { return l.onOldSource })
 	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
 }
 
@@ -135,8 +135,8 @@ func (j *job) oldTopics() []string {
 func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	unfit, notes := j.checkTailTopic(ctx)
 	needs := j.checkNeeds(ctx)
-	because := append(j.judge(ctx), slices.Concat(unfit, needs.because)...)
-	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.o, At: j.p.at.UTC(), Safe: "yes", Because: because,
+	because := append(j.blockers(ctx), slices.Concat(unfit, needs.blockers)...)
+	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, At: j.observed.at.UTC(), Safe: "yes", Because: because,
 		Notes: slices.Concat(j.notes(), notes, needs.notes), Steps: failover.Steps(j.actions()), RPO: j.risks(ctx)}
 	if len(because) > 0 {
 		plan.Safe = "no"
@@ -144,62 +144,62 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	return withFindings(plan, needs.others)
 }
 
-// judge lists why a failback is not possible, or not safe, now.
-func (j *job) judge(ctx context.Context) []string {
+// blockers lists why a failback is not possible, or not safe, now.
+func (j *job) blockers(ctx context.Context) []string {
 	link, out := j.Forth.Link.Name, []string{}
 	if run, ok := j.Forth.Journal.Open(); ok && run.State != model.RunPartly { // lanes that it left open are named below
 		out = append(out, fmt.Sprintf("%s %s of link %s is %s: lockstep %s resume %s finishes it", run.Plan.Kind, run.ID, link, run.State, run.Plan.Kind.Command(), link))
 	}
 	switch {
-	case j.p.run == "" && !j.p.partly:
+	case j.observed.failoverID == "" && !j.observed.onlyWaves:
 		return append(out, fmt.Sprintf("link %s was not failed over: cluster %s is still its target", link, j.Forth.Dst.Name()))
-	case j.p.partly:
-		return append(out, j.onlyWaves(j.Forth.WaveTopics()))
+	case j.observed.onlyWaves:
+		return append(out, j.wavesRefusal(j.Forth.WaveTopics()))
 	}
-	if run, ok := j.left(); ok {
+	if run, ok := j.laterReverseFailover(); ok {
 		return append(out, fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s: lockstep failback run %[3]s makes cluster %s its standby",
 			j.Forth.Src.Name(), run, j.Back.Name, j.Forth.Dst.Name()))
 	}
-	if j.back != nil && j.copies() {
+	if j.reverseState != nil && j.reverseIsCopying() {
 		out = append(out, fmt.Sprintf("link %s is still copying: no failover has stopped it", j.Back.Name))
 	}
-	if l, ok := j.misnamed(); ok {
+	if l, ok := j.misnamedLane(); ok {
 		out = append(out, fmt.Sprintf("link %s copied topic %s to %s, but the configuration now names it %s: restore the former %s",
-			link, l.Topic, l.now.Topic, j.Forth.Link.TargetTopic(l.Topic), j.Forth.Link.RenameKey()))
-	} else if l, ok := j.misdirected(); ok {
+			link, l.Topic, l.newPart.Topic, j.Forth.Link.TargetTopic(l.Topic), j.Forth.Link.RenameKey()))
+	} else if l, ok := j.misdirectedLane(); ok {
 		out = append(out, fmt.Sprintf("link %s copied topic %s to %s, but link %s would copy that back to %s, which gets the same name: "+
-			"put {match: '%s', to: '%[3]s'} first in topics.renames of link %[1]s", link, l.Topic, l.now.Topic, j.Back.Name, j.Back.TargetTopic(l.now.Topic), regexp.QuoteMeta(l.Topic)))
+			"put {match: '%s', to: '%[3]s'} first in topics.renames of link %[1]s", link, l.Topic, l.newPart.Topic, j.Back.Name, j.Back.TargetTopic(l.newPart.Topic), regexp.QuoteMeta(l.Topic)))
 	}
-	var open, remade []string
-	for _, l := range j.p.lanes {
+	var unsettled, recreated []string
+	for _, l := range j.observed.lanes {
 		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
 		switch {
-		case l.here && (l.found && !replicator.Ended(l.state) || l.state.Fault != nil):
-			open = append(open, name)
-		case l.there && l.here && (l.remade || j.p.other) && l.End > l.start && j.o.Tail != TailRebuild:
-			remade = append(remade, name)
+		case l.onNewSource && (l.hasState && !replicator.Ended(l.state) || l.state.Fault != nil):
+			unsettled = append(unsettled, name)
+		case l.onOldSource && l.onNewSource && (l.recreated || j.observed.oldSourceReplaced) && l.End > l.oldStart && j.choices.Tail != TailRebuild:
+			recreated = append(recreated, name)
 		}
 	}
-	if len(open) > 0 {
-		out = append(out, fmt.Sprintf("the last copied offset of %s is not known (%s): lockstep failover resume %s determines it", phrase.Count(len(open), "lane"), phrase.List(open), link))
+	if len(unsettled) > 0 {
+		out = append(out, fmt.Sprintf("the last copied offset of %s is not known (%s): lockstep failover resume %s determines it", phrase.Count(len(unsettled), "lane"), phrase.List(unsettled), link))
 	}
-	if len(remade) > 0 {
+	if len(recreated) > 0 {
 		out = append(out, fmt.Sprintf("what %s holds in %s is not what was copied (%s): the topics were recreated; --tail rebuild empties them and copies them from %s",
-			j.Forth.Src.Name(), phrase.Count(len(remade), "partition"), phrase.List(remade), j.Forth.Dst.Name()))
+			j.Forth.Src.Name(), phrase.Count(len(recreated), "partition"), phrase.List(recreated), j.Forth.Dst.Name()))
 	}
-	if away := j.away(); len(away) > 0 {
-		out = append(out, fmt.Sprintf("link %s would write to %s again (%s), which were never failed back: exclude them from that link", j.Back.Name, phrase.Count(len(away), "topic"), phrase.List(away)))
+	if topics := j.neverFailedBack(); len(topics) > 0 {
+		out = append(out, fmt.Sprintf("link %s would write to %s again (%s), which were never failed back: exclude them from that link", j.Back.Name, phrase.Count(len(topics), "topic"), phrase.List(topics)))
 	}
-	return append(out, j.objections(ctx)...)
+	return append(out, j.tailBlockers(ctx)...)
 }
 
-// away are topics that the way back copied before it was failed over itself, and that this link does not lead home.
-func (j *job) away() (names []string) {
-	if j.back == nil {
+// neverFailedBack are topics that the way back copied before it was failed over itself, and that this link does not lead home.
+func (j *job) neverFailedBack() (names []string) {
+	if j.reverseState == nil {
 		return nil
 	}
-	for _, id := range j.back.View.Lanes() {
-		st, _ := j.back.View.Lane(id)
+	for _, id := range j.reverseState.View.Lanes() {
+		st, _ := j.reverseState.View.Lane(id)
 		forth, _ := j.Forth.Link.Selects(j.Back.TargetTopic(id.Topic))
 		back, _ := j.Back.Selects(id.Topic)
 		if back && !forth && replicator.Ended(st) && !slices.Contains(names, id.Topic) {
@@ -209,26 +209,26 @@ func (j *job) away() (names []string) {
 	return names
 }
 
-// copies reports whether the way back is in force: it has copied, and nothing has ended it.
-func (j *job) copies() bool {
-	stops := j.back.View.Stops()
-	return len(j.back.View.Lanes()) > 0 && !slices.ContainsFunc(stops, inForce)
+// reverseIsCopying reports whether the way back is in force: it has copied, and nothing has ended it.
+func (j *job) reverseIsCopying() bool {
+	stops := j.reverseState.View.Stops()
+	return len(j.reverseState.View.Lanes()) > 0 && !slices.ContainsFunc(stops, isActive)
 }
 
-// left returns the failover by which applications left what this link had led them to; false while they are there. The old source is
+// laterReverseFailover returns the failover by which applications left what this link had led them to; false while they are there. The old source is
 // the live cluster then, and must not be made a standby.
-func (j *job) left() (run string, ok bool) {
-	if j.back == nil {
+func (j *job) laterReverseFailover() (run string, ok bool) {
+	if j.reverseState == nil {
 		return "", false
 	}
-	var here time.Time
+	var failedOverAt time.Time
 	for _, s := range j.Forth.View.Stops() {
-		if inForce(s) && s.ID != BirthStop && s.At.After(here) {
-			here = s.At
+		if isActive(s) && s.ID != BirthStop && s.At.After(failedOverAt) {
+			failedOverAt = s.At
 		}
 	}
-	for _, s := range j.back.View.Stops() {
-		if inForce(s) && s.ID != BirthStop && s.At.After(here) {
+	for _, s := range j.reverseState.View.Stops() {
+		if isActive(s) && s.ID != BirthStop && s.At.After(failedOverAt) {
 			run, ok = s.ID, true
 		}
 	}
@@ -237,13 +237,13 @@ func (j *job) left() (run string, ok bool) {
 
 // notes tell what somebody has to know who goes ahead, and what does not speak against it.
 func (j *job) notes() (out []string) {
-	var gone, lost, left []string
-	for _, l := range j.p.lanes {
+	var gone, lost, unselected []string
+	for _, l := range j.observed.lanes {
 		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
 		switch {
-		case l.here && !j.returns(l):
-			left = append(left, name)
-		case l.here && !l.there:
+		case l.onNewSource && !j.copiesBack(l):
+			unselected = append(unselected, name)
+		case l.onNewSource && !l.onOldSource:
 			gone = append(gone, name)
 		case l.Lost && !l.truncated():
 			lost = append(lost, name)
@@ -256,10 +256,10 @@ func (j *job) notes() (out []string) {
 	if len(lost) > 0 {
 		out = append(out, fmt.Sprintf("cluster %s came back without records that had been copied, in %s (%s): they are copied back", old, phrase.Count(len(lost), "partition"), phrase.List(lost)))
 	}
-	if len(left) > 0 {
-		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(left), "partition"), phrase.List(left)))
+	if len(unselected) > 0 {
+		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(unselected), "partition"), phrase.List(unselected)))
 	}
-	if names := j.p.unnamed; len(names) > 0 {
+	if names := j.observed.unprefixedTopics; len(names) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not copy %s of cluster %s (%s): it copies only names such as %s", j.Back.Name,
 			phrase.Count(len(names), "topic"), j.Forth.Dst.Name(), phrase.List(names), j.Forth.Link.TargetTopic(names[0])))
 	}
@@ -268,22 +268,22 @@ func (j *job) notes() (out []string) {
 
 // risks sums up, topic by topic, what never arrived.
 func (j *job) risks(ctx context.Context) []model.TopicRisk {
-	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
-	behind := xslices.Filter(j.p.lanes, func(l *lane) bool { return l.tail() > 0 })
-	stable := j.Forth.Src.ListOffsets(ctx, xslices.Map(behind, func(l *lane) kafka.Part { return l.old }), kafka.AtEnd, true)
-	frozen, endSeen := j.frozen(), j.endsSeen()
+	withTail := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.tailOffsets() > 0 })
+	stable := j.Forth.Src.ListOffsets(ctx, xslices.Map(withTail, func(l *lane) kafka.Part { return l.oldPart }), kafka.AtEnd, true)
+	frozen, endSeen := j.cursorsAtFailover(), j.topicsWithKnownEnds()
 	out := []model.TopicRisk{}
-	for _, l := range j.p.lanes {
+	for _, l := range j.observed.lanes {
 		if n := len(out); n == 0 || out[n-1].Topic != l.Topic {
-			out = append(out, model.TopicRisk{Topic: l.Topic, Records: new(int64), AsOf: j.p.at.UTC()})
+			out = append(out, model.TopicRisk{Topic: l.Topic, Records: new(int64), AsOf: j.observed.at.UTC()})
 		}
-		log := logscan.Log{Cluster: j.Forth.Src, Part: l.old, Isolation: logscan.IsolationOf(j.Forth.Link.Isolation != "read_uncommitted")}
-		from := l.End - l.tail()
-		decided := min(max(from, stable[l.old].Offset), l.End) // a read would wait at an open transaction, whose offsets count as records
+		log := logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart, Isolation: logscan.IsolationOf(j.Forth.Link.Isolation != "read_uncommitted")}
+		from := l.End - l.tailOffsets()
+		decided := min(max(from, stable[l.oldPart].Offset), l.End) // a read would wait at an open transaction, whose offsets count as records
 		*out[len(out)-1].Records += log.Count(ctx, from, decided) + l.End - decided
-		logGone := l.found && (!l.there || l.remade)
-		if l.tailDeleted(frozen[l.Lane].Readable) || j.returns(l) && (l.mirrorLost() || logGone && !endSeen[l.Topic]) {
+		logGone := l.hasState && (!l.onOldSource || l.recreated)
+		if l.tailDeleted(frozen[l.Lane].Readable) || j.copiesBack(l) && (l.mirrorLost() || logGone && !endSeen[l.Topic]) {
 			out[len(out)-1].AtLeast = true
 		}
 	}

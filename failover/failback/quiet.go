@@ -16,37 +16,37 @@ import (
 )
 
 const (
-	// quietWithin bounds waiting for the old source to be at rest.
-	quietWithin = 5 * time.Minute
-	watchEvery  = 300 * time.Millisecond
+	// quietTimeout bounds waiting for the old source to be at rest.
+	quietTimeout = 5 * time.Minute
+	pollInterval = 300 * time.Millisecond
 )
 
-// quiet waits until nobody writes to the old source any more and no transaction is open there, and then notes where it stands.
-func (j *job) quiet(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	began, still := time.Now(), time.Now()
-	var last map[kafka.Part]int64
-	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", failover.QuietFor(j.o), j.Forth.Src.Name()))
+// awaitQuiet waits until nobody writes to the old source any more and no transaction is open there, and then notes where it stands.
+func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	began, quietSince := time.Now(), time.Now()
+	var lastEnds map[kafka.Part]int64
+	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", failover.QuietFor(j.choices), j.Forth.Src.Name()))
 	defer wait.End(ctx)
-	for why, poll := "", pause.NewPoll(watchEvery); ; {
-		now, open, err := j.oldEnds(ctx)
+	for why, poll := "", pause.NewPoll(pollInterval); ; {
+		ends, open, err := j.listOldEnds(ctx)
 		switch {
 		case err != nil:
-			last, still, why = nil, time.Now(), err.Error()
+			lastEnds, quietSince, why = nil, time.Now(), err.Error()
 		case open != "":
-			last, still, why = now, time.Now(), "a transaction is open in "+open
-		case last != nil && time.Since(still) >= failover.QuietFor(j.o):
-			return j.rest(ctx, run)
+			lastEnds, quietSince, why = ends, time.Now(), "a transaction is open in "+open
+		case lastEnds != nil && time.Since(quietSince) >= failover.QuietFor(j.choices):
+			return j.storeDivergences(ctx, run)
 		}
-		for p, end := range now {
-			if was, ok := last[p]; ok && was != end {
-				still, why = time.Now(), fmt.Sprintf("%s went from %d to %d", p, was, end)
+		for p, end := range ends {
+			if was, ok := lastEnds[p]; ok && was != end {
+				quietSince, why = time.Now(), fmt.Sprintf("%s went from %d to %d", p, was, end)
 			}
 		}
-		if now != nil {
-			last = now
+		if ends != nil {
+			lastEnds = ends
 		}
 		wait.Because(why)
-		if late := time.Since(began) > max(quietWithin, 2*failover.QuietFor(j.o)); late && err != nil {
+		if late := time.Since(began) > max(quietTimeout, 2*failover.QuietFor(j.choices)); late && err != nil {
 			return failover.Result{}, fmt.Errorf("%w; resume once cluster %s responds", err, j.Forth.Src.Name())
 		} else if late {
 			return failover.Result{}, fmt.Errorf("cluster %s still receives writes: %s; stop its producers, then resume", j.Forth.Src.Name(), why)
@@ -57,25 +57,25 @@ func (j *job) quiet(ctx context.Context, run *model.FailoverRun) (failover.Resul
 	}
 }
 
-// rest notes where the lanes stand now.
-func (j *job) rest(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := j.measure(ctx, j.p.lanes); err != nil {
+// storeDivergences notes where the lanes stand now.
+func (j *job) storeDivergences(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if err := j.measureLanes(ctx, j.observed.lanes); err != nil {
 		return failover.Result{}, err
 	}
-	if why := j.objections(ctx); len(why) > 0 { // the tail may have come since the plan
+	if why := j.tailBlockers(ctx); len(why) > 0 { // the tail may have come since the plan
 		return failover.Result{}, errors.New(why[0])
 	}
-	stands := xslices.Map(j.p.lanes, func(l *lane) stand { return l.stand })
+	divergences := xslices.Map(j.observed.lanes, func(l *lane) divergence { return l.divergence })
 	run.Plan.RPO = j.risks(ctx)
-	return failover.Result{Detail: "no writes for " + failover.QuietFor(j.o).String()}, failover.KeepAll(ctx, j.hold, keptStands, stands)
+	return failover.Result{Detail: "no writes for " + failover.QuietFor(j.choices).String()}, failover.KeepAll(ctx, j.hold, keptDivergences, divergences)
 }
 
-// oldEnds asks the old source for the ends of its logs, and names a partition in which a transaction is open.
-func (j *job) oldEnds(ctx context.Context) (ends map[kafka.Part]int64, open string, err error) {
+// listOldEnds asks the old source for the ends of its logs, and names a partition in which a transaction is open.
+func (j *job) listOldEnds(ctx context.Context) (ends map[kafka.Part]int64, open string, err error) {
 	var parts []kafka.Part
-	for _, l := range j.p.lanes {
-		if l.there {
-			parts = append(parts, l.old)
+	for _, l := range j.observed.lanes {
+		if l.onOldSource {
+			parts = append(parts, l.oldPart)
 		}
 	}
 	ends = make(map[kafka.Part]int64, len(parts))

@@ -44,8 +44,8 @@ func withoutDenied(c *kafka.Cluster, p checkpoint.Picture, err error) (denied []
 
 // findSinks lets the reverse link select the groups of Kafka Connect's sinks, as it will when it runs.
 func (j *job) findSinks(ctx context.Context) {
-	if j.back != nil {
-		j.Back = j.back.Sinks.Apply(j.Back)
+	if j.reverseState != nil {
+		j.Back = j.reverseState.Sinks.Apply(j.Back)
 	}
 	j.sinks, j.unsearched = connect.Search(ctx, j.Forth.Dst, j.Back)
 	j.Back = j.sinks.Apply(j.Back)
@@ -59,8 +59,8 @@ func (j *job) checkSinks(f *findings) {
 	}
 }
 
-// oldGroups reads the old source's groups that the reverse link would commit to.
-func (j *job) oldGroups(ctx context.Context) (checkpoint.Picture, error) {
+// readOldGroups reads the old source's groups that the reverse link would commit to.
+func (j *job) readOldGroups(ctx context.Context) (checkpoint.Picture, error) {
 	filter, err := j.Back.Groups.Filter()
 	if err != nil {
 		return checkpoint.Picture{}, err
@@ -73,23 +73,23 @@ func (j *job) oldGroups(ctx context.Context) (checkpoint.Picture, error) {
 	return p, err
 }
 
-// syncedGroups reads the groups that the reverse link selects, on the new source and on the old one.
-func (j *job) syncedGroups(ctx context.Context) (now, old checkpoint.Picture, denied []deniedGroup, err error) {
+// readGroups reads the groups that the reverse link selects, on the new source and on the old one.
+func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.Picture, denied []deniedGroup, err error) {
 	filter, err := j.Back.Groups.Filter()
 	if err != nil {
-		return now, old, nil, err
+		return newGroups, oldGroups, nil, err
 	}
-	now, err = checkpoint.Observe(ctx, j.Forth.Dst, func(group string) bool { return filter.Excludes(group) == "" })
-	if denied, err = withoutDenied(j.Forth.Dst, now, err); err != nil {
-		return now, old, nil, err
+	newGroups, err = checkpoint.Observe(ctx, j.Forth.Dst, func(group string) bool { return filter.Excludes(group) == "" })
+	if denied, err = withoutDenied(j.Forth.Dst, newGroups, err); err != nil {
+		return newGroups, oldGroups, nil, err
 	}
 	var names []string
-	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
+	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
 		names = append(names, filter.Target(name))
 	}
-	old = reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // a rebuilt cluster has no coordinator yet
-	more, err := withoutDenied(j.Forth.Src, old, nil)
-	return now, old, append(denied, more...), err
+	oldGroups = reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // a rebuilt cluster has no coordinator yet
+	more, err := withoutDenied(j.Forth.Src, oldGroups, nil)
+	return newGroups, oldGroups, append(denied, more...), err
 }
 
 // checkGroups reads what the run will read. A group that it would skip is a reason against it only if the link has synced that group.
@@ -102,37 +102,37 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	}
 	j.checkSinks(f)
 	filter, filterErr := j.Back.Groups.Filter()
-	now, old, denied, err := j.settledGroups(ctx)
+	newGroups, oldGroups, denied, err := j.readGroupsWithRetry(ctx)
 	if err = cmp.Or(filterErr, err); err != nil {
 		f.unchecked(err) // the positions step reads them too, while the run can be aborted
 		return
 	}
-	if j.back == nil || !j.copies() { // otherwise the reverse link has moved the offsets on
-		j.checkMembers(f, j.blockedGroups(filter, now, old))
-		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, now, denied))
+	if j.reverseState == nil || !j.reverseIsCopying() { // otherwise the reverse link has moved the offsets on
+		j.checkMembers(f, j.blockedGroups(filter, newGroups, oldGroups))
+		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, newGroups, denied))
 		j.checkLaterCommits(ctx, f)
 	}
 	synced := j.Forth.Bases.All() // by the old source's names
-	var committed, ours, others []string
-	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
+	var committed, deniedSynced, deniedOthers []string
+	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
 		if oldName := filter.Target(name); len(synced[oldName]) > 0 {
 			committed = append(committed, oldName)
 		}
 	}
-	f.recommend(ctx, j.Forth.Src, "link "+j.Back.Name+" cannot commit their offsets", on(grants.Group, committed, StepGroups, grants.Read)...)
+	f.recommend(ctx, j.Forth.Src, "link "+j.Back.Name+" cannot commit their offsets", grantsOn(grants.Group, committed, StepGroups, grants.Read)...)
 	for _, g := range denied {
 		if len(synced[j.oldName(g, filter)]) > 0 {
-			ours = append(ours, g.name+" on "+g.cluster)
+			deniedSynced = append(deniedSynced, g.name+" on "+g.cluster)
 		} else {
-			others = append(others, g.name+" on "+g.cluster)
+			deniedOthers = append(deniedOthers, g.name+" on "+g.cluster)
 		}
 	}
 	remedy := "grant DESCRIBE, or add to groups.exclude of link " + j.Back.Name
-	if len(ours) > 0 {
-		f.fail(fmt.Errorf("%s that link %s synced may not be described, and would be skipped (%s): %s", phrase.Count(len(ours), "group"), j.Forth.Link.Name, phrase.List(ours), remedy))
+	if len(deniedSynced) > 0 {
+		f.fail(fmt.Errorf("%s that link %s synced may not be described, and would be skipped (%s): %s", phrase.Count(len(deniedSynced), "group"), j.Forth.Link.Name, phrase.List(deniedSynced), remedy))
 	}
-	if len(others) > 0 {
-		f.notes = append(f.notes, fmt.Sprintf("%s may not be described, and will be skipped (%s): %s", phrase.Count(len(others), "group"), phrase.List(others), remedy))
+	if len(deniedOthers) > 0 {
+		f.notes = append(f.notes, fmt.Sprintf("%s may not be described, and will be skipped (%s): %s", phrase.Count(len(deniedOthers), "group"), phrase.List(deniedOthers), remedy))
 	}
 }
 
@@ -152,11 +152,11 @@ func (j *job) oldName(g deniedGroup, filter checkpoint.Filter) string {
 	return g.name
 }
 
-// settledGroups repeats syncedGroups for a few seconds while coordinators move, as in a rolling restart.
-func (j *job) settledGroups(ctx context.Context) (now, old checkpoint.Picture, denied []deniedGroup, err error) {
-	now, old, denied, err = j.syncedGroups(ctx)
-	for until := time.Now().Add(grace.Period); checkpoint.IsMoving(err) && time.Now().Before(until) && pause.For(ctx, watchEvery); {
-		now, old, denied, err = j.syncedGroups(ctx)
+// readGroupsWithRetry repeats readGroups for a few seconds while coordinators move, as in a rolling restart.
+func (j *job) readGroupsWithRetry(ctx context.Context) (newGroups, oldGroups checkpoint.Picture, denied []deniedGroup, err error) {
+	newGroups, oldGroups, denied, err = j.readGroups(ctx)
+	for until := time.Now().Add(grace.Period); checkpoint.IsMoving(err) && time.Now().Before(until) && pause.For(ctx, pollInterval); {
+		newGroups, oldGroups, denied, err = j.readGroups(ctx)
 	}
-	return now, old, denied, err
+	return newGroups, oldGroups, denied, err
 }

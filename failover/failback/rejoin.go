@@ -28,10 +28,10 @@ import (
 
 // makeTopics makes the topics, and those that somebody has made since as they were.
 func (r *restorer) makeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := r.loosen(ctx, run); err != nil {
+	if err := r.suspendRetention(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
-	meta, err := r.Forth.Src.Metadata(ctx, r.o.Topics...)
+	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	if err != nil {
 		return failover.Result{}, fmt.Errorf("describe the topics of cluster %s: %w", r.Forth.Src.Name(), err)
 	}
@@ -40,12 +40,12 @@ func (r *restorer) makeTopics(ctx context.Context, run *model.FailoverRun) (fail
 			return failover.Result{}, fmt.Errorf("create topic %s on cluster %s: %w", t.name, r.Forth.Src.Name(), err)
 		}
 	}
-	return failover.Result{Detail: phrase.Count(len(r.topics), "topic")}, r.led(ctx)
+	return failover.Result{Detail: phrase.Count(len(r.topics), "topic")}, r.awaitTopicLeaders(ctx)
 }
 
-func (r *restorer) makeTopic(ctx context.Context, t restored, liveBrokers int) error {
-	if t.copy.Err != nil {
-		return fmt.Errorf("describe the topic's mirror: %w", t.copy.Err)
+func (r *restorer) makeTopic(ctx context.Context, t restoredTopic, liveBrokers int) error {
+	if t.mirror.Err != nil {
+		return fmt.Errorf("describe the topic's mirror: %w", t.mirror.Err)
 	}
 	topic, err := r.create(ctx, false, t, liveBrokers)
 	if !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -55,17 +55,17 @@ func (r *restorer) makeTopic(ctx context.Context, t restored, liveBrokers int) e
 	if err = cmp.Or(err, grown.Failed().Err); err != nil && !errors.Is(err, kerr.InvalidPartitions) { // it has as many, or more
 		return err
 	}
-	return alterTopics(ctx, r.Forth.Src, setting(topic.Configs), t.name)
+	return alterTopics(ctx, r.Forth.Src, setConfigs(topic.Configs), t.name)
 }
 
 // create creates a topic as it was, or with validateOnly checks that it could.
-func (r *restorer) create(ctx context.Context, validateOnly bool, t restored, liveBrokers int) (kafka.Fitted, error) {
+func (r *restorer) create(ctx context.Context, validateOnly bool, t restoredTopic, liveBrokers int) (kafka.Fitted, error) {
 	known := r.Forth.Settings(t.name)
-	settings := make(map[string]string, len(known))
-	maps.Copy(settings, known)
-	maps.Copy(settings, whole(known))
-	parts := int32(len(t.copy.Parts))
-	replicas := len(t.copy.Parts[0].Replicas)
+	topicConfigs := make(map[string]string, len(known))
+	maps.Copy(topicConfigs, known)
+	maps.Copy(topicConfigs, keepAllConfigs(known))
+	parts := int32(len(t.mirror.Parts))
+	replicas := len(t.mirror.Parts[0].Replicas)
 	if insync, err := strconv.Atoi(known["min.insync.replicas"]); err == nil {
 		replicas = max(replicas, insync) // fewer would take no records
 	}
@@ -74,8 +74,8 @@ func (r *restorer) create(ctx context.Context, validateOnly bool, t restored, li
 		return kafka.Fitted{}, err
 	}
 	// The configs are those that this cluster had, so only the replication factor, which is a guess, may change.
-	return r.Forth.Src.CreateFitted(ctx, validateOnly, kafka.TopicSpec{Required: slices.Collect(maps.Keys(settings)),
-		NewTopic: kafka.NewTopic{Name: t.name, Partitions: parts, Replication: int16(replicas), Configs: settings}})
+	return r.Forth.Src.CreateFitted(ctx, validateOnly, kafka.TopicSpec{Required: slices.Collect(maps.Keys(topicConfigs)),
+		NewTopic: kafka.NewTopic{Name: t.name, Partitions: parts, Replication: int16(replicas), Configs: topicConfigs}})
 }
 
 // controllerTimeout is how long a controller may take to create partitions.
@@ -88,8 +88,8 @@ func alterTopics(ctx context.Context, c *kafka.Cluster, configs map[string]*stri
 	return cmp.Or(err, results.Failed().Explained())
 }
 
-// setting returns the change that sets configs to values.
-func setting(values map[string]string) map[string]*string {
+// setConfigs returns the change that sets configs to values.
+func setConfigs(values map[string]string) map[string]*string {
 	change := make(map[string]*string, len(values))
 	for key, value := range values {
 		change[key] = &value
@@ -97,9 +97,9 @@ func setting(values map[string]string) map[string]*string {
 	return change
 }
 
-// permissions gives the new topics what their copies' permissions tell of them. Brokers keep those of a deleted topic, but whoever
+// restoreACLs gives the new topics what their copies' permissions tell of them. Brokers keep those of a deleted topic, but whoever
 // deleted it may have removed them too.
-func (r *restorer) permissions(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
+func (r *restorer) restoreACLs(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
 	part, names := r.aclPart()
 	if part == nil {
 		return failover.Result{Detail: phrase.Count(0, "ACL"), Skipped: true}, nil
@@ -112,7 +112,7 @@ func (r *restorer) permissions(ctx context.Context, _ *model.FailoverRun) (failo
 func (r *restorer) aclPart() (*acl.Part, map[string]string) {
 	names := make(map[string]string, len(r.topics))
 	for _, t := range r.topics {
-		names[t.copy.Name] = t.name
+		names[t.mirror.Name] = t.name
 	}
 	for _, part := range r.Forth.Parts {
 		if p, ok := part.(*acl.Part); ok {
@@ -122,10 +122,10 @@ func (r *restorer) aclPart() (*acl.Part, map[string]string) {
 	return nil, names
 }
 
-// led waits until every partition's leader answers: it refuses records before.
-func (r *restorer) led(ctx context.Context) error {
+// awaitTopicLeaders waits until every partition's leader answers: it refuses records before.
+func (r *restorer) awaitTopicLeaders(ctx context.Context) error {
 	return awaitLeaders(ctx, r.Forth.Src, func() error {
-		lanes, err := r.lanes(ctx)
+		lanes, err := r.listRanges(ctx)
 		var parts []kafka.Part
 		for _, m := range lanes {
 			parts = append(parts, m.to)
@@ -137,16 +137,16 @@ func (r *restorer) led(ctx context.Context) error {
 	})
 }
 
-// leadersWithin bounds waiting for the leaders of new topics.
-const leadersWithin = 30 * time.Second
+// leadersTimeout bounds waiting for the leaders of new topics.
+const leadersTimeout = 30 * time.Second
 
 // awaitLeaders repeats a request to the leaders of new topics until it succeeds.
 func awaitLeaders(ctx context.Context, c *kafka.Cluster, request func() error) error {
 	wait := waiting.Begin(ctx, "the leaders of new topics on cluster "+c.Name(), nil)
 	defer wait.End(ctx)
-	for began, poll := time.Now(), pause.NewPoll(watchEvery); ; {
+	for began, poll := time.Now(), pause.NewPoll(pollInterval); ; {
 		err := request()
-		if err == nil || time.Since(began) > leadersWithin {
+		if err == nil || time.Since(began) > leadersTimeout {
 			return err
 		}
 		if wait.Because(err.Error()); !poll.Wait(ctx, err) {
@@ -155,109 +155,109 @@ func awaitLeaders(ctx context.Context, c *kafka.Cluster, request func() error) e
 	}
 }
 
-// joint is how the new partition and its copy belong together.
-type joint struct {
-	moved
-	producers []int64
-	spans     []model.Span // from the source to the target
-	start     int64        // of the source's log
-	alone     int64        // up to where the source holds nothing but those records
+// restoredPartition is how the new partition and its copy belong together.
+type restoredPartition struct {
+	appendRange
+	producers    []int64
+	spans        []model.Span // from the source to the target
+	srcStart     int64        // of the source's log
+	firstForeign int64        // up to where the source holds nothing but those records
 }
 
-// behind is where the records end on the source.
-func (j *joint) behind() int64 {
-	if len(j.spans) == 0 {
-		return j.start
+// restoredEnd is where the records end on the source.
+func (p *restoredPartition) restoredEnd() int64 {
+	if len(p.spans) == 0 {
+		return p.srcStart
 	}
-	last := j.spans[len(j.spans)-1]
+	last := p.spans[len(p.spans)-1]
 	return last.Src + last.N
 }
 
-// joinsOf finds out where the copied records stand.
-func (r *restorer) joinsOf(ctx context.Context, run *model.FailoverRun) error {
-	if r.joins != nil {
+// mapPartitions finds out where the copied records stand.
+func (r *restorer) mapPartitions(ctx context.Context, run *model.FailoverRun) error {
+	if r.partitions != nil {
 		return nil
 	}
-	lanes, err := r.lanes(ctx)
+	lanes, err := r.listRanges(ctx)
 	if err != nil {
 		return err
 	}
 	a := r.appender(run)
-	tries, err := a.tries()
+	attempts, err := a.attempts()
 	if err != nil {
 		return err
 	}
-	joins := make(map[model.Lane]*joint, len(lanes))
+	partitions := make(map[model.Lane]*restoredPartition, len(lanes))
 	for id, m := range lanes {
-		j := &joint{moved: m}
-		for _, t := range tries {
-			j.producers = append(j.producers, t.Producer)
+		p := &restoredPartition{appendRange: m}
+		for _, t := range attempts {
+			p.producers = append(p.producers, t.Producer)
 		}
-		if err := r.stranger(ctx, j); err != nil {
+		if err := r.findFirstForeign(ctx, p); err != nil {
 			return err
 		}
-		there, err := a.standing(ctx, m, tries)
+		appended, err := a.findAppended(ctx, m, attempts)
 		if err != nil {
 			return err
 		}
-		j.spans, err = a.joined(ctx, m, there)
+		p.spans, err = a.mapAppended(ctx, m, appended)
 		if err != nil {
 			return err
 		}
-		joins[id] = j
+		partitions[id] = p
 	}
-	r.joins = joins
+	r.partitions = partitions
 	return nil
 }
 
-// stranger finds the first record in the new partition that somebody else wrote.
-func (r *restorer) stranger(ctx context.Context, j *joint) error {
-	begin := r.Forth.Src.ListOffsets(ctx, []kafka.Part{j.to}, kafka.AtStart, false)[j.to]
-	end := r.Forth.Src.ListOffsets(ctx, []kafka.Part{j.to}, kafka.AtEnd, false)[j.to]
+// findFirstForeign finds the first record in the new partition that somebody else wrote.
+func (r *restorer) findFirstForeign(ctx context.Context, p *restoredPartition) error {
+	begin := r.Forth.Src.ListOffsets(ctx, []kafka.Part{p.to}, kafka.AtStart, false)[p.to]
+	end := r.Forth.Src.ListOffsets(ctx, []kafka.Part{p.to}, kafka.AtEnd, false)[p.to]
 	if err := cmp.Or(begin.Err, end.Err); err != nil {
 		return err
 	}
-	j.start = begin.Offset // somebody who made the topic again may have deleted records
-	j.alone = end.Offset
-	for h, err := range replicator.Headers(ctx, r.Forth.Src, j.to, j.start, end.Offset) {
+	p.srcStart = begin.Offset // somebody who made the topic again may have deleted records
+	p.firstForeign = end.Offset
+	for h, err := range replicator.Headers(ctx, r.Forth.Src, p.to, p.srcStart, end.Offset) {
 		if err != nil {
 			return err
 		}
-		if !h.Control() && !slices.Contains(j.producers, h.PID) {
-			j.alone = h.BaseOffset
+		if !h.Control() && !slices.Contains(p.producers, h.PID) {
+			p.firstForeign = h.BaseOffset
 			return nil
 		}
 	}
 	return nil
 }
 
-// back is the way from the target to the source.
-func (j *joint) back() (*offsetsync.Map, error) {
-	m := offsetsync.NewMap(j.first, 0)
-	for _, s := range j.spans {
+// mirrorToSource is the way from the target to the source.
+func (p *restoredPartition) mirrorToSource() (*offsetsync.Map, error) {
+	m := offsetsync.NewMap(p.first, 0)
+	for _, s := range p.spans {
 		if err := m.Append(model.Span{Src: s.Dst, Dst: s.Src, N: s.N}); err != nil {
 			return nil, err
 		}
 	}
-	return m, m.SetEnd(j.end, max(j.alone, j.behind()))
+	return m, m.SetEnd(p.end, max(p.firstForeign, p.restoredEnd()))
 }
 
-// join tells the link where every record stands. What somebody else has written to the new topic is copied from its beginning.
-func (r *restorer) join(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	r.joins = nil
-	if err := r.joinsOf(ctx, run); err != nil {
+// storeOffsetMaps tells the link where every record stands. What somebody else has written to the new topic is copied from its beginning.
+func (r *restorer) storeOffsetMaps(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	r.partitions = nil
+	if err := r.mapPartitions(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
 	var lanes []offsetsync.Turned
-	for id, j := range r.joins {
-		t := offsetsync.Turned{Lane: id, Identity: model.Identity{DstTopic: j.from.Topic, Src: j.to.ID, Dst: j.from.ID}, At: model.Cursor{Src: j.alone, Dst: j.end}}
-		t.Recreated = j.to.ID.IsZero() || r.Forth.View.Mapped(id).Identity.Src.IsZero()
+	for id, p := range r.partitions {
+		t := offsetsync.Turned{Lane: id, Identity: model.Identity{DstTopic: p.from.Topic, Src: p.to.ID, Dst: p.from.ID}, At: model.Cursor{Src: p.firstForeign, Dst: p.end}}
+		t.Recreated = p.to.ID.IsZero() || r.Forth.View.Mapped(id).Identity.Src.IsZero()
 		var err error
-		if j.alone >= j.behind() {
-			t.Forth, err = j.back()
+		if p.firstForeign >= p.restoredEnd() {
+			t.Forth, err = p.mirrorToSource()
 		} else {
-			t.At.Src = j.start
-			t.Prior, err = offsetsync.NewPrior(j.producers, j.start, j.spans)
+			t.At.Src = p.srcStart
+			t.Prior, err = offsetsync.NewPrior(p.producers, p.srcStart, p.spans)
 		}
 		if err != nil {
 			return failover.Result{}, fmt.Errorf("join %s/%d: %w", id.Topic, id.Partition, err)
@@ -272,35 +272,35 @@ func (r *restorer) join(ctx context.Context, run *model.FailoverRun) (failover.R
 	return failover.Result{Detail: phrase.Count(len(lanes), "lane")}, r.Forth.Store.Turn(ctx, t, lanes)
 }
 
-// positions returns where groups stood in the topics, as the link followed them, and the groups that have members on the source.
-func (r *restorer) positions(ctx context.Context) (rows []checkpoint.Row, active []string, err error) {
-	of := make(map[string]map[checkpoint.Key]checkpoint.Base)
+// syncedOffsets returns where groups stood in the topics, as the link followed them, and the groups that have members on the source.
+func (r *restorer) syncedOffsets(ctx context.Context) (rows []checkpoint.Row, active []string, err error) {
+	byGroup := make(map[string]map[checkpoint.Key]checkpoint.Base)
 	for name, bases := range r.Forth.Bases.All() {
 		for k, b := range bases {
-			if !slices.Contains(r.o.Topics, k.Topic) {
+			if !slices.Contains(r.choices.Topics, k.Topic) {
 				continue
 			}
-			if of[name] == nil {
-				of[name] = make(map[checkpoint.Key]checkpoint.Base)
+			if byGroup[name] == nil {
+				byGroup[name] = make(map[checkpoint.Key]checkpoint.Base)
 			}
-			of[name][k] = b
+			byGroup[name][k] = b
 		}
 	}
-	if len(of) == 0 {
+	if len(byGroup) == 0 {
 		return nil, nil, nil
 	}
-	names := slices.Sorted(maps.Keys(of))
-	now := reset.Cluster{C: r.Forth.Src}.Reread(ctx, names)
+	names := slices.Sorted(maps.Keys(byGroup))
+	current := reset.Cluster{C: r.Forth.Src}.Reread(ctx, names)
 	for _, name := range names {
-		if err := now.Failed[name]; err != nil {
+		if err := current.Failed[name]; err != nil {
 			return nil, nil, fmt.Errorf("read group %s of cluster %s: %w", name, r.Forth.Src.Name(), err)
 		}
-		g, there := now.Groups[name]
-		if there && !g.Idle() {
+		g, exists := current.Groups[name]
+		if exists && !g.Idle() {
 			active = append(active, name)
 		}
-		for _, k := range slices.SortedFunc(maps.Keys(of[name]), checkpoint.Key.Compare) {
-			row := checkpoint.Row{Group: name, DstGroup: name, Key: k, DstTopic: k.Topic, Target: -1, Base: of[name][k]}
+		for _, k := range slices.SortedFunc(maps.Keys(byGroup[name]), checkpoint.Key.Compare) {
+			row := checkpoint.Row{Group: name, DstGroup: name, Key: k, DstTopic: k.Topic, Target: -1, Base: byGroup[name][k]}
 			if c, ok := g.Offsets[k]; ok {
 				row.Target = c.Offset
 			}
@@ -310,27 +310,27 @@ func (r *restorer) positions(ctx context.Context) (rows []checkpoint.Row, active
 	return rows, active, nil
 }
 
-// groups puts groups on the source where they stood, and has the link know those positions as what it has followed already.
-func (r *restorer) groups(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := r.joinsOf(ctx, run); err != nil {
+// restoreOffsets puts groups on the source where they stood, and has the link know those positions as what it has followed already.
+func (r *restorer) restoreOffsets(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if err := r.mapPartitions(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
-	rows, active, err := r.positions(ctx)
+	rows, active, err := r.syncedOffsets(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
 	for i := range rows {
 		row := &rows[i]
-		j := r.joins[model.Lane{Link: r.Forth.Link.Name, Topic: row.Topic, Partition: row.Partition}]
-		if j == nil {
+		p := r.partitions[model.Lane{Link: r.Forth.Link.Name, Topic: row.Topic, Partition: row.Partition}]
+		if p == nil {
 			continue
 		}
-		back, err := j.back()
+		back, err := p.mirrorToSource()
 		if err != nil {
 			return failover.Result{}, err
 		}
 		// Somebody else's records were read by nobody yet.
-		row.Translated = min(back.Translate(row.Base.Next).Offset, j.alone)
+		row.Translated = min(back.Translate(row.Base.Next).Offset, p.firstForeign)
 		row.Write = true
 		row.Save = true
 		row.Base = checkpoint.Base{Source: row.Translated, Next: row.Base.Next, At: time.Now(), DstGroup: row.Base.DstGroup}

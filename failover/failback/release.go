@@ -26,7 +26,7 @@ func Withhold(ctx context.Context, view *offsetsync.View, store *offsetsync.Stor
 	return store.PutStop(ctx, offsetsync.Stop{ID: BirthStop, By: "lockstep", Reason: "it is the way back of a link that was not failed over", At: time.Now().UTC()})
 }
 
-func inForce(s offsetsync.Stop) bool { return !s.Lifted }
+func isActive(s offsetsync.Stop) bool { return !s.Lifted }
 
 // markReversed tells links in the opposite direction to stop translating offsets through the failed-over link's map. That map
 // ends at the failover, and the reverse link commits the same offsets from now on.
@@ -35,7 +35,7 @@ func (j *job) markReversed(ctx context.Context) error {
 		return nil
 	}
 	for _, s := range j.Forth.View.Stops() {
-		if s.ID != j.p.run || s.Reversed {
+		if s.ID != j.observed.failoverID || s.Reversed {
 			continue
 		}
 		s.Reversed = true
@@ -48,33 +48,33 @@ func (j *job) markReversed(ctx context.Context) error {
 
 // release lets the way back copy.
 func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := j.openBack(ctx); err != nil {
+	if err := j.openReverseState(ctx); err != nil {
 		return failover.Result{}, err
 	}
-	taken, err := j.admit(ctx)
+	unblocked, err := j.unblockWrites(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
 	if err := j.claim(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
-	details, err := j.takeOver(ctx)
+	details, err := j.applyHandover(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
 	// The one of its birth may be written by a node that starts at this moment.
-	for _, s := range append(j.back.View.Stops(), offsetsync.Stop{ID: BirthStop}) {
+	for _, s := range append(j.reverseState.View.Stops(), offsetsync.Stop{ID: BirthStop}) {
 		if s.Lifted {
 			continue
 		}
-		if err := j.back.Store.PutStop(ctx, offsetsync.Stop{ID: s.ID, At: time.Now().UTC(), Lifted: true}); err != nil {
+		if err := j.reverseState.Store.PutStop(ctx, offsetsync.Stop{ID: s.ID, At: time.Now().UTC(), Lifted: true}); err != nil {
 			return failover.Result{}, fmt.Errorf("release link %s: %w", j.Back.Name, err)
 		}
 	}
-	if len(taken) > 0 {
-		details = append(details, fmt.Sprintf("the ACL that denied writes to %s was removed, because it would block lockstep too", phrase.Count(len(taken), "topic")))
+	if len(unblocked) > 0 {
+		details = append(details, fmt.Sprintf("the ACL that denied writes to %s was removed, because it would block lockstep too", phrase.Count(len(unblocked), "topic")))
 	}
-	return failover.Result{Detail: strings.Join(details, "; ")}, j.back.View.Barrier(ctx)
+	return failover.Result{Detail: strings.Join(details, "; ")}, j.reverseState.View.Barrier(ctx)
 }
 
 // claim notes which clusters the way back joins: what appears on its source from now on is copied from its beginning. One of them may have
@@ -88,14 +88,14 @@ func (j *job) claim(ctx context.Context, run *model.FailoverRun) error {
 	if err != nil {
 		return err
 	}
-	held, ok := j.back.View.Claim()
+	held, ok := j.reverseState.View.Claim()
 	if ok && held.SourceCluster == src && held.TargetCluster == dst {
 		return nil
 	}
 	c := offsetsync.Claim{ID: uuid.NewString(), Prev: held.ID, AcceptedTerm: held.AcceptedTerm, Owner: "failback/" + run.ID, Link: j.Back.Name, SourceCluster: src, TargetCluster: dst, At: time.Now().UTC()}
-	if err := j.back.Store.PutClaim(ctx, c); err != nil {
+	if err := j.reverseState.Store.PutClaim(ctx, c); err != nil {
 		return fmt.Errorf("claim link %s: %w", j.Back.Name, err)
 	}
 	c.Released = true
-	return j.back.Store.PutClaim(ctx, c)
+	return j.reverseState.Store.PutClaim(ctx, c)
 }

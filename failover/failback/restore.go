@@ -36,45 +36,45 @@ const (
 // their copies.
 type restorer struct {
 	Options
-	o      model.FailoverOptions
-	codecs *batch.Codecs
-	ends   *failover.Job // ends the topics' lanes
-	topics []restored
-	hold   *failover.Hold
-	joins  map[model.Lane]*joint // see join
-	copied bool                  // this process has run the copy step
+	choices    model.FailoverOptions
+	codecs     *batch.Codecs
+	stopJob    *failover.Job // ends the topics' lanes
+	topics     []restoredTopic
+	hold       *failover.Hold
+	partitions map[model.Lane]*restoredPartition // see join
+	copied     bool                              // this process has run the copy step
 }
 
-// restored is a topic that is made anew.
-type restored struct {
-	name string // on the source
-	copy kafka.TopicMeta
-	anew bool // somebody has made a topic of this name since
-	used bool // that topic has records
+// restoredTopic is a topic that is made anew.
+type restoredTopic struct {
+	name       string // on the source
+	mirror     kafka.TopicMeta
+	recreated  bool // somebody has made a topic of this name since
+	hasRecords bool // that topic has records
 }
 
-// newRestore looks at everything and plans to make topics anew that match one of the patterns. It changes nothing.
-func (o Options) newRestore(ctx context.Context, patterns []string) (*failover.Job, error) {
+// planRestore looks at everything and plans to make topics anew that match one of the patterns. It changes nothing.
+func (o Options) planRestore(ctx context.Context, patterns []string) (*failover.Job, error) {
 	if err := o.Forth.View.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	names, err := o.lost(ctx, patterns)
+	names, err := o.lostTopics(ctx, patterns)
 	if err != nil {
 		return nil, err
 	}
-	if err := o.unchanged(names); err != nil {
+	if err := o.refuseRewritten(names); err != nil {
 		return nil, err
 	}
-	r, err := o.restore(ctx, model.FailoverOptions{Topics: names})
+	r, err := o.newRestorer(ctx, model.FailoverOptions{Topics: names})
 	if err != nil {
 		return nil, err
 	}
 	plan, err := r.plan(ctx)
-	return r.job(plan, nil), err
+	return r.asJob(plan, nil), err
 }
 
-// unchanged refuses topics whose copies differ from the source's records: they would go back with the target's schema ids.
-func (o Options) unchanged(topics []string) error {
+// refuseRewritten refuses topics whose copies differ from the source's records: they would go back with the target's schema ids.
+func (o Options) refuseRewritten(topics []string) error {
 	for id, m := range o.Forth.View.Maps() {
 		if fingerprint, from := m.Map.Rules(); slices.Contains(topics, id.Topic) && (fingerprint != 0 || from > 0) {
 			return model.Refused(fmt.Errorf("link %s changed the records of topic %s, so its mirror cannot restore it; "+
@@ -84,40 +84,40 @@ func (o Options) unchanged(topics []string) error {
 	return nil
 }
 
-// restore gathers what making the topics anew that c names works on.
-func (o Options) restore(ctx context.Context, c model.FailoverOptions) (*restorer, error) {
+// newRestorer gathers what making the topics anew that c names works on.
+func (o Options) newRestorer(ctx context.Context, c model.FailoverOptions) (*restorer, error) {
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return nil, err
 	}
-	r := &restorer{Options: o, o: model.FailoverOptions{Topics: c.Topics}, codecs: codecs}
-	r.ends, err = o.Forth.New(ctx, r.o)
+	r := &restorer{Options: o, choices: model.FailoverOptions{Topics: c.Topics}, codecs: codecs}
+	r.stopJob, err = o.Forth.New(ctx, r.choices)
 	if err != nil {
 		return nil, err
 	}
-	copies, names := o.copies(), make([]string, len(c.Topics))
+	mirrors, names := o.mirrorNames(), make([]string, len(c.Topics))
 	for i, t := range c.Topics {
-		names[i] = copies[t]
+		names[i] = mirrors[t]
 	}
-	now, err := o.Forth.Dst.Metadata(ctx, names...)
+	dstMeta, err := o.Forth.Dst.Metadata(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", o.Forth.Dst.Name(), err)
 	}
-	old, err := o.Forth.Src.Metadata(ctx, c.Topics...)
+	srcMeta, err := o.Forth.Src.Metadata(ctx, c.Topics...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", o.Forth.Src.Name(), err)
 	}
 	for i, t := range c.Topics {
-		r.topics = append(r.topics, restored{name: t, copy: now.Topics[names[i]], anew: old.Topics[t].Err == nil})
+		r.topics = append(r.topics, restoredTopic{name: t, mirror: dstMeta.Topics[names[i]], recreated: srcMeta.Topics[t].Err == nil})
 	}
 	return r, nil
 }
 
-// findUsed notes which of the topics have records on the source now.
-func (r *restorer) findUsed(ctx context.Context) error {
+// markNonEmpty notes which of the topics have records on the source now.
+func (r *restorer) markNonEmpty(ctx context.Context) error {
 	src := r.Forth.Src
 	return awaitLeaders(ctx, src, func() error {
-		meta, err := src.Metadata(ctx, r.o.Topics...)
+		meta, err := src.Metadata(ctx, r.choices.Topics...)
 		if err != nil {
 			return fmt.Errorf("describe the topics of cluster %s: %w", src.Name(), err)
 		}
@@ -133,14 +133,14 @@ func (r *restorer) findUsed(ctx context.Context) error {
 			used[s.Topic] = used[s.Topic] || s.Start < s.End
 		}
 		for i, t := range r.topics {
-			r.topics[i].used = used[t.name]
+			r.topics[i].hasRecords = used[t.name]
 		}
 		return nil
 	})
 }
 
-// copies returns the names on the target of all topics with lanes.
-func (o Options) copies() map[string]string {
+// mirrorNames returns the names on the target of all topics with lanes.
+func (o Options) mirrorNames() map[string]string {
 	out := make(map[string]string)
 	for _, id := range o.Forth.View.Lanes() {
 		if st, ok := o.Forth.View.Lane(id); ok {
@@ -150,11 +150,11 @@ func (o Options) copies() map[string]string {
 	return out
 }
 
-// lost returns the topics that match one of the patterns, and that the source has no more.
-func (o Options) lost(ctx context.Context, patterns []string) ([]string, error) {
+// lostTopics returns the topics that match one of the patterns, and that the source has no more.
+func (o Options) lostTopics(ctx context.Context, patterns []string) ([]string, error) {
 	var names []string
 	for _, p := range patterns {
-		found, err := input.Matching(p, slices.Collect(maps.Keys(o.copies())))
+		found, err := input.Matching(p, slices.Collect(maps.Keys(o.mirrorNames())))
 		if err != nil {
 			return nil, fmt.Errorf("--topics %s: %w", p, err)
 		}
@@ -165,17 +165,17 @@ func (o Options) lost(ctx context.Context, patterns []string) ([]string, error) 
 		return nil, fmt.Errorf("link %s has copied no topic that matches %s", o.Forth.Link.Name, phrase.List(patterns))
 	}
 	moved := slices.DeleteFunc(o.Forth.WaveTopics(), func(t string) bool { return !slices.Contains(names, t) })
-	old, err := o.Forth.Src.Metadata(ctx, names...)
+	srcMeta, err := o.Forth.Src.Metadata(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", o.Forth.Src.Name(), err)
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
 		st, _ := o.Forth.View.Lane(model.Lane{Link: o.Forth.Link.Name, Topic: name})
-		was, now := st.Opening.Identity.Src, old.Topics[name]
-		return !errors.Is(now.Err, kerr.UnknownTopicOrPartition) && !was.Differs(now.ID) && !(was.IsZero() && o.recreated(ctx, name))
+		copiedID, current := st.Opening.Identity.Src, srcMeta.Topics[name]
+		return !errors.Is(current.Err, kerr.UnknownTopicOrPartition) && !copiedID.Differs(current.ID) && !(copiedID.IsZero() && o.recreated(ctx, name))
 	})
 	if len(names) == 0 && len(moved) > 0 {
-		return nil, model.Refused(errors.New(o.onlyWaves(moved)))
+		return nil, model.Refused(errors.New(o.wavesRefusal(moved)))
 	} else if len(names) == 0 {
 		return nil, fmt.Errorf("cluster %s has every topic of link %s that matches %s: there is nothing to recreate", o.Forth.Src.Name(), o.Forth.Link.Name, phrase.List(patterns))
 	}
@@ -198,29 +198,29 @@ func (o Options) recreated(ctx context.Context, topic string) bool {
 func (r *restorer) actions() []failover.Action {
 	src, dst, link := r.Forth.Src.Name(), r.Forth.Dst.Name(), r.Forth.Link.Name
 	var out []failover.Action
-	for _, a := range r.ends.Actions(r.hold) {
+	for _, a := range r.stopJob.Actions(r.hold) {
 		if slices.Contains([]string{failover.StepStop, failover.StepSeal, failover.StepSettle}, a.Name) {
 			out = append(out, a)
 		}
 	}
 	topics, parts := phrase.Count(len(r.topics), "topic"), 0
 	for _, t := range r.topics {
-		parts += len(t.copy.Parts)
+		parts += len(t.mirror.Parts)
 	}
 	out = append(out,
-		failover.Action{Name: StepMake, Do: r.makeUnlessOutdated, Does: fmt.Sprintf("makes %s with %s on %s, as they were", topics, phrase.Count(parts, "partition"), src)})
+		failover.Action{Name: StepMake, Do: r.checkAndMakeTopics, Does: fmt.Sprintf("makes %s with %s on %s, as they were", topics, phrase.Count(parts, "partition"), src)})
 	if r.Forth.Link.ACLs.Sync {
-		out = append(out, failover.Action{Name: StepPermissions, Do: r.permissions, Does: "restores their missing ACLs"})
+		out = append(out, failover.Action{Name: StepPermissions, Do: r.restoreACLs, Does: "restores their missing ACLs"})
 	}
 	return append(out,
-		failover.Action{Name: StepCopy, Lanes: parts, Do: r.copy, Does: fmt.Sprintf("copies their records from %s to %s", dst, src)},
-		failover.Action{Name: StepJoin, Lanes: parts, Do: r.orCopyAgain(r.join), Does: fmt.Sprintf("tells link %s where every record stands on both clusters", link)},
-		failover.Action{Name: StepGroups, Do: r.orCopyAgain(r.groups), Does: "puts groups on " + src + " where they stood in these topics"},
+		failover.Action{Name: StepCopy, Lanes: parts, Do: r.copyRecords, Does: fmt.Sprintf("copies their records from %s to %s", dst, src)},
+		failover.Action{Name: StepJoin, Lanes: parts, Do: r.orCopyAgain(r.storeOffsetMaps), Does: fmt.Sprintf("tells link %s where every record stands on both clusters", link)},
+		failover.Action{Name: StepGroups, Do: r.orCopyAgain(r.restoreOffsets), Does: "puts groups on " + src + " where they stood in these topics"},
 		failover.Action{Name: StepRelease, Do: r.release, Does: fmt.Sprintf("lets link %s go on with the topics", link)})
 }
 
-// job is what is planned, or gone on with.
-func (r *restorer) job(plan model.FailoverPlan, run *model.FailoverRun) *failover.Job {
+// asJob is what is planned, or gone on with.
+func (r *restorer) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failover.Job {
 	return &failover.Job{Plan: plan, Standby: r.Forth, Unfinished: run, Actions: func(h *failover.Hold) []failover.Action {
 		r.hold = h
 		return r.actions()
@@ -228,17 +228,17 @@ func (r *restorer) job(plan model.FailoverPlan, run *model.FailoverRun) *failove
 }
 
 func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
-	f, err := r.judge(ctx)
-	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.o, At: time.Now().UTC(), Safe: "yes", Because: f.because,
+	f, err := r.check(ctx)
+	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.choices, At: time.Now().UTC(), Safe: "yes", Because: f.blockers,
 		Notes: xslices.Map(f.others, model.Finding.String), Steps: failover.Steps(r.actions())}
-	if len(f.because) > 0 {
+	if len(f.blockers) > 0 {
 		p.Safe = "no"
 	}
-	var anew, empty []string
+	var nonEmpty, empty []string
 	for _, t := range r.topics {
-		if t.used {
-			anew = append(anew, t.name)
-		} else if t.anew {
+		if t.hasRecords {
+			nonEmpty = append(nonEmpty, t.name)
+		} else if t.recreated {
 			empty = append(empty, t.name)
 		}
 	}
@@ -246,15 +246,15 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 		p.Notes = append(p.Notes, fmt.Sprintf("another client has recreated %s, empty (%s): if it also reverts topic configs, pause it on both clusters until the restore is complete",
 			phrase.Count(len(empty), "topic"), phrase.List(empty)))
 	}
-	if len(anew) > 0 {
+	if len(nonEmpty) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("another client has recreated %s since (%s): the new records stay, and the old records are appended after them; groups read again what comes after the first new record",
-			phrase.Count(len(anew), "topic"), phrase.List(anew)))
+			phrase.Count(len(nonEmpty), "topic"), phrase.List(nonEmpty)))
 	}
 	return p, err
 }
 
-// judge lists why it is not possible now.
-func (r *restorer) judge(ctx context.Context) (findings, error) {
+// check lists why it is not possible now.
+func (r *restorer) check(ctx context.Context) (findings, error) {
 	link, out := r.Forth.Link.Name, []string{}
 	if run, ok := r.Forth.Journal.Open(); ok && run.State != model.RunPartly {
 		out = append(out, (&failover.UnderwayError{Run: run}).Error())
@@ -264,47 +264,47 @@ func (r *restorer) judge(ctx context.Context) (findings, error) {
 		case s.Lifted:
 		case len(s.Topics) == 0:
 			out = append(out, fmt.Sprintf("link %s was failed over: lockstep failback run %[1]s without --topics recreates the missing topics", link))
-		case slices.ContainsFunc(r.o.Topics, func(t string) bool { return slices.Contains(s.Topics, t) }):
-			out = append(out, r.stopped(s))
+		case slices.ContainsFunc(r.choices.Topics, func(t string) bool { return slices.Contains(s.Topics, t) }):
+			out = append(out, r.stoppedRefusal(s))
 		}
 	}
 	for _, t := range r.topics {
-		if t.copy.Err != nil {
-			out = append(out, fmt.Sprintf("cluster %s does not have topic %s either: %v", r.Forth.Dst.Name(), t.copy.Name, t.copy.Err))
+		if t.mirror.Err != nil {
+			out = append(out, fmt.Sprintf("cluster %s does not have topic %s either: %v", r.Forth.Dst.Name(), t.mirror.Name, t.mirror.Err))
 		}
 	}
-	out = append(out, r.outdated(ctx)...)
-	rows, active, err := r.positions(ctx)
+	out = append(out, r.compactionBlockers(ctx)...)
+	rows, active, err := r.syncedOffsets(ctx)
 	if len(active) > 0 {
 		out = append(out, activeText(r.Forth.Src.Name(), active))
 	}
 	f := r.checkNeeds(ctx, rows)
-	f.because = append(out, f.because...)
+	f.blockers = append(out, f.blockers...)
 	return f, err
 }
 
-// outdated names topics whose old records must not follow behind new ones.
-func (r *restorer) outdated(ctx context.Context) (out []string) {
-	if err := r.findUsed(ctx); err != nil {
+// compactionBlockers names topics whose old records must not follow behind new ones.
+func (r *restorer) compactionBlockers(ctx context.Context) (out []string) {
+	if err := r.markNonEmpty(ctx); err != nil {
 		return []string{err.Error()}
 	}
 	for _, t := range r.topics {
-		if !t.used || t.copy.Err != nil {
+		if !t.hasRecords || t.mirror.Err != nil {
 			continue
 		}
-		limits, errs := topicsync.ReadLimits(ctx, r.Forth.Dst, []string{t.copy.Name})
-		if err := errs[t.copy.Name]; err != nil {
-			out = append(out, fmt.Sprintf("the configs of topic %s on cluster %s are not known: %v", t.copy.Name, r.Forth.Dst.Name(), err))
-		} else if limits[t.copy.Name].Compacted() {
+		limits, errs := topicsync.ReadLimits(ctx, r.Forth.Dst, []string{t.mirror.Name})
+		if err := errs[t.mirror.Name]; err != nil {
+			out = append(out, fmt.Sprintf("the configs of topic %s on cluster %s are not known: %v", t.mirror.Name, r.Forth.Dst.Name(), err))
+		} else if limits[t.mirror.Name].Compacted() {
 			out = append(out, fmt.Sprintf("topic %s is compacted, and another client has recreated it and written to it: old values would overwrite newer ones; stop its producers, and delete the topic again", t.name))
 		}
 	}
 	return out
 }
 
-// makeUnlessOutdated repeats the plan's check, since a producer may have written to an empty topic meanwhile.
-func (r *restorer) makeUnlessOutdated(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if because := r.outdated(ctx); len(because) > 0 {
+// checkAndMakeTopics repeats the plan's check, since a producer may have written to an empty topic meanwhile.
+func (r *restorer) checkAndMakeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if because := r.compactionBlockers(ctx); len(because) > 0 {
 		return failover.Result{}, errors.New(because[0] + "; then resume")
 	}
 	return r.makeTopics(ctx, run)
@@ -315,21 +315,21 @@ func activeText(cluster string, groups []string) string {
 		phrase.Count(len(groups), "group"), cluster, phrase.List(groups))
 }
 
-// lanes returns the partitions to copy, as they are on both clusters now.
-func (r *restorer) lanes(ctx context.Context) (map[model.Lane]moved, error) {
-	meta, err := r.Forth.Src.Metadata(ctx, r.o.Topics...)
+// listRanges returns the partitions to copy, as they are on both clusters now.
+func (r *restorer) listRanges(ctx context.Context) (map[model.Lane]appendRange, error) {
+	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", r.Forth.Src.Name(), err)
 	}
-	out := make(map[model.Lane]moved)
+	out := make(map[model.Lane]appendRange)
 	var parts []kafka.Part
 	for _, t := range r.topics {
-		now := meta.Topics[t.name]
-		if now.Err != nil {
-			return nil, fmt.Errorf("describe topic %s of cluster %s: %w", t.name, r.Forth.Src.Name(), now.Err)
+		srcTopic := meta.Topics[t.name]
+		if srcTopic.Err != nil {
+			return nil, fmt.Errorf("describe topic %s of cluster %s: %w", t.name, r.Forth.Src.Name(), srcTopic.Err)
 		}
-		for _, p := range t.copy.Parts {
-			m := moved{from: kafka.Part{Topic: t.copy.Name, ID: t.copy.ID, Partition: p.Partition}, to: kafka.Part{Topic: t.name, ID: now.ID, Partition: p.Partition}}
+		for _, p := range t.mirror.Parts {
+			m := appendRange{from: kafka.Part{Topic: t.mirror.Name, ID: t.mirror.ID, Partition: p.Partition}, to: kafka.Part{Topic: t.name, ID: srcTopic.ID, Partition: p.Partition}}
 			out[model.Lane{Link: r.Forth.Link.Name, Topic: t.name, Partition: p.Partition}] = m
 			parts = append(parts, m.from)
 		}
@@ -346,30 +346,30 @@ func (r *restorer) lanes(ctx context.Context) (map[model.Lane]moved, error) {
 }
 
 func (r *restorer) appender(run *model.FailoverRun) *appender {
-	return &appender{from: r.Forth.Dst, to: r.Forth.Src, codecs: r.codecs, committed: true, restores: true, journal: r.Forth.Journal, run: run.ID, hold: r.hold, log: r.Forth.Log, progress: r.Progress}
+	return &appender{from: r.Forth.Dst, to: r.Forth.Src, codecs: r.codecs, readCommitted: true, isRestore: true, journal: r.Forth.Journal, runID: run.ID, hold: r.hold, log: r.Forth.Log, progress: r.Progress}
 }
 
-// copy appends the records of the copies to the new topics.
-func (r *restorer) copy(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+// copyRecords appends the records of the copies to the new topics.
+func (r *restorer) copyRecords(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	r.copied = true
 	if err := r.prepare(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
-	lanes, err := r.lanes(ctx)
+	lanes, err := r.listRanges(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
-	all := make([]moved, 0, len(lanes))
+	all := make([]appendRange, 0, len(lanes))
 	for _, id := range slices.SortedFunc(maps.Keys(lanes), model.Lane.Compare) {
 		all = append(all, lanes[id])
 	}
-	n, err := r.appender(run).all(ctx, all)
+	n, err := r.appender(run).appendAll(ctx, all)
 	return failover.Result{Detail: phrase.Count(n, "record")}, err
 }
 
 // release lets the link go on with the topics.
 func (r *restorer) release(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := r.retain(ctx, run); err != nil {
+	if err := r.restoreRetention(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
 	if err := r.Forth.Store.PutStop(ctx, offsetsync.Stop{ID: run.ID, At: time.Now().UTC(), Lifted: true}); err != nil {

@@ -13,45 +13,45 @@ import (
 	"lockstep/topicsync"
 )
 
-// doTail does what the operator chose for the records that never arrived.
-func (j *job) doTail(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := j.settled(run); err != nil {
+// handleTail does what the operator chose for the records that never arrived.
+func (j *job) handleTail(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
 	}
-	if err := j.atRest(ctx, run); err != nil { // it may be resumed days later
+	if err := j.checkStillQuiet(ctx, run); err != nil { // it may be resumed days later
 		return failover.Result{}, fmt.Errorf("%w: %w", failover.ErrNotBegun, err)
 	}
 	if err := j.markReversed(ctx); err != nil {
 		return failover.Result{}, err
 	}
 	switch {
-	case j.o.Tail == TailRebuild:
-		return j.empty(ctx, run)
-	case j.tail() == 0:
+	case j.choices.Tail == TailRebuild:
+		return j.emptyOldTopics(ctx, run)
+	case j.tailOffsets() == 0:
 		return failover.Result{Detail: "no uncopied records were found", Skipped: true}, nil
-	case j.o.Tail == TailForward:
+	case j.choices.Tail == TailForward:
 		return j.forward(ctx, run)
 	}
 	return failover.Result{Detail: "leaves the uncopied records on " + j.Forth.Src.Name(), Skipped: true}, nil
 }
 
-// forwarded are the lanes whose tail can be appended to what took over, and their topics there.
-func (j *job) forwarded() (lanes []*lane, topics []string) {
-	lanes = xslices.Filter(j.turning(), func(l *lane) bool { return l.tail() > 0 })
-	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.now.Topic }))
+// lanesToForward are the lanes whose tail can be appended to what took over, and their topics there.
+func (j *job) lanesToForward() (lanes []*lane, topics []string) {
+	lanes = xslices.Filter(j.reversedLanes(), func(l *lane) bool { return l.tailOffsets() > 0 })
+	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.newPart.Topic }))
 }
 
-// objections lists what speaks against what the operator chose for the tail.
-func (j *job) objections(ctx context.Context) (out []string) {
-	if j.o.Tail == TailRebuild {
+// tailBlockers lists what speaks against what the operator chose for the tail.
+func (j *job) tailBlockers(ctx context.Context) (out []string) {
+	if j.choices.Tail == TailRebuild {
 		if err := j.emptier().Check(ctx); err != nil {
 			return []string{fmt.Sprintf("--tail rebuild cannot empty the topics: %v; delete them on cluster %s, or use --tail keep", err, j.Forth.Src.Name())}
 		}
 	}
-	if j.o.Tail != TailForward {
+	if j.choices.Tail != TailForward {
 		return nil
 	}
-	_, topics := j.forwarded()
+	_, topics := j.lanesToForward()
 	limits, errs := topicsync.ReadLimits(ctx, j.Forth.Dst, topics)
 	var compacted []string
 	for _, t := range topics {
@@ -67,7 +67,7 @@ func (j *job) objections(ctx context.Context) (out []string) {
 			phrase.Count(len(compacted), "topic"), phrase.List(compacted)))
 	}
 	// A tail that cannot be read yet, as behind an open transaction, is checked by the export, before anything changes.
-	if tooLarge, ok := errors.AsType[*tooLargeError](j.canForward(ctx)); ok {
+	if tooLarge, ok := errors.AsType[*tooLargeError](j.checkTailFits(ctx)); ok {
 		out = append(out, tooLarge.Error())
 	}
 	return out

@@ -36,9 +36,9 @@ func (j *job) tailTopic() string { return TailTopic(j.Forth.Link.Name) }
 // tailWriter writes to the topic for what never arrived, each record once.
 type tailWriter struct {
 	*produce.Producer
-	run, topic string
-	done       map[string]int64 // by topic/partition: the last offset that stands there
-	omitted    int              // records that are only in the file
+	run, topic   string
+	lastExported map[string]int64 // by topic/partition: the last offset that stands there
+	omitted      int              // records that are only in the file
 }
 
 const (
@@ -50,7 +50,7 @@ const (
 )
 
 func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error) {
-	w := &tailWriter{run: run, topic: j.tailTopic(), done: make(map[string]int64)}
+	w := &tailWriter{run: run, topic: j.tailTopic(), lastExported: make(map[string]int64)}
 	size := j.tailTopicBytes(ctx)
 	created, err := j.Forth.Dst.CreateFitted(ctx, false, j.tailTopicSpec(size))
 	if errors.Is(err, kerr.TopicAlreadyExists) {
@@ -58,7 +58,7 @@ func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error
 	} else if err != nil {
 		return nil, fmt.Errorf("create topic %s on cluster %s: %w", w.topic, j.Forth.Dst.Name(), err)
 	}
-	if err := j.exported(ctx, w); err != nil {
+	if err := j.findExported(ctx, w); err != nil {
 		return nil, err
 	}
 	limit := produce.DefaultMessageBytes
@@ -91,13 +91,13 @@ func (j *job) tailTopicSpec(size int) kafka.TopicSpec {
 func (j *job) growTailTopic(ctx context.Context, size int) {
 	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, []string{j.tailTopic()})
 	if had := int(limits[j.tailTopic()].MaxMessageBytes); had > 0 && had < size {
-		_ = alterTopics(ctx, j.Forth.Dst, setting(map[string]string{keyMaxMessage: strconv.Itoa(size)}), j.tailTopic())
+		_ = alterTopics(ctx, j.Forth.Dst, setConfigs(map[string]string{keyMaxMessage: strconv.Itoa(size)}), j.tailTopic())
 	}
 }
 
 // checkTailTopic returns why the topic cannot be created, or else a note if it will keep less than the file.
 func (j *job) checkTailTopic(ctx context.Context) (because, notes []string) {
-	if j.tail() == 0 {
+	if j.tailOffsets() == 0 {
 		return nil, nil
 	}
 	f, err := j.Forth.Dst.CreateFitted(ctx, true, j.tailTopicSpec(j.tailTopicBytes(ctx)))
@@ -117,8 +117,8 @@ func (j *job) checkTailTopic(ctx context.Context) (because, notes []string) {
 	return nil, notes
 }
 
-// exported finds out what an earlier try of this run has written already.
-func (j *job) exported(ctx context.Context, w *tailWriter) error {
+// findExported finds out what an earlier try of this run has written already.
+func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 	p := kafka.Part{Topic: w.topic}
 	var end kafka.Offset
 	if err := awaitLeaders(ctx, j.Forth.Dst, func() error {
@@ -135,12 +135,12 @@ func (j *job) exported(ctx context.Context, w *tailWriter) error {
 		if err != nil {
 			return fmt.Errorf("read topic %s: %w", w.topic, err)
 		}
-		of := make(map[string]string)
+		headers := make(map[string]string)
 		for _, h := range r.Headers {
-			of[string(h.Key)] = string(h.Value)
+			headers[string(h.Key)] = string(h.Value)
 		}
-		if off, err := strconv.ParseInt(of[headerOffset], 10, 64); err == nil && of[headerRun] == w.run {
-			w.done[of[headerTopic]+"/"+of[headerPartition]] = off
+		if off, err := strconv.ParseInt(headers[headerOffset], 10, 64); err == nil && headers[headerRun] == w.run {
+			w.lastExported[headers[headerTopic]+"/"+headers[headerPartition]] = off
 		}
 	}
 	return nil
@@ -158,7 +158,7 @@ func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error 
 		rec.Key, rec.Value, rec.Headers = nil, nil, append(origin, kgo.RecordHeader{Key: headerOmitted, Value: []byte("too_large")})
 		w.omitted++
 	}
-	if last, ok := w.done[fmt.Sprintf("%s/%d", l.Topic, l.Partition)]; ok && r.Offset <= last {
+	if last, ok := w.lastExported[fmt.Sprintf("%s/%d", l.Topic, l.Partition)]; ok && r.Offset <= last {
 		return nil
 	}
 	return w.Put(ctx, rec)

@@ -20,35 +20,35 @@ import (
 
 // turn tells the way back where every record stands on both sides, and where to go on.
 func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if err := j.settled(run); err != nil {
+	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
 	}
-	if err := j.atRest(ctx, run); err != nil {
+	if err := j.checkStillQuiet(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
-	if err := j.openBack(ctx); err != nil {
+	if err := j.openReverseState(ctx); err != nil {
 		return failover.Result{}, err
 	}
-	made, err := j.makeGone(ctx)
+	made, err := j.createMissingTopics(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
-	lanes, err := j.turned(ctx, run, made)
+	lanes, err := j.turnedLanes(ctx, run, made)
 	if err != nil {
 		return failover.Result{}, err
 	}
-	t, err := failover.TakeTerm(ctx, j.Forth.Src, j.Back.Name, j.back.View, j.back.Store, replicator.FailbackOwner+run.ID)
+	t, err := failover.TakeTerm(ctx, j.Forth.Src, j.Back.Name, j.reverseState.View, j.reverseState.Store, replicator.FailbackOwner+run.ID)
 	if err != nil {
 		return failover.Result{}, err
 	}
-	if err := j.back.Store.Turn(ctx, t, lanes); err != nil {
+	if err := j.reverseState.Store.Turn(ctx, t, lanes); err != nil {
 		return failover.Result{}, err
 	}
-	return failover.Result{Detail: phrase.Count(len(lanes), "lane")}, j.back.Store.Backdate(ctx, j.failedOver(lanes))
+	return failover.Result{Detail: phrase.Count(len(lanes), "lane")}, j.reverseState.Store.Backdate(ctx, j.failoverTimes(lanes))
 }
 
-// failedOver returns when the topic of each lane was failed over: the reverse link is behind since then.
-func (j *job) failedOver(lanes []offsetsync.Turned) map[model.Lane]time.Time {
+// failoverTimes returns when the topic of each lane was failed over: the reverse link is behind since then.
+func (j *job) failoverTimes(lanes []offsetsync.Turned) map[model.Lane]time.Time {
 	out := make(map[model.Lane]time.Time, len(lanes))
 	for _, s := range j.Forth.View.Stops() {
 		if s.Lifted || s.ID == BirthStop {
@@ -64,80 +64,80 @@ func (j *job) failedOver(lanes []offsetsync.Turned) map[model.Lane]time.Time {
 	return out
 }
 
-// atRest makes sure that the old source is as it was when it was found at rest. If not, the run begins there anew when it is
+// checkStillQuiet makes sure that the old source is as it was when it was found at rest. If not, the run begins there anew when it is
 // resumed.
-func (j *job) atRest(ctx context.Context, run *model.FailoverRun) error {
-	now, _, err := j.oldEnds(ctx)
+func (j *job) checkStillQuiet(ctx context.Context, run *model.FailoverRun) error {
+	ends, _, err := j.listOldEnds(ctx)
 	if err != nil {
 		return err
 	}
-	for _, l := range j.p.lanes {
-		if end, ok := now[l.old]; ok && l.there && end != l.End {
+	for _, l := range j.observed.lanes {
+		if end, ok := ends[l.oldPart]; ok && l.onOldSource && end != l.End {
 			run.Step(StepQuiet).State = model.RunWaiting
-			return fmt.Errorf("a producer wrote to %s of cluster %s again: its end offset went from %d to %d; stop that producer, then resume", l.old, j.Forth.Src.Name(), l.End, end)
+			return fmt.Errorf("a producer wrote to %s of cluster %s again: its end offset went from %d to %d; stop that producer, then resume", l.oldPart, j.Forth.Src.Name(), l.End, end)
 		}
 	}
 	return nil
 }
 
-// openBack makes the way back's state if there is none, and ends it until it is released: nobody may copy in the middle of this.
-func (j *job) openBack(ctx context.Context) (err error) {
-	j.back, err = j.Open(ctx, j.Back, true)
+// openReverseState makes the way back's state if there is none, and ends it until it is released: nobody may copy in the middle of this.
+func (j *job) openReverseState(ctx context.Context) (err error) {
+	j.reverseState, err = j.Open(ctx, j.Back, true)
 	if err != nil {
 		return err
 	}
-	if err := Withhold(ctx, j.back.View, j.back.Store); err != nil {
+	if err := Withhold(ctx, j.reverseState.View, j.reverseState.Store); err != nil {
 		return err
 	}
-	return j.back.View.Barrier(ctx)
+	return j.reverseState.View.Barrier(ctx)
 }
 
-// makeGone makes the topics anew that the old source does not have any more, with the settings that they have now.
-func (j *job) makeGone(ctx context.Context) (topicsync.Offered, error) {
+// createMissingTopics makes the topics anew that the old source does not have any more, with the settings that they have now.
+func (j *job) createMissingTopics(ctx context.Context) (topicsync.Offered, error) {
 	made := make(topicsync.Offered)
-	for _, l := range j.turning() {
-		if l.there {
+	for _, l := range j.reversedLanes() {
+		if l.onOldSource {
 			continue
 		}
-		s := topicsync.New(topicsync.Options{Link: j.Back, Links: []config.Link{j.Back}, Src: j.Forth.Dst, Dst: j.Forth.Src, Lanes: made, Journal: j.back.Made, Logger: j.Forth.Log})
+		s := topicsync.New(topicsync.Options{Link: j.Back, Links: []config.Link{j.Back}, Src: j.Forth.Dst, Dst: j.Forth.Src, Lanes: made, Journal: j.reverseState.Made, Logger: j.Forth.Log})
 		return made, s.Once(ctx)
 	}
 	return made, nil
 }
 
-// turned returns what the way back has to know of each lane.
-func (j *job) turned(ctx context.Context, run *model.FailoverRun, made topicsync.Offered) ([]offsetsync.Turned, error) {
-	forwarding := j.forwarding(run)
-	tries, err := forwarding.tries()
+// turnedLanes returns what the way back has to know of each lane.
+func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topicsync.Offered) ([]offsetsync.Turned, error) {
+	forwarding := j.tailAppender(run)
+	attempts, err := forwarding.attempts()
 	if err != nil {
 		return nil, err
 	}
-	lanes := j.mapped()
-	parts := xslices.Map(lanes, func(l *lane) kafka.Part { return l.now })
+	lanes := j.mappedLanes()
+	parts := xslices.Map(lanes, func(l *lane) kafka.Part { return l.newPart })
 	starts := j.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
 	out := make([]offsetsync.Turned, 0, len(lanes))
 	for _, l := range lanes {
 		t := offsetsync.Turned{
-			Lane:     model.Lane{Link: j.Back.Name, Topic: l.now.Topic, Partition: l.Partition},
-			Identity: model.Identity{DstTopic: l.Topic, Src: l.now.ID, Dst: l.old.ID}, At: model.Cursor{Src: l.Next, Dst: l.End},
+			Lane:     model.Lane{Link: j.Back.Name, Topic: l.newPart.Topic, Partition: l.Partition},
+			Identity: model.Identity{DstTopic: l.Topic, Src: l.newPart.ID, Dst: l.oldPart.ID}, At: model.Cursor{Src: l.Next, Dst: l.End},
 		}
-		first := starts[l.now]
+		first := starts[l.newPart]
 		if first.Err != nil {
-			return nil, fmt.Errorf("list the log start offset of %s on cluster %s: %w", l.now, j.Forth.Dst.Name(), first.Err)
+			return nil, fmt.Errorf("list the log start offset of %s on cluster %s: %w", l.newPart, j.Forth.Dst.Name(), first.Err)
 		}
 		switch id, isMade := made[t.Lane]; {
-		case !l.there && !isMade:
+		case !l.onOldSource && !isMade:
 			return nil, fmt.Errorf("topic %s could not be created on cluster %s", l.Topic, j.Forth.Src.Name())
-		case !l.there:
+		case !l.onOldSource:
 			t.Identity, t.At = id, model.Cursor{Src: first.Offset}
-		case j.o.Tail == TailRebuild:
+		case j.choices.Tail == TailRebuild:
 			t.At.Src, t.Anew = first.Offset, true
-		case l.found && !l.remade:
+		case l.hasState && !l.recreated:
 			t.Forth = l.state.Map
 		}
-		t.Recreated = (l.remade || !l.there) && (t.Identity.Src.IsZero() || t.Identity.Dst.IsZero())
-		if l.there && j.o.Tail != TailRebuild {
-			t.Prior, err = j.prior(ctx, l, forwarding, tries)
+		t.Recreated = (l.recreated || !l.onOldSource) && (t.Identity.Src.IsZero() || t.Identity.Dst.IsZero())
+		if l.onOldSource && j.choices.Tail != TailRebuild {
+			t.Prior, err = j.alreadyOnOldSource(ctx, l, forwarding, attempts)
 			if err != nil {
 				return nil, err
 			}
@@ -147,12 +147,12 @@ func (j *job) turned(ctx context.Context, run *model.FailoverRun, made topicsync
 	return out, nil
 }
 
-// prior returns what of the records behind a lane's next one the old source has already: those that the link wrote before the
+// alreadyOnOldSource returns what of the records behind a lane's next one the old source has already: those that the link wrote before the
 // partition was sealed and behind somebody else's, and the tail, if it was appended.
-func (j *job) prior(ctx context.Context, l *lane, a *appender, tries []appending) (*offsetsync.Prior, error) {
+func (j *job) alreadyOnOldSource(ctx context.Context, l *lane, a *appender, attempts []appendAttempt) (*offsetsync.Prior, error) {
 	var producers []int64
 	var spans []model.Span
-	if l.found && !l.remade && !l.Lost {
+	if l.hasState && !l.recreated && !l.Lost {
 		for s := range l.state.Map.Spans() {
 			if d := l.Next - s.Dst; d > 0 {
 				s = model.Span{Src: s.Src + d, Dst: s.Dst + d, N: s.N - d}
@@ -165,25 +165,25 @@ func (j *job) prior(ctx context.Context, l *lane, a *appender, tries []appending
 			producers = j.Forth.Producers()
 		}
 	}
-	there, err := a.standing(ctx, l.moved(), tries)
-	if err != nil || there.n == 0 {
-		p, perr := offsetsync.NewPrior(producers, l.parted(), spans)
+	appended, err := a.findAppended(ctx, l.tailRange(), attempts)
+	if err != nil || appended.count == 0 {
+		p, perr := offsetsync.NewPrior(producers, l.commonOrderEnd(), spans)
 		return p, errors.Join(err, perr)
 	}
-	for _, t := range tries {
+	for _, t := range attempts {
 		producers = append(producers, t.Producer)
 	}
-	tail, err := a.joined(ctx, l.moved(), there)
+	tail, err := a.mapAppended(ctx, l.tailRange(), appended)
 	if err != nil {
 		return nil, err
 	}
-	return offsetsync.NewPrior(producers, l.parted(), append(spans, tail...))
+	return offsetsync.NewPrior(producers, l.commonOrderEnd(), append(spans, tail...))
 }
 
-// parted is where the order of both sides parts on what took over: behind the last record that was copied in front of the next one. A
+// commonOrderEnd is where the order of both sides parts on what took over: behind the last record that was copied in front of the next one. A
 // marker may stand between, and whoever stands in front of it has read no more.
-func (l *lane) parted() int64 {
-	if !l.found || l.remade {
+func (l *lane) commonOrderEnd() int64 {
+	if !l.hasState || l.recreated {
 		return l.Next
 	}
 	from := l.Next

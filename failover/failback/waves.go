@@ -10,8 +10,8 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// onlyWaves rejects the failback of topics that were failed over alone, and names the failback that works.
-func (o Options) onlyWaves(topics []string) string {
+// wavesRefusal rejects the failback of topics that were failed over alone, and names the failback that works.
+func (o Options) wavesRefusal(topics []string) string {
 	link := o.Forth.Link.Name
 	remedy := model.WaveAdvice(link).String()
 	if _, whole := failover.LinkStop(o.Forth.View); whole {
@@ -20,19 +20,19 @@ func (o Options) onlyWaves(topics []string) string {
 	return fmt.Sprintf("%s (%s) failed over to %s with --topics; %s", phrase.Count(len(topics), "topic"), phrase.List(topics), o.Forth.Dst.Name(), remedy)
 }
 
-// stopped rejects the restore of topics that a wave or an unfinished restore has stopped.
-func (o Options) stopped(s offsetsync.Stop) string {
+// stoppedRefusal rejects the restore of topics that a wave or an unfinished restore has stopped.
+func (o Options) stoppedRefusal(s offsetsync.Stop) string {
 	if run, _ := o.Forth.Journal.Run(s.ID); run.Plan.Kind == model.KindFailback {
 		return fmt.Sprintf("run %s is already restoring %s", s.ID, phrase.List(s.Topics))
 	}
-	return o.onlyWaves(s.Topics)
+	return o.wavesRefusal(s.Topics)
 }
 
-// throttled returns the quotas that the failover and the waves before it have throttled, with their earlier values.
-func (j *job) throttled() []quota.Slowed {
+// throttledQuotas returns the quotas that the failover and the waves before it have throttled, with their earlier values.
+func (j *job) throttledQuotas() []quota.Slowed {
 	var all []quota.Slowed
 	for _, s := range j.Forth.View.Stops() {
-		if inForce(s) {
+		if isActive(s) {
 			all = append(all, j.Forth.Journal.Throttled(s.ID)...)
 		}
 	}

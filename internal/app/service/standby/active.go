@@ -53,12 +53,12 @@ func isIdle(ctx context.Context, cfg *config.Config, name string) (bool, error) 
 	if err := dst.Reachable(ctx); err != nil {
 		return false, err
 	}
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return false, err
 	}
-	stops := l.View.Stops()
+	stops := state.View.Stops()
 	return link.ReverseOf != "" && len(stops) == 0 || slices.ContainsFunc(stops, func(s offsetsync.Stop) bool {
-		return !s.Lifted && len(s.Topics) == 0 && (s.ID == offsetsync.BirthStop || l.Runs.Returning(s))
+		return !s.Lifted && len(s.Topics) == 0 && (s.ID == offsetsync.BirthStop || state.Runs.Returning(s))
 	}), nil
 }

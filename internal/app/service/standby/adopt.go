@@ -61,10 +61,10 @@ func (p *adoptionPlan) addTopics(ctx context.Context) error {
 	dst := p.state.Dst
 	claimer := claims.New(p.state.Claims, p.src, dst, nil)
 	defer claimer.Close()
-	asking, cancel := context.WithTimeout(ctx, RequestTimeout)
+	requestCtx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	srcMeta, srcErr := p.src.Metadata(asking)
-	dstMeta, dstErr := dst.Metadata(asking)
+	srcMeta, srcErr := p.src.Metadata(requestCtx)
+	dstMeta, dstErr := dst.Metadata(requestCtx)
 	if err := errors.Join(srcErr, dstErr); err != nil {
 		return fmt.Errorf("list topics: %w", err)
 	}
@@ -83,7 +83,7 @@ func (p *adoptionPlan) addTopics(ctx context.Context) error {
 			parts = append(parts, kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: part.Partition})
 		}
 	}
-	ends, starts := dst.ListOffsets(asking, parts, kafka.AtEnd, false), dst.ListOffsets(asking, parts, kafka.AtStart, false)
+	ends, starts := dst.ListOffsets(requestCtx, parts, kafka.AtEnd, false), dst.ListOffsets(requestCtx, parts, kafka.AtStart, false)
 	refusals, _ := claimer.Preview(ctx, claims.Request{Link: p.link, Src: srcMeta, Dst: dstMeta, Topics: topicsync.ClaimsOf(wanted)}, RequestTimeout)
 	for _, w := range wanted {
 		if r, refused := refusals[w.Src.Name]; refused {
@@ -136,8 +136,8 @@ func (p *adoptionPlan) emptyText(part kafka.Part, end int64) string {
 }
 
 // Started reports whether a lane has stored state.
-func (l *State) Started(id model.Lane) bool {
-	_, found := l.View.Lane(id)
+func (s *State) Started(id model.Lane) bool {
+	_, found := s.View.Lane(id)
 	return found
 }
 

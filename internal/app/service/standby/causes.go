@@ -16,14 +16,14 @@ import (
 )
 
 // withCauses returns a job's plan as it is shown. The job keeps the plan that is stored.
-func (d *Runner) withCauses(ctx context.Context, job *failover.Job) model.FailoverPlan {
+func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.FailoverPlan {
 	plan, s := job.Plan, job.Standby
 	switch {
 	case job.Unfinished != nil:
 	case plan.Kind != model.KindFailover:
 		plan.Causes = diagnosis.OfSentences(plan)
 	default:
-		f := diagnosis.Facts{Findings: plan.Findings, Link: d.Offline.named(s.Link)}
+		f := diagnosis.Facts{Findings: plan.Findings, Link: r.Offline.apiLink(s.Link)}
 		f.Link.Pauses = shownPauses(s.View, s.Journal)
 		if run, open := s.Journal.Open(); open {
 			f.Run = &run
@@ -54,8 +54,8 @@ func markFailedOver(ctx context.Context, link *api.Link, s *failover.Standby, so
 	}
 }
 
-// named returns what the configuration says of a link.
-func (o *Offline) named(l config.Link) api.Link {
+// apiLink returns what the configuration says of a link.
+func (o *Offline) apiLink(l config.Link) api.Link {
 	return api.Link{Name: l.Name, Source: l.Source, Target: l.Target, Staging: l.Staging(),
 		SourceBrokers: o.cfg.Clusters[l.Source].Brokers, TargetBrokers: o.cfg.Clusters[l.Target].Brokers}
 }
@@ -76,7 +76,7 @@ func (o *Offline) targetError(ctx context.Context, l config.Link, err error) err
 	if _, reason := kafka.Classify(err); !connect && !gaveUp && reason != model.ReasonNetwork {
 		return err
 	}
-	cause := diagnosis.Diagnose(diagnosis.Facts{Link: o.named(l), Target: &diagnosis.Outage{Err: err}})[0]
+	cause := diagnosis.Diagnose(diagnosis.Facts{Link: o.apiLink(l), Target: &diagnosis.Outage{Err: err}})[0]
 	cause.Detail = "" // the error has it
 	return &TargetError{err, cause}
 }

@@ -22,14 +22,14 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	if err := RefuseStaging(cfg, name); err != nil {
 		return drill.Report{}, err
 	}
-	l, err := off.Open(ctx, name)
+	state, err := off.Open(ctx, name)
 	if err != nil {
 		return drill.Report{}, err
 	}
-	if err := rehearsable(l, name); err != nil {
+	if err := checkDrillAllowed(state, name); err != nil {
 		return drill.Report{}, err
 	}
-	link := l.Sinks.Apply(off.LinkConfig(name))
+	link := state.Sinks.Apply(off.LinkConfig(name))
 	filter, err := link.Groups.Filter()
 	if err != nil {
 		return drill.Report{}, err
@@ -42,43 +42,45 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	o.Source = link.Source
 	o.Target = link.Target
 	o.NoGroups = !link.Groups.Sync || len(link.Groups.Include) == 0
-	ended := l.EndedTopics()
-	o.Copied = func(topic string) bool { ok, _ := link.Selects(topic); return ok && !ended[topic] }
-	o.StateRead = l.StateLog.Stats().Read
-	sides := drill.NewSides(drill.SidesOptions{Link: name, Source: src, Target: l.Dst, View: l.View, Filter: filter, Uncommitted: link.Isolation == "read_uncommitted",
-		Copied: o.Copied, Rules: off.rulesIfAny(link), Bases: l.Bases.All, Planned: func(ctx context.Context) (model.FailoverPlan, error) {
+	stopped := state.EndedTopics()
+	o.Copied = func(topic string) bool { ok, _ := link.Selects(topic); return ok && !stopped[topic] }
+	o.StateRead = state.StateLog.Stats().Read
+	sides := drill.NewSides(drill.SidesOptions{Link: name, Source: src, Target: state.Dst, View: state.View, Filter: filter, Uncommitted: link.Isolation == "read_uncommitted",
+		Copied: o.Copied, Rules: off.rulesIfAny(link), Bases: state.Bases.All, Planned: func(ctx context.Context) (model.FailoverPlan, error) {
 			return (&Runner{Offline: off}).PlanFailover(ctx, name, model.FailoverOptions{})
 		},
-		Promote: func(ctx context.Context) (map[drift.Kind]drift.Outcome, error) { return off.promotion(ctx, name) }, Logger: log})
+		Promote: func(ctx context.Context) (map[drift.Kind]drift.Outcome, error) {
+			return off.previewPromotion(ctx, name)
+		}, Logger: log})
 	r, err := drill.Run(ctx, sides, sides, o)
 	if err != nil {
 		return r, err
 	}
-	if err := l.Drills.Keep(ctx, r); err != nil {
-		return r, &notKeptError{err}
+	if err := state.Drills.Keep(ctx, r); err != nil {
+		return r, &reportNotStoredError{err}
 	}
 	return r, nil
 }
 
-// rehearsable refuses a drill of a link whose failover is no rehearsal any more.
-func rehearsable(l *State, name string) error {
-	if run, ok := l.Runs.Open(); ok {
+// checkDrillAllowed refuses a drill of a link whose failover is no rehearsal any more.
+func checkDrillAllowed(state *State, name string) error {
+	if run, ok := state.Runs.Open(); ok {
 		return model.Refused(&failover.UnderwayError{Run: run})
 	}
-	if s, ok := l.FailedOver(); ok {
+	if s, ok := state.FailedOver(); ok {
 		return model.Refused(fmt.Errorf("link %s was failed over at %s: there is no failover left to test", name, s.At.UTC().Format(time.RFC3339)))
 	}
 	return nil
 }
 
-// notKeptError says that a drill came to its end and that its report is not in the state topic.
-type notKeptError struct{ error }
+// reportNotStoredError says that a drill came to its end and that its report is not in the state topic.
+type reportNotStoredError struct{ error }
 
-func (e *notKeptError) Unwrap() error { return e.error }
+func (e *reportNotStoredError) Unwrap() error { return e.error }
 
-// promotion tells what a promotion of the link's target would do, and which users it lacks. Nothing is changed.
-func (o *Offline) promotion(ctx context.Context, name string) (map[drift.Kind]drift.Outcome, error) {
-	_, k, err := o.look(ctx, name)
+// previewPromotion tells what a promotion of the link's target would do, and which users it lacks. Nothing is changed.
+func (o *Offline) previewPromotion(ctx context.Context, name string) (map[drift.Kind]drift.Outcome, error) {
+	_, k, err := o.inspectTopics(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -34,16 +34,16 @@ func (o *Offline) Group(ctx context.Context, name, group string) (api.GroupDetai
 
 // GroupHistory implements api.GroupReader.
 func (o *Offline) GroupHistory(ctx context.Context, name, group string) ([]api.GroupMoment, error) {
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return apiview.GroupHistory(l.History, name, group)
+	return apiview.GroupHistory(state.History, name, group)
 }
 
 func (o *Offline) groupView(ctx context.Context, name string) (apiview.Groups, error) {
 	v := apiview.Groups{Link: name, Now: time.Now()}
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return v, err
 	}
@@ -52,7 +52,7 @@ func (o *Offline) groupView(ctx context.Context, name string) (apiview.Groups, e
 	if err != nil {
 		return v, err
 	}
-	v.Pass, err = l.lastPass(ctx, name, filter)
+	v.Pass, err = state.previewGroupSync(ctx, name, filter)
 	return v, err
 }
 
@@ -62,11 +62,11 @@ func (o *Offline) LinkConfig(name string) config.Link {
 	return cfg
 }
 
-// lastPass plans with the positions that the source showed last. Nothing is written, and nobody will: what would be is
+// previewGroupSync plans with the positions that the source showed last. Nothing is written, and nobody will: what would be is
 // told as such.
-func (l *State) lastPass(ctx context.Context, name string, filter checkpoint.Filter) (checkpoint.Pass, error) {
-	bases := l.Bases.All()
-	lanes, err := l.landedLanes(ctx, name, bases)
+func (s *State) previewGroupSync(ctx context.Context, name string, filter checkpoint.Filter) (checkpoint.Pass, error) {
+	bases := s.Bases.All()
+	lanes, err := s.landedLanes(ctx, name, bases)
 	if err != nil {
 		return checkpoint.Pass{}, err
 	}
@@ -76,7 +76,7 @@ func (l *State) lastPass(ctx context.Context, name string, filter checkpoint.Fil
 	for group := range bases {
 		names = append(names, filter.Target(group))
 	}
-	in.Target = checkpoint.Reread(ctx, l.Dst, names)
+	in.Target = checkpoint.Reread(ctx, s.Dst, names)
 	rows := checkpoint.Plan(in)
 	for i := range rows {
 		checkpoint.Doubt(&rows[i], bases[rows[i].Group][rows[i].Key].Suspect)
@@ -88,8 +88,8 @@ func (l *State) lastPass(ctx context.Context, name string, filter checkpoint.Fil
 }
 
 func lastWritten(bases map[string]map[checkpoint.Key]checkpoint.Base) (at time.Time) {
-	for _, of := range bases {
-		for _, b := range of {
+	for _, byPartition := range bases {
+		for _, b := range byPartition {
 			if b.At.After(at) {
 				at = b.At
 			}
@@ -99,17 +99,17 @@ func lastWritten(bases map[string]map[checkpoint.Key]checkpoint.Base) (at time.T
 }
 
 // landedLanes are the lanes that groups have positions in, with everything that landed on the target.
-func (l *State) landedLanes(ctx context.Context, name string, bases map[string]map[checkpoint.Key]checkpoint.Base) (map[checkpoint.Key]checkpoint.Lane, error) {
+func (s *State) landedLanes(ctx context.Context, name string, bases map[string]map[checkpoint.Key]checkpoint.Base) (map[checkpoint.Key]checkpoint.Lane, error) {
 	stored := make(map[model.Lane]offsetsync.LaneState)
-	for _, of := range bases {
-		for k := range of {
+	for _, byPartition := range bases {
+		for k := range byPartition {
 			id := model.Lane{Link: name, Topic: k.Topic, Partition: k.Partition}
-			if st, ok := l.View.Lane(id); ok {
+			if st, ok := s.View.Lane(id); ok {
 				stored[id] = st
 			}
 		}
 	}
-	landed, err := l.Landed(ctx, stored)
+	landed, err := s.Landed(ctx, stored)
 	lanes := make(map[checkpoint.Key]checkpoint.Lane, len(landed))
 	for id, st := range landed {
 		lanes[checkpoint.Key{Topic: id.Topic, Partition: id.Partition}] = offlineLane(st)
@@ -129,32 +129,32 @@ func offlineLane(st offsetsync.LaneState) checkpoint.Lane {
 func OffsetsNow(ctx context.Context, link string, c *kafka.Cluster, req api.TranslateRequest, known []string, rename func(string) string,
 	view *offsetsync.View) ([]apiview.GroupOffset, error) {
 	names := apiview.WantedGroups(req, known)
-	there := xslices.Map(names, rename)
+	renamed := xslices.Map(names, rename)
 	at := time.Now()
-	return apiview.OffsetsOfCluster(link, checkpoint.Reread(ctx, c, there), req, names, rename, apiview.LinkKeys(view, req.Reverse), at)
+	return apiview.OffsetsOfCluster(link, checkpoint.Reread(ctx, c, renamed), req, names, rename, apiview.LinkKeys(view, req.Reverse), at)
 }
 
 // groupOffsets tells where groups stand: on the target as it is now, on the source too if it answers, and else as the state
 // topic was told last.
-func (o *Offline) groupOffsets(ctx context.Context, name string, l *State, req api.TranslateRequest) ([]apiview.GroupOffset, error) {
+func (o *Offline) groupOffsets(ctx context.Context, name string, state *State, req api.TranslateRequest) ([]apiview.GroupOffset, error) {
 	cfg := o.LinkConfig(name)
 	filter, err := cfg.Groups.Filter()
 	if err != nil {
 		return nil, err
 	}
-	bases := l.Bases.All()
+	bases := state.Bases.All()
 	known := slices.Collect(maps.Keys(bases))
 	if req.Reverse {
-		return OffsetsNow(ctx, name, l.Dst, req, known, filter.Target, l.View)
+		return OffsetsNow(ctx, name, state.Dst, req, known, filter.Target, state.View)
 	}
 	if src := o.reachableSource(ctx, cfg.Source); src != nil {
 		names, at := apiview.WantedGroups(req, known), time.Now()
 		p, err := checkpoint.Resumable(ctx, src, checkpoint.Reread(ctx, src, names), checkpoint.ResumeOptions{Filter: filter, Bases: bases,
-			Lanes: checkpoint.StoredLanes(l.View), Selects: func(topic string) bool { ok, _ := cfg.Selects(topic); return ok }})
+			Lanes: checkpoint.StoredLanes(state.View), Selects: func(topic string) bool { ok, _ := cfg.Selects(topic); return ok }})
 		if err != nil {
 			return nil, err
 		}
-		return apiview.OffsetsOfCluster(name, p, req, names, filter.Target, apiview.LinkKeys(l.View, false), at)
+		return apiview.OffsetsOfCluster(name, p, req, names, filter.Target, apiview.LinkKeys(state.View, false), at)
 	}
 	return apiview.OffsetsOfBases(name, bases, req, filter.Target)
 }

@@ -18,9 +18,9 @@ type noStateError struct{ error }
 
 func (e noStateError) Unwrap() error { return e.error }
 
-// noState explains that a link's target has no state topic. It needs no source: the target's topics show whether the link may
+// explainMissingState explains that a link's target has no state topic. It needs no source: the target's topics show whether the link may
 // have copied there.
-func noState(ctx context.Context, dst *kafka.Cluster, l config.Link) error {
+func explainMissingState(ctx context.Context, dst *kafka.Cluster, l config.Link) error {
 	topic := statelog.Topic(l.Name)
 	meta, err := dst.Metadata(ctx)
 	if err != nil {

@@ -55,8 +55,8 @@ func (o *Offline) Close() {
 func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if l, ok := o.opened[name]; ok {
-		return l, l.View.Barrier(ctx)
+	if state, ok := o.opened[name]; ok {
+		return state, state.View.Barrier(ctx)
 	}
 	cfg, ok := o.cfg.Link(name)
 	if !ok {
@@ -66,33 +66,33 @@ func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := new(NewState(dst, cfg.Name, o.log))
-	if err := o.follow(ctx, l, cfg); err != nil {
-		l.StateLog.Close()
+	state := new(NewState(dst, cfg.Name, o.log))
+	if err := o.follow(ctx, state, cfg); err != nil {
+		state.StateLog.Close()
 		return nil, err
 	}
-	o.opened[name] = l
-	return l, nil
+	o.opened[name] = state
+	return state, nil
 }
 
 // openWithSource is Open, and also returns the clients of the link's source.
 func (o *Offline) openWithSource(ctx context.Context, name string) (*State, *kafka.Cluster, error) {
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
 	src, err := o.clusters.Named(o.LinkConfig(name).Source)
-	return l, src, err
+	return state, src, err
 }
 
 // follow reads the state topic to its end, and goes on reading it until o is closed.
-func (o *Offline) follow(ctx context.Context, l *State, cfg config.Link) (err error) {
-	exists, err := l.StateLog.Exists(ctx)
+func (o *Offline) follow(ctx context.Context, state *State, cfg config.Link) (err error) {
+	exists, err := state.StateLog.Exists(ctx)
 	if err != nil {
 		return o.targetError(ctx, cfg, fmt.Errorf("reach cluster %s: %w", cfg.Target, err))
 	}
 	if !exists {
-		return noStateError{noState(ctx, l.Dst, cfg)}
+		return noStateError{explainMissingState(ctx, state.Dst, cfg)}
 	}
 	following, stop := context.WithCancel(o.ctx)
 	defer func() {
@@ -103,33 +103,33 @@ func (o *Offline) follow(ctx context.Context, l *State, cfg config.Link) (err er
 	failed := make(chan error, 1)
 	o.wg.Go(func() {
 		defer stop()
-		failed <- l.View.Run(following)
+		failed <- state.View.Run(following)
 	})
 	read := make(chan error, 1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(o.ctx, cancel)()
-	o.wg.Go(func() { read <- l.View.Barrier(ctx) })
+	o.wg.Go(func() { read <- state.View.Barrier(ctx) })
 	select {
 	case err = <-failed:
 	case err = <-read:
 	}
 	if err != nil {
-		return fmt.Errorf("read %s: %w", l.StateLog.Topic(), err)
+		return fmt.Errorf("read %s: %w", state.StateLog.Topic(), err)
 	}
 	return nil
 }
 
 // SourceTopics returns the source topics that a link copies, by the names of their mirrors.
 func (o *Offline) SourceTopics(ctx context.Context, name string) (map[string]string, error) {
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if _, missing := errors.AsType[noStateError](err); missing {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
 	link, sources := o.LinkConfig(name), make(map[string]string)
-	for src, dst := range l.Claims.Held() {
+	for src, dst := range state.Claims.Held() {
 		if link.TargetTopic(src) == dst {
 			sources[dst] = src
 		}
@@ -152,19 +152,19 @@ func (o *Offline) Links(context.Context) ([]api.Link, error) {
 
 // Lanes implements api.Backend.
 func (o *Offline) Lanes(ctx context.Context, name string) ([]api.Lane, error) {
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	var out []api.Lane
-	for _, id := range l.View.Lanes() {
-		if st, ok := l.View.Lane(id); ok {
+	for _, id := range state.View.Lanes() {
+		if st, ok := state.View.Lane(id); ok {
 			out = append(out, api.NewLane(model.LaneStatus{Lane: id, DstTopic: st.Opening.Identity.DstTopic, State: model.StateClosed,
 				Term: st.Opening.Term.N, Opening: st.Opening.N, Cursor: st.Cursor, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}))
 		}
 	}
-	for id, next := range l.Repartitioned.Cursors() {
-		if ident, ok := l.Repartitioned.Identity(id.Topic); ok {
+	for id, next := range state.Repartitioned.Cursors() {
+		if ident, ok := state.Repartitioned.Identity(id.Topic); ok {
 			out = append(out, api.NewLane(model.LaneStatus{Lane: id, DstTopic: ident.DstTopic, State: model.StateClosed,
 				Cursor: model.Cursor{Src: next, Dst: -1}, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}))
 		}
@@ -191,47 +191,47 @@ func (o *Offline) Lane(ctx context.Context, name, topic string, partition int32)
 
 // Gaps implements api.Backend.
 func (o *Offline) Gaps(ctx context.Context, name string) ([]api.Gap, error) {
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return apiview.Gaps(l.View), nil
+	return apiview.Gaps(state.View), nil
 }
 
 // Translate joins the stored maps with the headers that landed after the last stored cursor, so that it is exact for
 // every record on the target.
 func (o *Offline) Translate(ctx context.Context, name string, req api.TranslateRequest) ([]api.Offset, error) {
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	var stands []apiview.GroupOffset
+	var committed []apiview.GroupOffset
 	if req.OfGroups() {
-		if stands, err = o.groupOffsets(ctx, name, l, req); err != nil {
+		if committed, err = o.groupOffsets(ctx, name, state, req); err != nil {
 			return nil, err
 		}
 	}
-	settled := make(map[model.Lane]offsetsync.LaneState)
-	return apiview.Translate(name, req, stands, func(id model.Lane) (offsetsync.LaneState, bool, error) {
-		if st, ok := settled[id]; ok {
+	landed := make(map[model.Lane]offsetsync.LaneState)
+	return apiview.Translate(name, req, committed, func(id model.Lane) (offsetsync.LaneState, bool, error) {
+		if st, ok := landed[id]; ok {
 			return st, true, nil
 		}
-		st, ok := l.View.Lane(id)
+		st, ok := state.View.Lane(id)
 		if !ok {
 			return st, false, nil
 		}
-		out, err := l.Landed(ctx, map[model.Lane]offsetsync.LaneState{id: st})
+		out, err := state.Landed(ctx, map[model.Lane]offsetsync.LaneState{id: st})
 		if err != nil {
 			return st, false, err
 		}
-		settled[id] = out[id]
+		landed[id] = out[id]
 		return out[id], true, nil
 	})
 }
 
 // Landed brings lanes up to what the target's logs really hold.
-func (l *State) Landed(ctx context.Context, lanes map[model.Lane]offsetsync.LaneState) (map[model.Lane]offsetsync.LaneState, error) {
-	out, errs := replicator.Landed(ctx, l.Dst, lanes)
+func (s *State) Landed(ctx context.Context, lanes map[model.Lane]offsetsync.LaneState) (map[model.Lane]offsetsync.LaneState, error) {
+	out, errs := replicator.Landed(ctx, s.Dst, lanes)
 	for id, err := range errs {
 		return nil, fmt.Errorf("read the copied records of %s/%d: %w", lanes[id].Opening.Identity.DstTopic, id.Partition, err)
 	}

@@ -15,18 +15,18 @@ type Pool struct {
 	log *slog.Logger
 
 	mu   sync.Mutex // guards open
-	open map[*kafka.Cluster]*use
+	open map[*kafka.Cluster]*poolEntry
 }
 
-// use is a cluster's clients in use.
-type use struct {
-	cfg   config.Cluster
-	links int
+// poolEntry is a cluster's clients in use.
+type poolEntry struct {
+	cfg  config.Cluster
+	refs int
 }
 
 // NewPool returns an empty pool.
 func NewPool(log *slog.Logger) *Pool {
-	return &Pool{log: log, open: make(map[*kafka.Cluster]*use)}
+	return &Pool{log: log, open: make(map[*kafka.Cluster]*poolEntry)}
 }
 
 // Take returns the clients of a cluster as it is configured now; whoever has those of an older configuration keeps
@@ -36,7 +36,7 @@ func (p *Pool) Take(cfg config.Cluster) (*kafka.Cluster, error) {
 	defer p.mu.Unlock()
 	for k, u := range p.open {
 		if u.cfg.Equal(cfg) {
-			u.links++
+			u.refs++
 			return k, nil
 		}
 	}
@@ -44,7 +44,7 @@ func (p *Pool) Take(cfg config.Cluster) (*kafka.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.open[k] = &use{cfg: cfg, links: 1}
+	p.open[k] = &poolEntry{cfg: cfg, refs: 1}
 	return k, nil
 }
 
@@ -54,8 +54,8 @@ func (p *Pool) Give(k *kafka.Cluster) {
 	u := p.open[k]
 	last := false
 	if u != nil {
-		u.links--
-		last = u.links == 0
+		u.refs--
+		last = u.refs == 0
 	}
 	if last {
 		delete(p.open, k)

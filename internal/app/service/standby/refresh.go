@@ -43,13 +43,13 @@ func (o *Offline) PlanRefresh(ctx context.Context, name string, order model.Orde
 	if link, ok := o.cfg.Link(name); ok && !link.Allows().Refresh {
 		return nil, notStaging(name)
 	}
-	l, src, err := o.openWithSource(ctx, name)
+	state, src, err := o.openWithSource(ctx, name)
 	if _, missing := errors.AsType[noStateError](err); missing && !order.Period.IsZero() {
 		return nil, fmt.Errorf("%w; %s", err, firstCopyHint)
 	} else if err != nil {
 		return nil, err
 	}
-	return l.PlanRefresh(ctx, src, o.LinkConfig(name), order)
+	return state.PlanRefresh(ctx, src, o.LinkConfig(name), order)
 }
 
 const firstCopyHint = "for the first copy, give --from and --to to lockstep run --once"
@@ -60,7 +60,7 @@ func notStaging(link string) error {
 
 // PlanRefresh says what refreshing an order's source topics would do; without topics, all that the link has copied and still selects.
 // It changes nothing. The caller runs View.
-func (l *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config.Link, o model.Order) ([]RefreshStep, error) {
+func (s *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config.Link, o model.Order) ([]RefreshStep, error) {
 	if !link.Allows().Refresh {
 		return nil, notStaging(link.Name)
 	}
@@ -68,7 +68,7 @@ func (l *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 		return nil, err
 	}
 	link = WithPeriod(link, o.Period)
-	topics, mirrors := o.Topics, l.CopiedMirrors(link)
+	topics, mirrors := o.Topics, s.CopiedMirrors(link)
 	for _, t := range topics {
 		if mirrors[t] == "" {
 			return nil, model.Refused(fmt.Errorf("link %s has not copied a source topic %q; lockstep topics list shows its topics", link.Name, t))
@@ -82,14 +82,14 @@ func (l *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 	}
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	found, err := l.describeMirrors(ctx, slices.Sorted(maps.Values(mirrors)))
+	found, err := s.describeMirrors(ctx, slices.Sorted(maps.Values(mirrors)))
 	if err != nil {
 		return nil, fmt.Errorf("describe the target topics: %w", err)
 	}
 	var plan []RefreshStep
 	topics = slices.Sorted(maps.Keys(mirrors))
 	for _, t := range topics {
-		plan = append(plan, l.planTopic(link.ForTopic(t), t, mirrors[t], found[mirrors[t]]))
+		plan = append(plan, s.planTopic(link.ForTopic(t), t, mirrors[t], found[mirrors[t]]))
 	}
 	for _, lost := range (KeyCheck{Source: src, Slice: link.ForTopic}).Run(ctx, topics) {
 		plan[slices.Index(topics, lost.Topic)].Warning = lost.Detail + ": " + lost.Remedy
@@ -98,10 +98,10 @@ func (l *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 }
 
 // CopiedMirrors returns the mirrors of the source topics that the link has copied and still selects. The caller runs View.
-func (l *State) CopiedMirrors(link config.Link) map[string]string {
+func (s *State) CopiedMirrors(link config.Link) map[string]string {
 	mirrors := make(map[string]string)
-	for _, id := range slices.Concat(l.View.Lanes(), l.RepartitionedLanes()) {
-		ident, known := l.Known(id)
+	for _, id := range slices.Concat(s.View.Lanes(), s.RepartitionedLanes()) {
+		ident, known := s.Known(id)
 		if selected, _ := link.Selects(id.Topic); known && selected && ident.DstTopic == link.TargetTopic(id.Topic) {
 			mirrors[id.Topic] = ident.DstTopic
 		}
@@ -109,78 +109,78 @@ func (l *State) CopiedMirrors(link config.Link) map[string]string {
 	return mirrors
 }
 
-func (l *State) planTopic(link config.Link, topic, name string, m *mirror) RefreshStep {
-	s := RefreshStep{Topic: topic, Compacted: m.compacted, OrderStep: model.OrderStep{Subject: link.Name + ":" + topic, State: "copied", Deletes: m.offsets}}
-	s.Does = fmt.Sprintf("deletes all records of target topic %s, also those that other producers wrote, and copies again %s", name, SliceText(link))
+func (s *State) planTopic(link config.Link, topic, name string, m *mirrorInfo) RefreshStep {
+	step := RefreshStep{Topic: topic, Compacted: m.compacted, OrderStep: model.OrderStep{Subject: link.Name + ":" + topic, State: "copied", Deletes: m.offsets}}
+	step.Does = fmt.Sprintf("deletes all records of target topic %s, also those that other producers wrote, and copies again %s", name, SliceText(link))
 	if m.missing {
-		s.State, s.Does = string(model.ReasonTargetLost), fmt.Sprintf("recreates target topic %s, and copies again %s", name, SliceText(link))
+		step.State, step.Does = string(model.ReasonTargetLost), fmt.Sprintf("recreates target topic %s, and copies again %s", name, SliceText(link))
 	}
 	if m.compacted != nil {
-		s.Does += "; its cleanup.policy is compact,delete meanwhile"
+		step.Does += "; its cleanup.policy is compact,delete meanwhile"
 	}
-	paused := slices.ContainsFunc(l.View.Pauses(), func(p model.Pause) bool { return p.Topic == "" || p.Topic == topic })
-	switch refusal, _ := l.Claims.Refused(topic); {
+	paused := slices.ContainsFunc(s.View.Pauses(), func(p model.Pause) bool { return p.Topic == "" || p.Topic == topic })
+	switch refusal, _ := s.Claims.Refused(topic); {
 	case refusal != nil:
-		s.Refused = "the target topic is not this link's: " + refusal.Detail
+		step.Refused = "the target topic is not this link's: " + refusal.Detail
 	case paused:
-		s.Refused = "the topic or its link is paused; resume it first"
+		step.Refused = "the topic or its link is paused; resume it first"
 	case m.err != nil:
-		s.Refused = fmt.Sprintf("the records of target topic %s cannot be deleted: %v", name, m.err)
+		step.Refused = fmt.Sprintf("the records of target topic %s cannot be deleted: %v", name, m.err)
 	}
-	return s
+	return step
 }
 
-// mirror is what a refresh needs to know of a target topic.
-type mirror struct {
+// mirrorInfo is what a refresh needs to know of a target topic.
+type mirrorInfo struct {
 	missing   bool
 	offsets   int64 // between the start and end offsets of its partitions
 	compacted *slicelog.Configs
 	err       error // why it cannot be emptied
 }
 
-func (l *State) describeMirrors(ctx context.Context, names []string) (map[string]*mirror, error) {
-	meta, err := l.Dst.Metadata(ctx, names...)
+func (s *State) describeMirrors(ctx context.Context, names []string) (map[string]*mirrorInfo, error) {
+	meta, err := s.Dst.Metadata(ctx, names...)
 	if err != nil {
 		return nil, err
 	}
-	out := make(map[string]*mirror, len(names))
+	out := make(map[string]*mirrorInfo, len(names))
 	var parts []kafka.Part
 	probes := make(map[kafka.Part]int64)
 	for _, name := range names {
 		t := meta.Topics[name]
 		if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			out[name] = &mirror{missing: true}
+			out[name] = &mirrorInfo{missing: true}
 			continue
 		}
-		out[name] = &mirror{err: t.Err}
+		out[name] = &mirrorInfo{err: t.Err}
 		for _, p := range t.Parts {
 			parts = append(parts, kafka.Part{Topic: name, ID: t.ID, Partition: p.Partition})
 			probes[kafka.Part{Topic: name, ID: t.ID}] = 0 // deletes nothing
 		}
 	}
-	starts, ends := l.Dst.ListOffsets(ctx, parts, kafka.AtStart, false), l.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	starts, ends := s.Dst.ListOffsets(ctx, parts, kafka.AtStart, false), s.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for _, p := range parts {
 		m := out[p.Topic]
 		m.offsets, m.err = m.offsets+max(0, ends[p].Offset-starts[p].Offset), cmp.Or(m.err, starts[p].Err, ends[p].Err)
 	}
 	var compacted []string
-	for p, probed := range l.Dst.DeleteRecords(ctx, probes) {
+	for p, probed := range s.Dst.DeleteRecords(ctx, probes) {
 		if errors.Is(probed.Err, kerr.PolicyViolation) {
 			compacted = append(compacted, p.Topic)
 		} else if m := out[p.Topic]; m.err == nil {
 			m.err = probed.Err
 		}
 	}
-	return out, l.describeCompacted(ctx, compacted, out)
+	return out, s.describeCompacted(ctx, compacted, out)
 }
 
 // describeCompacted notes the configs of mirrors that reject DeleteRecords, and whether the target lets them be changed.
-func (l *State) describeCompacted(ctx context.Context, names []string, mirrors map[string]*mirror) error {
+func (s *State) describeCompacted(ctx context.Context, names []string, mirrors map[string]*mirrorInfo) error {
 	if len(names) == 0 {
 		return nil
 	}
 	keys := slices.Sorted(maps.Keys(Deletable("").Configs))
-	described, err := l.Dst.DescribeTopics(ctx, kafka.AnyBroker, names, keys...)
+	described, err := s.Dst.DescribeTopics(ctx, kafka.AnyBroker, names, keys...)
 	if err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (l *State) describeCompacted(ctx context.Context, names []string, mirrors m
 	if len(changes) == 0 {
 		return nil
 	}
-	results, err := l.Dst.AlterTopics(ctx, true, changes...)
+	results, err := s.Dst.AlterTopics(ctx, true, changes...)
 	for _, r := range results {
 		if r.Err != nil {
 			mirrors[r.Name].err = fmt.Errorf("it is compacted, and its cleanup.policy cannot be changed (%w); delete the topic, then run this command again", r.Explained())

@@ -37,8 +37,8 @@ type Repair struct {
 	steps     []model.OrderStep
 }
 
-// weakness is how a topic of the target stands.
-type weakness struct {
+// repairNeeds is how a topic of the target stands.
+type repairNeeds struct {
 	subject   string
 	replicas  int  // that it is to have; 0 if it has enough
 	minISRDue bool // min.insync.replicas is to be raised, perhaps only when more replicas are in sync
@@ -88,8 +88,8 @@ func (r *Repair) Do(ctx context.Context) ([]model.OrderStep, error) {
 			started = append(started, name)
 		}
 	}
-	left := replicas.Await(ctx, r.dst, started, r.Progress)
-	started = slices.DeleteFunc(started, func(name string) bool { return slices.Contains(left, name) })
+	unfinished := replicas.Await(ctx, r.dst, started, r.Progress)
+	started = slices.DeleteFunc(started, func(name string) bool { return slices.Contains(unfinished, name) })
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout) // topics that made it in time are completed
 	defer cancel()
 	errs := r.raiseMinISR(ctx, started)
@@ -112,7 +112,7 @@ func (r *Repair) raiseMinISR(ctx context.Context, topics []string) map[string]er
 	for deadline := time.Now().Add(metadataLag); len(topics) > 0; {
 		found, err := r.inspect(ctx)
 		var settings []configs.Setting
-		var again []string
+		var retry []string
 		for _, name := range topics {
 			switch w := found[name]; {
 			case err != nil:
@@ -120,7 +120,7 @@ func (r *Repair) raiseMinISR(ctx context.Context, topics []string) map[string]er
 			case w.minISR != nil:
 				settings = append(settings, *w.minISR)
 			case (w.minISRDue || w.replicas > 0) && time.Now().Before(deadline):
-				again = append(again, name)
+				retry = append(retry, name)
 			case w.minISRDue:
 				errs[name] = fmt.Errorf("topic %s has too few in-sync replicas, and would reject writes", name)
 			}
@@ -130,7 +130,7 @@ func (r *Repair) raiseMinISR(ctx context.Context, topics []string) map[string]er
 				errs[settings[i].Topic] = fmt.Errorf("%w; %s", err, drift.Grant("AlterConfigs", "--topic "+settings[i].Topic))
 			}
 		}
-		if topics = again; len(again) > 0 {
+		if topics = retry; len(retry) > 0 {
 			pause.For(ctx, time.Second)
 		}
 	}
@@ -138,8 +138,8 @@ func (r *Repair) raiseMinISR(ctx context.Context, topics []string) map[string]er
 }
 
 // inspect compares the topics as `topics diff` does, and returns all of them by their names on the target.
-func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
-	syncer, keeper, err := r.Offline.look(ctx, r.Link)
+func (r *Repair) inspect(ctx context.Context) (map[string]repairNeeds, error) {
+	syncer, keeper, err := r.Offline.inspectTopics(ctx, r.Link)
 	if err != nil {
 		return nil, err
 	}
@@ -156,14 +156,14 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := make(map[string]weakness)
+	found := make(map[string]repairNeeds)
 	for _, t := range scope.Topics {
 		if order.Covers(t.Src) {
-			found[t.Dst] = weakness{subject: r.Link + ":" + t.Src}
+			found[t.Dst] = repairNeeds{subject: r.Link + ":" + t.Src}
 		}
 	}
 	if len(r.Topics) == 0 {
-		if found[statelog.Topic(r.Link)], err = r.stateTopic(ctx, scope.Link); err != nil {
+		if found[statelog.Topic(r.Link)], err = r.inspectStateTopic(ctx, scope.Link); err != nil {
 			return nil, err
 		}
 	}
@@ -173,8 +173,8 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 		case !ok:
 			continue
 		case i.Kind == drift.Replication && i.State == drift.Missing:
-			w.replicas = number(i.Wanted)
-		case i.Name == configs.KeyMinISR && i.State == drift.Pending && scope.Link.Configs.Sync && number(cmp.Or(i.Wanted, i.Source)) > number(i.Target):
+			w.replicas = intOrZero(i.Wanted)
+		case i.Name == configs.KeyMinISR && i.State == drift.Pending && scope.Link.Configs.Sync && intOrZero(cmp.Or(i.Wanted, i.Source)) > intOrZero(i.Target):
 			w.minISRDue = true
 			if i.Does != "" {
 				w.minISR = &configs.Setting{Topic: i.DstTopic, Key: i.Name, Value: i.Wanted}
@@ -185,37 +185,37 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 	return found, nil
 }
 
-// stateTopic compares the state topic's min.insync.replicas with that for its replication factor and the link's topics.
-func (r *Repair) stateTopic(ctx context.Context, link config.Link) (weakness, error) {
+// inspectStateTopic compares the state topic's min.insync.replicas with that for its replication factor and the link's topics.
+func (r *Repair) inspectStateTopic(ctx context.Context, link config.Link) (repairNeeds, error) {
 	src, err := r.Offline.clusters.Named(link.Source)
 	if err != nil {
-		return weakness{}, err
+		return repairNeeds{}, err
 	}
 	mirrors, err := topicsync.Durability(ctx, link, src)
 	if err != nil {
-		return weakness{}, err
+		return repairNeeds{}, err
 	}
 	name := statelog.Topic(r.Link)
 	meta, err := r.dst.Metadata(ctx, name)
 	if err != nil {
-		return weakness{}, err
+		return repairNeeds{}, err
 	}
 	s := configs.Read(ctx, r.dst, []string{name}, []string{configs.KeyMinISR}, true)[name]
 	if s.Err != nil && !kafka.Unsupported(s.Err) {
-		return weakness{}, fmt.Errorf("read the configs of topic %s: %w", name, s.Err)
+		return repairNeeds{}, fmt.Errorf("read the configs of topic %s: %w", name, s.Err)
 	}
 	assigned, inSync := meta.Topics[name].Replicas()
 	has, known := s.Effective[configs.KeyMinISR]
 	want := mirrors.StateMinISR(assigned)
-	w := weakness{subject: name, minISRDue: known && number(&has) < want}
+	w := repairNeeds{subject: name, minISRDue: known && intOrZero(&has) < want}
 	if w.minISRDue && inSync >= want {
 		w.minISR = &configs.Setting{Topic: name, Key: configs.KeyMinISR, Value: new(strconv.Itoa(want))}
 	}
 	return w, nil
 }
 
-// number returns 0 for what is not one.
-func number(text *string) int {
+// intOrZero returns 0 for what is not one.
+func intOrZero(text *string) int {
 	if text == nil {
 		return 0
 	}

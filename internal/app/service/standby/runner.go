@@ -36,9 +36,9 @@ type RunOptions struct {
 // ExportName is the default name of a failback's file; %s is the run's ID.
 const ExportName = "lockstep-tail-%s.jsonl"
 
-// forced says how to go ahead although a plan is not safe.
-func (of RunOptions) forced() string {
-	if of.Kind == model.KindFailback || of.Kind == model.KindDiscard {
+// unsafeRemedy says how to go ahead although a plan is not safe.
+func (o RunOptions) unsafeRemedy() string {
+	if o.Kind == model.KindFailback || o.Kind == model.KindDiscard {
 		return "fix them first"
 	}
 	return "--force overrides that"
@@ -64,23 +64,23 @@ type Runner struct {
 var _ api.FailoverKeeper = (*Runner)(nil)
 
 // PlanFailover implements api.FailoverKeeper.
-func (d *Runner) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
-	job, err := d.plan(ctx, link, o)
+func (r *Runner) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
+	job, err := r.plan(ctx, link, o)
 	if err != nil {
 		return model.FailoverPlan{}, err
 	}
-	return d.withCauses(ctx, job), nil
+	return r.withCauses(ctx, job), nil
 }
 
-func (d *Runner) plan(ctx context.Context, link string, o model.FailoverOptions) (*failover.Job, error) {
+func (r *Runner) plan(ctx context.Context, link string, o model.FailoverOptions) (*failover.Job, error) {
 	check := failover.Check
-	if d.Kind == model.KindFailback {
+	if r.Kind == model.KindFailback {
 		check = failback.Check
 	}
 	if err := check(o); err != nil {
 		return nil, api.BadRequest("--help lists the choices", "%v", err)
 	}
-	p, err := d.planner(ctx, link)
+	p, err := r.planner(ctx, link)
 	if err != nil {
 		return nil, err
 	}
@@ -116,50 +116,50 @@ func expandTopics(patterns []string, lanes []model.Lane) (names []string, err er
 	return slices.Compact(names), nil
 }
 
-func (d *Runner) planner(ctx context.Context, link string) (planner, error) {
-	s, err := d.Offline.ForFailover(ctx, link)
+func (r *Runner) planner(ctx context.Context, link string) (planner, error) {
+	s, err := r.Offline.ForFailover(ctx, link)
 	if err != nil {
 		return nil, err
 	}
-	if d.Kind == model.KindDiscard {
-		return d.discarder(ctx, s)
+	if r.Kind == model.KindDiscard {
+		return r.discarder(ctx, s)
 	}
-	if d.Kind != model.KindFailback {
-		s.Problems = append(s.Problems, d.Offline.stateFindings(ctx, link)...)
+	if r.Kind != model.KindFailback {
+		s.Problems = append(s.Problems, r.Offline.stateFindings(ctx, link)...)
 		return s, nil
 	}
-	return failback.Options{Forth: s, Links: d.Offline.cfg.Links, Open: d.Offline.reverseState,
-		Export: d.Export, Fallback: d.Fallback, Node: d.Node, Progress: d.Progress}, nil
+	return failback.Options{Forth: s, Links: r.Offline.cfg.Links, Open: r.Offline.openReverseState,
+		Export: r.Export, Fallback: r.Fallback, Node: r.Node, Progress: r.Progress}, nil
 }
 
-func (d *Runner) discarder(ctx context.Context, s *failover.Standby) (planner, error) {
-	l, err := d.Offline.Open(ctx, s.Link.Name)
+func (r *Runner) discarder(ctx context.Context, s *failover.Standby) (planner, error) {
+	state, err := r.Offline.Open(ctx, s.Link.Name)
 	if err != nil {
 		return nil, err
 	}
-	return discard.Options{Standby: s, Configs: l.Configs, Export: tail.Place{Name: cmp.Or(d.Export, ExportName), Fallback: d.Fallback, Node: d.Node}}, nil
+	return discard.Options{Standby: s, Configs: state.Configs, Export: tail.Place{Name: cmp.Or(r.Export, ExportName), Fallback: r.Fallback, Node: r.Node}}, nil
 }
 
 // Failover implements api.FailoverKeeper.
-func (d *Runner) Failover(ctx context.Context, link string, r api.FailoverRequest) (model.FailoverRun, error) {
-	job, err := d.job(ctx, link, r)
+func (r *Runner) Failover(ctx context.Context, link string, req api.FailoverRequest) (model.FailoverRun, error) {
+	job, err := r.job(ctx, link, req)
 	if err != nil {
 		return model.FailoverRun{}, err
 	}
-	if d.Planned != nil {
-		d.Planned(d.withCauses(ctx, job))
+	if r.Planned != nil {
+		r.Planned(r.withCauses(ctx, job))
 	}
-	if !r.Resume && !r.Abort && job.Plan.Safe != "yes" && !r.Force {
-		return model.FailoverRun{}, api.Refused(d.forced(), "it is not safe, because %s: nothing was done", job.Plan.Because[0])
+	if !req.Resume && !req.Abort && job.Plan.Safe != "yes" && !req.Force {
+		return model.FailoverRun{}, api.Refused(r.unsafeRemedy(), "it is not safe, because %s: nothing was done", job.Plan.Because[0])
 	}
 	do := job.Run
-	if r.Abort {
+	if req.Abort {
 		do = job.Abort
 	}
-	run, err := do(ctx, failover.Request{By: r.By, Reason: r.Reason, TakeOver: r.TakeOver}, d.Changed)
+	run, err := do(ctx, failover.Request{By: req.By, Reason: req.Reason, TakeOver: req.TakeOver}, r.Changed)
 	if run.Plan.Kind == model.KindDiscard && model.IsRefused(err) { // an open run would be in the way of a failback
 		job.Unfinished = &run
-		if _, undoing := job.Abort(ctx, failover.Request{}, nil); undoing == nil {
+		if _, abortErr := job.Abort(ctx, failover.Request{}, nil); abortErr == nil {
 			return model.FailoverRun{}, api.Refused("", "%v; the failover is not discarded", err)
 		}
 	}
@@ -171,17 +171,17 @@ func (d *Runner) Failover(ctx context.Context, link string, r api.FailoverReques
 	return run, err
 }
 
-func (d *Runner) job(ctx context.Context, link string, r api.FailoverRequest) (*failover.Job, error) {
-	if !r.Resume && !r.Abort {
-		return d.plan(ctx, link, r.Options)
+func (r *Runner) job(ctx context.Context, link string, req api.FailoverRequest) (*failover.Job, error) {
+	if !req.Resume && !req.Abort {
+		return r.plan(ctx, link, req.Options)
 	}
-	p, err := d.planner(ctx, link)
+	p, err := r.planner(ctx, link)
 	if err != nil {
 		return nil, err
 	}
 	if s, ok := p.(*failover.Standby); ok {
 		if open, _ := s.Journal.Open(); open.Plan.Kind == model.KindDiscard {
-			if p, err = d.discarder(ctx, s); err != nil {
+			if p, err = r.discarder(ctx, s); err != nil {
 				return nil, err
 			}
 		}
@@ -194,8 +194,8 @@ func (d *Runner) job(ctx context.Context, link string, r api.FailoverRequest) (*
 }
 
 // FailoverRuns implements api.FailoverKeeper.
-func (d *Runner) FailoverRuns(ctx context.Context, link string) ([]model.FailoverRun, error) {
-	s, err := d.Offline.ForFailover(ctx, link)
+func (r *Runner) FailoverRuns(ctx context.Context, link string) ([]model.FailoverRun, error) {
+	s, err := r.Offline.ForFailover(ctx, link)
 	if err != nil {
 		return nil, err
 	}
@@ -209,7 +209,7 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 	if err := RefuseStaging(o.cfg, name); err != nil {
 		return nil, err
 	}
-	l, src, err := o.openWithSource(ctx, name)
+	state, src, err := o.openWithSource(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -220,21 +220,21 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 			return nil, err
 		}
 	}
-	s := l.Standby(cfg)
-	s.Src, s.Fence, s.Store, s.Hooks, s.Log = src, fence, l.NewStore(), o.cfg.Hooks, o.log
-	s.Registry, s.Rules = schemas.NewSyncer(o.cfg, cfg, l.Schemas).Sampling(src), o.rulesIfAny(cfg)
-	s.Parts, _ = l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return s.Rules }, o.log)
+	s := state.Standby(cfg)
+	s.Src, s.Fence, s.Store, s.Hooks, s.Log = src, fence, state.NewStore(), o.cfg.Hooks, o.log
+	s.Registry, s.Rules = schemas.NewSyncer(o.cfg, cfg, state.Schemas).Sampling(src), o.rulesIfAny(cfg)
+	s.Parts, _ = state.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return s.Rules }, o.log)
 	return s, nil
 }
 
 // Standby returns the link's target with everything of the state that the verdict reads. A run needs the source and a store too.
-func (l *State) Standby(link config.Link) *failover.Standby {
+func (s *State) Standby(link config.Link) *failover.Standby {
 	settings := func(topic string) map[string]string {
-		r, _ := l.Configs.Of(topic)
+		r, _ := s.Configs.Of(topic)
 		return r.Source
 	}
-	return &failover.Standby{Link: l.Sinks.Apply(link), Sinks: l.Sinks, Dst: l.Dst, View: l.View, Bases: l.Bases, Journal: l.Runs, Seen: l.Seen, Inventory: l.Inventory,
-		Expires: l.Configs.Expires, Copies: l.Configs.Copies, Settings: settings, Applications: l.Applications, Verified: l.Verified, Problems: ClaimFindings(l.Claims)}
+	return &failover.Standby{Link: s.Sinks.Apply(link), Sinks: s.Sinks, Dst: s.Dst, View: s.View, Bases: s.Bases, Journal: s.Runs, Seen: s.Seen, Inventory: s.Inventory,
+		Expires: s.Configs.Expires, Copies: s.Configs.Copies, Settings: settings, Applications: s.Applications, Verified: s.Verified, Problems: ClaimFindings(s.Claims)}
 }
 
 // rulesIfAny returns a link's rules, or nil if they cannot be opened: that must not prevent a failover.
@@ -255,8 +255,8 @@ func RefuseStaging(cfg *config.Config, name string) error {
 	return nil
 }
 
-// reverseState opens what a link keeps on its target, nil when that has nothing of it yet; with create it is made.
-func (o *Offline) reverseState(ctx context.Context, link config.Link, create bool) (*failback.State, error) {
+// openReverseState opens what a link keeps on its target, nil when that has nothing of it yet; with create it is made.
+func (o *Offline) openReverseState(ctx context.Context, link config.Link, create bool) (*failback.State, error) {
 	dst, err := o.clusters.Named(link.Target)
 	if err != nil {
 		return nil, err
@@ -271,17 +271,17 @@ func (o *Offline) reverseState(ctx context.Context, link config.Link, create boo
 			}
 			return topicsync.Durability(ctx, link, src)
 		})
-	} else if exists, eerr := log.Exists(ctx); eerr != nil || !exists {
-		return nil, eerr
+	} else if exists, existsErr := log.Exists(ctx); existsErr != nil || !exists {
+		return nil, existsErr
 	}
 	if err != nil {
 		return nil, err
 	}
-	l, err := o.Open(ctx, link.Name)
+	state, err := o.Open(ctx, link.Name)
 	if err != nil {
 		return nil, err
 	}
-	return &failback.State{View: l.View, Store: l.NewStore(), Bases: l.Bases, Made: l.Configs, Configs: l.Configs, ACLs: l.acls, Quotas: l.quotas, Sinks: l.Sinks}, nil
+	return &failback.State{View: state.View, Store: state.NewStore(), Bases: state.Bases, Made: state.Configs, Configs: state.Configs, ACLs: state.acls, Quotas: state.quotas, Sinks: state.Sinks}, nil
 }
 
 // ClaimFindings names the state topics of other links that could not be read.
@@ -301,13 +301,13 @@ func StateFinding(link, detail string, remedy model.Advice) model.Finding {
 // stateFindings names configs of a link's state topic under which the broker may have deleted state. A user who may not read
 // them gets no finding: the link has checked them.
 func (o *Offline) stateFindings(ctx context.Context, link string) (out []model.Finding) {
-	l, err := o.Open(ctx, link)
+	state, err := o.Open(ctx, link)
 	if err == nil {
-		err = l.StateLog.Check(ctx)
+		err = state.StateLog.Check(ctx)
 	}
 	if wrong, ok := errors.AsType[*statelog.SettingsError](err); ok {
 		for _, w := range wrong.Wrong {
-			out = append(out, StateFinding(link, fmt.Sprintf("%s of state topic %s is %s, must be %s (%s)", w.Setting, l.StateLog.Topic(), w.Is, w.Want, w.Why), w.Repair))
+			out = append(out, StateFinding(link, fmt.Sprintf("%s of state topic %s is %s, must be %s (%s)", w.Setting, state.StateLog.Topic(), w.Is, w.Want, w.Why), w.Repair))
 		}
 	}
 	return out

@@ -25,12 +25,12 @@ func WithPeriod(link config.Link, p model.Period) config.Link {
 }
 
 // SliceOf returns the link with the Start and StopAt that apply to a source topic now. The caller runs View.
-func (l *State) SliceOf(link config.Link, topic string) config.Link {
-	return WithPeriod(link, l.Slices.Period(topic)).ForTopic(topic)
+func (s *State) SliceOf(link config.Link, topic string) config.Link {
+	return WithPeriod(link, s.Slices.Period(topic)).ForTopic(topic)
 }
 
-// times returns a link's Start and StopAt counted from now. One that is no time is zero.
-func times(link config.Link) model.Period {
+// periodOf returns a link's Start and StopAt counted from now. One that is no time is zero.
+func periodOf(link config.Link) model.Period {
 	now := time.Now()
 	start, _ := when.ParseStart(link.Start, time.UTC, now)
 	stop, _ := when.ParseStop(link.StopAt, time.UTC, now)
@@ -46,7 +46,7 @@ func CheckPeriod(link config.Link, p model.Period) error {
 		return model.Refused(fmt.Errorf("link %s is a standby link, which must be an exact copy; --from and --to need purpose: staging", link.Name))
 	}
 	link = WithPeriod(link, p)
-	if t := times(link); !t.To.IsZero() && !t.From.Before(t.To) {
+	if t := periodOf(link); !t.To.IsZero() && !t.From.Before(t.To) {
 		return model.Refused(fmt.Errorf("link %s would copy nothing %s; give both --from and --to", link.Name, SliceText(link)))
 	}
 	return nil
@@ -60,7 +60,7 @@ func SliceText(link config.Link) string {
 		}
 		return text
 	}
-	t := times(link)
+	t := periodOf(link)
 	if link.StopAt == "" {
 		return "from " + resolved(link.Start, t.From)
 	}
@@ -99,18 +99,18 @@ func (c KeyCheck) Run(ctx context.Context, topics []string) (found []LostKeys) {
 			parts = append(parts, kafka.Part{Topic: topic, Partition: p.Partition})
 		}
 		link := c.Slice(topic)
-		if older, newer := c.leavesOlder(ctx, link, parts), c.leavesNewer(ctx, link, parts); older || newer {
+		if older, newer := c.omitsOlder(ctx, link, parts), c.omitsNewer(ctx, link, parts); older || newer {
 			found = append(found, lostKeys(link, topic, older, newer))
 		}
 	}
 	return found
 }
 
-func (c KeyCheck) leavesOlder(ctx context.Context, link config.Link, parts []kafka.Part) bool {
+func (c KeyCheck) omitsOlder(ctx context.Context, link config.Link, parts []kafka.Part) bool {
 	if link.StartsEarliest() {
 		return false
 	}
-	t, at := times(link), kafka.AtEnd
+	t, at := periodOf(link), kafka.AtEnd
 	if !t.From.IsZero() {
 		at = t.From.UnixMilli()
 	} else if link.StartsLast() > 0 && !t.To.IsZero() {
@@ -132,11 +132,11 @@ func (c KeyCheck) leavesOlder(ctx context.Context, link config.Link, parts []kaf
 	})
 }
 
-func (c KeyCheck) leavesNewer(ctx context.Context, link config.Link, parts []kafka.Part) bool {
+func (c KeyCheck) omitsNewer(ctx context.Context, link config.Link, parts []kafka.Part) bool {
 	if link.StopAt == "" {
 		return false
 	}
-	stops := c.Source.ListOffsets(ctx, parts, times(link).To.UnixMilli(), false)
+	stops := c.Source.ListOffsets(ctx, parts, periodOf(link).To.UnixMilli(), false)
 	return slices.ContainsFunc(parts, func(p kafka.Part) bool { return stops[p].Err == nil && stops[p].Offset >= 0 })
 }
 

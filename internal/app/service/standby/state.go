@@ -79,30 +79,30 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 }
 
 // NewStore returns a writer of the state that has an id of its own.
-func (l *State) NewStore() *offsetsync.Store {
-	return offsetsync.NewStore(l.StateLog, l.View, uuid.NewString()[:8])
+func (s *State) NewStore() *offsetsync.Store {
+	return offsetsync.NewStore(s.StateLog, s.View, uuid.NewString()[:8])
 }
 
 // FailedOver returns the stop with which the target took over the whole link, if it did.
-func (l *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(l.View) }
+func (s *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(s.View) }
 
 // EndedTopics returns the topics that have moved, or are being restored.
-func (l *State) EndedTopics() map[string]bool { return ownership.Stopped(l.View.Pauses()) }
+func (s *State) EndedTopics() map[string]bool { return ownership.Stopped(s.View.Pauses()) }
 
 // Moved returns the topics that waves have failed over.
-func (l *State) Moved() ownership.Moved { return ownership.Of(l.View.Pauses()) }
+func (s *State) Moved() ownership.Moved { return ownership.Of(s.View.Pauses()) }
 
 // Applications returns the groups and users of source topics.
-func (l *State) Applications(topics []string) ownership.Applications {
+func (s *State) Applications(topics []string) ownership.Applications {
 	if len(topics) == 0 {
 		return ownership.Applications{}
 	}
-	mirrors := l.Configs.Copies()
-	for id, m := range l.View.Maps() {
+	mirrors := s.Configs.Copies()
+	for id, m := range s.View.Maps() {
 		mirrors[id.Topic] = m.Identity.DstTopic
 	}
-	usage := ownership.Usage{Reads: make(map[string]map[string]bool), Grants: l.acls.Grants()}
-	for group, bases := range l.Bases.All() {
+	usage := ownership.Usage{Reads: make(map[string]map[string]bool), Grants: s.acls.Grants()}
+	for group, bases := range s.Bases.All() {
 		for k, b := range bases {
 			name := cmp.Or(b.DstGroup, group)
 			if usage.Reads[name] == nil {
@@ -115,29 +115,29 @@ func (l *State) Applications(topics []string) ownership.Applications {
 }
 
 // Parts returns what syncs a link's partition counts, topic configs, ACLs and quotas, and among them the part for configs.
-func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, canTrim func(dst string) bool, trimForbidden func(dst string) error,
+func (s *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, canTrim func(dst string) bool, trimForbidden func(dst string) error,
 	ruleSet func() *rules.Set, log *slog.Logger) ([]drift.Part, *configs.Part) {
 	recreated := func(ctx context.Context, topics []drift.Topic) map[string]error {
-		return l.recreated(ctx, src, ruleSet(), topics)
+		return s.findRecreated(ctx, src, ruleSet(), topics)
 	}
-	c := configs.New(configs.Options{Source: src, Target: l.Dst, Journal: l.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: l.Copied,
-		Adopted: l.Adopted, Recreated: recreated, Logger: log})
-	own := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
+	c := configs.New(configs.Options{Source: src, Target: s.Dst, Journal: s.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: s.Copied,
+		Adopted: s.Adopted, Recreated: recreated, Logger: log})
+	ownClientIDs := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
 	return []drift.Part{
-		topicsync.Sizes{Target: l.Dst, Journal: l.Configs}, c,
-		acl.New(acl.Options{Source: src, Target: l.Dst, Journal: l.acls, Adoptions: l, Logger: log}),
-		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Adoptions: l, Logger: log}),
-		quota.NewUsers(quota.Options{Source: src, Target: l.Dst, Own: own, Logger: log}),
+		topicsync.Sizes{Target: s.Dst, Journal: s.Configs}, c,
+		acl.New(acl.Options{Source: src, Target: s.Dst, Journal: s.acls, Adoptions: s, Logger: log}),
+		quota.New(quota.Options{Source: src, Target: s.Dst, Journal: s.quotas, Own: ownClientIDs, Adoptions: s, Logger: log}),
+		quota.NewUsers(quota.Options{Source: src, Target: s.Dst, Own: ownClientIDs, Logger: log}),
 	}, c
 }
 
-// recreated is configs.Options.Recreated. One partition that can be compared is enough to tell that a topic is the copied one.
-func (l *State) recreated(ctx context.Context, src *kafka.Cluster, set *rules.Set, topics []drift.Topic) map[string]error {
+// findRecreated is configs.Options.Recreated. One partition that can be compared is enough to tell that a topic is the copied one.
+func (s *State) findRecreated(ctx context.Context, src *kafka.Cluster, set *rules.Set, topics []drift.Topic) map[string]error {
 	var copies []replicator.Copy
 	for _, t := range topics {
 		for p := range int32(t.DstPartitions) {
-			id := model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}
-			if st, ok := l.View.Lane(id); ok {
+			id := model.Lane{Link: s.StateLog.Link(), Topic: t.Src, Partition: p}
+			if st, ok := s.View.Lane(id); ok {
 				copies = append(copies, replicator.CopyOf(id, st).Under(set))
 			}
 		}
@@ -145,7 +145,7 @@ func (l *State) recreated(ctx context.Context, src *kafka.Cluster, set *rules.Se
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	found, compared, recreated := make(map[string]error), make(map[string]bool), make(map[string]error)
-	for i, got := range replicator.CompareSources(ctx, src, l.Dst, copies) {
+	for i, got := range replicator.CompareSources(ctx, src, s.Dst, copies) {
 		switch topic := copies[i].Src.Topic; {
 		case got.Recreated != "":
 			recreated[topic] = nil
@@ -161,25 +161,25 @@ func (l *State) recreated(ctx context.Context, src *kafka.Cluster, set *rules.Se
 }
 
 // Known returns the topics that a lane joined when it was opened last, or between which its partition was repartitioned.
-func (l *State) Known(id model.Lane) (model.Identity, bool) {
-	if st, ok := l.View.Lane(id); ok {
+func (s *State) Known(id model.Lane) (model.Identity, bool) {
+	if st, ok := s.View.Lane(id); ok {
 		return st.Opening.Identity, true
 	}
-	return l.Repartitioned.Identity(id.Topic)
+	return s.Repartitioned.Identity(id.Topic)
 }
 
 // RepartitionedLanes returns the first partition of each topic that has been repartitioned.
-func (l *State) RepartitionedLanes() (lanes []model.Lane) {
-	for _, topic := range l.Repartitioned.Topics() {
-		lanes = append(lanes, model.Lane{Link: l.StateLog.Link(), Topic: topic})
+func (s *State) RepartitionedLanes() (lanes []model.Lane) {
+	for _, topic := range s.Repartitioned.Topics() {
+		lanes = append(lanes, model.Lane{Link: s.StateLog.Link(), Topic: topic})
 	}
 	return lanes
 }
 
 // Copied reports whether the link has started to copy to a topic of the target.
-func (l *State) Copied(t drift.Topic) bool {
+func (s *State) Copied(t drift.Topic) bool {
 	for p := range int32(t.DstPartitions) {
-		if was, ok := l.Known(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); ok && was.Dst == t.DstID {
+		if was, ok := s.Known(model.Lane{Link: s.StateLog.Link(), Topic: t.Src, Partition: p}); ok && was.Dst == t.DstID {
 			return true
 		}
 	}
@@ -187,9 +187,9 @@ func (l *State) Copied(t drift.Topic) bool {
 }
 
 // Adopted reports whether a lane of the topic resumed after another program's copy.
-func (l *State) Adopted(t drift.Topic) bool {
+func (s *State) Adopted(t drift.Topic) bool {
 	for p := range int32(t.DstPartitions) {
-		if m := l.View.Mapped(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); m.Map != nil && m.Identity.Dst == t.DstID {
+		if m := s.View.Mapped(model.Lane{Link: s.StateLog.Link(), Topic: t.Src, Partition: p}); m.Map != nil && m.Identity.Dst == t.DstID {
 			if _, ok := m.Map.AdoptedTo(); ok {
 				return true
 			}

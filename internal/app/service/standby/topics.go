@@ -13,18 +13,18 @@ import (
 
 // Topics looks at both sides.
 func (o *Offline) Topics(ctx context.Context, name string) ([]api.Topic, error) {
-	s, _, err := o.look(ctx, name)
+	s, _, err := o.inspectTopics(ctx, name)
 	if _, missing := errors.AsType[noStateError](err); missing {
 		return o.topicsWithoutState(ctx, name)
 	}
 	if err != nil {
 		return nil, err
 	}
-	l, err := o.Open(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return apiview.Topics{Link: name, Topics: s.Topics(), Pauses: l.Pauses()}.All(), nil
+	return apiview.Topics{Link: name, Topics: s.Topics(), Pauses: state.Pauses()}.All(), nil
 }
 
 // topicsWithoutState lists the topics of a link that has not run: none is copied yet.
@@ -51,7 +51,7 @@ func (o *Offline) topicsWithoutState(ctx context.Context, name string) ([]api.To
 
 // Diff compares both sides, with what the state topic says of what lockstep wrote.
 func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.Diff, error) {
-	s, k, err := o.look(ctx, name)
+	s, k, err := o.inspectTopics(ctx, name)
 	if err != nil {
 		return api.Diff{}, err
 	}
@@ -63,19 +63,19 @@ func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.D
 	return apiview.Diff(name, r), err
 }
 
-// look sees which topics a link has on both sides. Nothing is changed.
-func (o *Offline) look(ctx context.Context, name string) (*topicsync.Syncer, *topicsync.Keeper, error) {
-	l, src, err := o.openWithSource(ctx, name)
+// inspectTopics sees which topics a link has on both sides. Nothing is changed.
+func (o *Offline) inspectTopics(ctx context.Context, name string) (*topicsync.Syncer, *topicsync.Keeper, error) {
+	state, src, err := o.openWithSource(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
 	cfg := o.LinkConfig(name)
-	s := topicsync.New(topicsync.Options{Link: l.Sinks.Apply(cfg), Links: o.cfg.Links, Src: src, Dst: l.Dst, Known: l.Known, Stored: l.View.Identities})
-	s.UseClaims(l.Claims)
+	s := topicsync.New(topicsync.Options{Link: state.Sinks.Apply(cfg), Links: o.cfg.Links, Src: src, Dst: state.Dst, Known: state.Known, Stored: state.View.Identities})
+	s.UseClaims(state.Claims)
 	if err := s.Look(ctx); err != nil {
 		return nil, nil, fmt.Errorf("%w; without a service both clusters must be reachable", err)
 	}
-	parts, _ := l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return o.rulesIfAny(cfg) }, o.log)
+	parts, _ := state.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return o.rulesIfAny(cfg) }, o.log)
 	return s, topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: s.Scope, Logger: o.log}), nil
 }
 

@@ -12,11 +12,11 @@ import (
 )
 
 // Verify compares the records of a link's source and target. The caller runs View.
-func (l *State) Verify(ctx context.Context, src *kafka.Cluster, link config.Link, set *rules.Set, o verify.Options) (verify.Report, error) {
-	return verify.Run(ctx, verify.Link{Name: link.Name, Source: kafka.Bulk{Cluster: src}, Target: kafka.Bulk{Cluster: l.Dst}, State: l.View, Rules: set,
+func (s *State) Verify(ctx context.Context, src *kafka.Cluster, link config.Link, set *rules.Set, o verify.Options) (verify.Report, error) {
+	return verify.Run(ctx, verify.Link{Name: link.Name, Source: kafka.Bulk{Cluster: src}, Target: kafka.Bulk{Cluster: s.Dst}, State: s.View, Rules: set,
 		Uncommitted: link.Isolation == "read_uncommitted", Staging: link.Staging(),
 		Slice: func(topic string) (startsEarliest, stops bool) {
-			own := l.SliceOf(link, topic)
+			own := s.SliceOf(link, topic)
 			return own.StartsEarliest(), own.StopAt != ""
 		},
 		Selects: func(topic string) bool { return verifiable(link, topic) }}, o)
@@ -30,7 +30,7 @@ func verifiable(link config.Link, topic string) bool {
 
 // Verify is [State.Verify] for a link of the configuration.
 func (o *Offline) Verify(ctx context.Context, name string, opts verify.Options) (verify.Report, error) {
-	l, src, err := o.openWithSource(ctx, name)
+	state, src, err := o.openWithSource(ctx, name)
 	if err != nil {
 		return verify.Report{}, err
 	}
@@ -39,19 +39,19 @@ func (o *Offline) Verify(ctx context.Context, name string, opts verify.Options) 
 	if err != nil {
 		return verify.Report{}, err
 	}
-	return l.Verify(ctx, src, link, set, opts)
+	return state.Verify(ctx, src, link, set, opts)
 }
 
 // VerifySummary summarizes the stored results of the topics that the link still copies.
-func (l *State) VerifySummary(link config.Link) verify.Summary {
-	ended, known := l.EndedTopics(), make(map[string]bool)
-	return l.Verified.Summary(func(topic string) bool {
+func (s *State) VerifySummary(link config.Link) verify.Summary {
+	stopped, known := s.EndedTopics(), make(map[string]bool)
+	return s.Verified.Summary(func(topic string) bool {
 		selected, ok := known[topic]
 		if !ok { // once for all its lanes
 			selected = verifiable(link, topic)
 			known[topic] = selected
 		}
-		return selected && !ended[topic]
+		return selected && !stopped[topic]
 	})
 }
 
