@@ -20,15 +20,15 @@ import (
 	"lockstep/replicator/term"
 )
 
-// appendAttempt is a try to append records of one cluster to topics of the other. It is kept before anything is sent: the batches of
-// its producer id are those records, so that whoever goes on counts what stands there already, and no link copies them back.
+// appendAttempt is one attempt of an appender. It is stored with the run before any record is sent. Its producer id identifies
+// the appended batches, so a resumed run can count them, and no link copies them back.
 type appendAttempt struct {
 	Producer int64 `json:"pid"`
-	// Ends are where partitions ended before it that no earlier try had appended to.
+	// Ends are the end offsets, before this attempt, of the partitions that no earlier attempt lists.
 	Ends []partEnd `json:"ends,omitempty"`
 }
 
-// endsPerAttempt keeps an appending within a record of the journal. A try with more partitions is stored as several.
+// endsPerAttempt keeps an appendAttempt within one journal record. An attempt with more partitions is stored as several.
 const endsPerAttempt = 1000
 
 type partEnd struct {
@@ -37,21 +37,22 @@ type partEnd struct {
 	End int64  `json:"end"`
 }
 
-// appendRange are the records of one partition that are appended to one of the other cluster.
+// appendRange selects the records at offsets [first, end) of one partition, to be appended to a partition of the other cluster.
 type appendRange struct {
 	from, to   kafka.Part
 	first, end int64
 }
 
-// appender appends records to topics of another cluster, each once and in order, however often it is begun anew.
+// appender appends records to topics of another cluster, each once and in order, however often the run is resumed. It serves
+// --tail forward and the restore of topics.
 type appender struct {
 	from, to      *kafka.Cluster
 	codecs        *batch.Codecs
-	readCommitted bool // only what consumers of committed records see
+	readCommitted bool // skip aborted transactions
 	isRestore     bool // records must keep their timestamps, and none may be missing
 	journal       *failover.Journal
 	runID         string
-	hold          *failover.Hold // nil for one who only looks
+	hold          *failover.Hold // the right to write to the run's journal; nil in a plan
 	log           *slog.Logger
 	progress      progress
 }
@@ -60,13 +61,13 @@ func (a *appender) records(ctx context.Context, m appendRange) iter.Seq2[batch.R
 	return records(ctx, a.from, a.codecs, m.from, m.first, m.end, a.readCommitted)
 }
 
-// attempts returns the tries so far.
+// attempts returns the run's stored attempts, oldest first.
 func (a *appender) attempts() ([]appendAttempt, error) {
 	return failover.KeptOf[appendAttempt](a.journal, a.runID, keptAttempts)
 }
 
-// fenceEarlierAttempts ends the producers of earlier tries on each partition. Whoever was frozen in one may wake up and go on, and what it sent would
-// stand there twice.
+// fenceEarlierAttempts seals each destination partition against the producers of earlier attempts. Otherwise a frozen process
+// could wake up and write duplicates.
 func (a *appender) fenceEarlierAttempts(ctx context.Context, ranges []appendRange) error {
 	attempts, err := a.attempts()
 	if err != nil {
@@ -91,7 +92,7 @@ func (a *appender) fenceEarlierAttempts(ctx context.Context, ranges []appendRang
 	return nil
 }
 
-// appendAll appends, and returns how many records stand there by now.
+// appendAll appends the ranges. It returns the number of appended records, including those of earlier attempts.
 func (a *appender) appendAll(ctx context.Context, ranges []appendRange) (n int, err error) {
 	if err := a.fenceEarlierAttempts(ctx, ranges); err != nil {
 		return 0, err
@@ -108,7 +109,7 @@ func (a *appender) appendAll(ctx context.Context, ranges []appendRange) (n int, 
 		return 0, err
 	}
 	limitOf := func(topic string) int { return limits[topic] }
-	for len(topics) > 0 { // topics that take batches of the same size go together
+	for len(topics) > 0 { // one producer for all topics with the same batch size limit
 		size := limitOf(topics[0])
 		appended, err := a.appendWithLimit(ctx, ranges, func(m appendRange) bool { return limitOf(m.to.Topic) == size }, size)
 		if n += appended; err != nil {
@@ -119,7 +120,8 @@ func (a *appender) appendAll(ctx context.Context, ranges []appendRange) (n int, 
 	return n, ctx.Err()
 }
 
-// appendWithLimit appends to topics that take batches of the same size.
+// appendWithLimit appends the selected ranges as one attempt, in batches of at most size bytes. It skips as many records of
+// each range as earlier attempts have appended.
 func (a *appender) appendWithLimit(ctx context.Context, ranges []appendRange, selected func(appendRange) bool, size int) (n int, err error) {
 	cl, err := produce.NewProducer(a.to, "tail", size, kgo.ManualPartitioner())
 	if err != nil {
@@ -159,7 +161,7 @@ func (a *appender) appendWithLimit(ctx context.Context, ranges []appendRange, se
 	return n, cl.Flush(ctx)
 }
 
-// beginAttempt keeps the producer id of a new try, and where partitions end now that none has appended to yet.
+// beginAttempt stores a new attempt with the producer id of cl, and returns all attempts.
 func (a *appender) beginAttempt(ctx context.Context, ranges []appendRange, cl *kgo.Client) ([]appendAttempt, error) {
 	attempts, err := a.attempts()
 	if err != nil {
@@ -191,7 +193,7 @@ func (a *appender) beginAttempt(ctx context.Context, ranges []appendRange, cl *k
 	return attempts, failover.KeepAll(ctx, a.hold, keptAttempts, attempts)
 }
 
-// endBeforeAppend returns where a partition ended before the first try that appended to it.
+// endBeforeAppend returns a partition's end offset before the first attempt that lists it; false if none does.
 func endBeforeAppend(attempts []appendAttempt, p kafka.Part) (int64, bool) {
 	for _, t := range attempts {
 		for _, e := range t.Ends {
@@ -203,13 +205,13 @@ func endBeforeAppend(attempts []appendAttempt, p kafka.Part) (int64, bool) {
 	return 0, false
 }
 
-// appendedRecords is what stands already of one partition's records.
+// appendedRecords are the records of one appendRange that the destination already has.
 type appendedRecords struct {
-	count int          // records
-	spans []model.Span // where: their offsets are in Src, and in Dst the numbers of the records, from 0 on
+	count int
+	spans []model.Span // Src is the offset on the destination, Dst the record's index, from 0
 }
 
-// findAppended finds what earlier tries have appended.
+// findAppended scans the destination's batch headers for the records that the attempts have appended.
 func (a *appender) findAppended(ctx context.Context, m appendRange, attempts []appendAttempt) (s appendedRecords, err error) {
 	from, ok := endBeforeAppend(attempts, m.to)
 	if !ok {
@@ -242,9 +244,10 @@ func (a *appender) findAppended(ctx context.Context, m appendRange, attempts []a
 	return s, nil
 }
 
-// mapAppended says where the appended records stand, in Src, and where they came from, in Dst.
+// mapAppended pairs the appended records with their originals, in order. In the result, Src is the offset in m.to and Dst that
+// in m.from: the link that uses it copies in the opposite direction.
 func (a *appender) mapAppended(ctx context.Context, m appendRange, appended appendedRecords) (out []model.Span, err error) {
-	span, inSpan := 0, int64(0) // the span, and the record in it
+	span, inSpan := 0, int64(0) // the next record's index in appended.spans, and within that span
 	for r, err := range a.records(ctx, m) {
 		if err != nil {
 			return nil, err

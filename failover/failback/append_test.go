@@ -19,8 +19,7 @@ import (
 
 func TestMain(m *testing.M) { kafkatest.Main(m) }
 
-// A process that was frozen while it appended, and wakes up after another one has gone on with its run, appends nothing more: each
-// record stands there once.
+// A process that freezes while it appends, and wakes up after another has resumed its run, is fenced: no record is duplicated.
 func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, kc *kafkatest.Cluster) {
@@ -73,7 +72,7 @@ func appenderOn(ctx context.Context, t *testing.T, kc *kafkatest.Cluster) *appen
 	return &appender{from: c, to: c, codecs: codecs, readCommitted: true, journal: journal, runID: "run", hold: hold, log: slog.New(slog.DiscardHandler)}
 }
 
-// runOf returns the journal of a link whose state is on a cluster, and the right to be at a run of it.
+// runOf returns the journal of a link whose state topic is on c, and the hold on a run in it.
 func runOf(ctx context.Context, t *testing.T, c *kafka.Cluster, link string) (*failover.Journal, *failover.Hold) {
 	t.Helper()
 	state := linktest.OpenState(t, c, link)

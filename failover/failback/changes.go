@@ -17,7 +17,8 @@ import (
 
 var kindNouns = map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota"}
 
-// checkChanges lists what was changed on either cluster since the failover, and what the failback does about it.
+// checkChanges adds findings for the changes on either cluster since the failover: topic configs, ACLs, quotas, and deleted
+// topics and records. It also warns of pauses of the reverse link.
 func (j *job) checkChanges(ctx context.Context, f *findings) {
 	if j.reverseState != nil && j.reverseIsCopying() {
 		return
@@ -71,7 +72,7 @@ func (j *job) syncRemedy(kind drift.Kind) string {
 	return "remove them from configs.exclude of link " + j.Back.Name
 }
 
-// describeChange words an item as a change of the old source.
+// describeChange describes an item as a change to the old source.
 func describeChange(i drift.Item) string {
 	unset := drift.Text("unset")
 	switch {
@@ -87,7 +88,7 @@ func describeChange(i drift.Item) string {
 	return "add " + i.Name
 }
 
-// changeFinding words the items of one kind and state; see drift.Handover.
+// changeFinding returns the finding for the items of one kind and state; see drift.Handover.
 func (j *job) changeFinding(kind drift.Kind, state drift.State, items []string) model.Finding {
 	oldSource, newSource, changes := j.Forth.Src.Name(), j.Forth.Dst.Name(), phrase.Count(len(items), kindNouns[kind]+" change")
 	found := func(k finding.Kind, detail, remedy string) model.Finding {

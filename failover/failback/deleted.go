@@ -10,7 +10,7 @@ import (
 	"lockstep/replicator"
 )
 
-// deletedTopics names the old source's topics whose mirrors were deleted since they were copied.
+// deletedTopics returns findings for the old source's topics whose mirrors were deleted or recreated.
 func (j *job) deletedTopics() (out []model.Finding) {
 	var deleted, unmirrored, recreated []string
 	for _, l := range j.observed.lanes {
@@ -43,7 +43,7 @@ func (j *job) deletedTopics() (out []model.Finding) {
 	return out
 }
 
-// deletedRecords names the partitions in which a cluster no longer has all that it had.
+// deletedRecords returns findings for the partitions in which either cluster has deleted or lost records.
 func (j *job) deletedRecords() (out []model.Finding) {
 	var kept, missed, truncated []string
 	for _, l := range j.reversedLanes() {
@@ -88,7 +88,8 @@ func (j *job) deletedTails() (names []string) {
 	return names
 }
 
-// tailDeleted reports whether uncopied offsets are gone from the old source. had is its end offset as the failover saw it.
+// tailDeleted reports whether uncopied offsets are gone from the old source. endAtFailover is its last known readable end
+// offset when the failover began; 0 or -1 if unknown.
 func (l *lane) tailDeleted(endAtFailover int64) bool {
 	from := l.state.Cursor.Src
 	return l.hasState && (from < endAtFailover && (l.recreated || l.End < endAtFailover) || !l.recreated && l.oldStart > from)
@@ -111,8 +112,8 @@ func (j *job) topicsWithKnownEnds() map[string]bool {
 // mirrorLost reports whether the failover found no mirror of a partition that had been copied.
 func (l *lane) mirrorLost() bool { return l.hasState && !l.onNewSource && !replicator.Ended(l.state) }
 
-// lostReverseMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were deleted on the
-// old source since. The link that failed over may never have seen them, and the reverse link would stop at them as target_lost.
+// lostReverseMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were
+// deleted on the old source since. The forward link may never have seen them, and the reverse link would stop at them as target_lost.
 func (j *job) lostReverseMirrors(old kafka.Meta) (ids []model.Lane) {
 	if j.reverseState == nil {
 		return nil

@@ -1,8 +1,12 @@
-// Package failback makes the old source of a link that failed over the standby of what took over: the link is turned round.
+// Package failback reverses a link after its failover, so that the old source becomes the standby. With --topics it instead
+// restores deleted source topics from their mirrors. It owns the plans and steps of both. Package failover runs and journals
+// the steps, which can be repeated and resumed on any machine.
 //
-// Another link, which the configuration calls its way back (reverse_of), copies from then on. It begins with everything that the
-// first one knew: where each record stands on both sides, and where each group stands. What the old source holds and never
-// arrived, its tail, is listed and exported before anything is changed.
+// The forward link (Forth) is the one that failed over. Its source, Forth.Src, is the old source; its target, Forth.Dst, is
+// the new source. The reverse link (Back, reverse_of in the configuration) copies from the new source to the old one, and
+// starts with the forward link's offset maps, inverted. The tail is the old source's records that were never copied; it is
+// exported before any irreversible step. A stop is the record in a state topic that keeps a link from copying until it is
+// lifted. A wave is a failover of some topics. A base is group sync's record of an offset that it has committed.
 //
-// A run is one of the package failover: the same journal, steps that can be repeated, any machine.
+// Read plan.go first, for the steps, then observe.go. A restore starts in restore.go.
 package failback

@@ -14,7 +14,7 @@ func (j *job) emptier() tail.Emptier {
 	return tail.Emptier{Cluster: j.Forth.Src, Topics: j.oldTopics()}
 }
 
-// emptyOldTopics deletes what the old source holds of the topics that are copied back.
+// emptyOldTopics deletes the old source's records in the topics that the reverse link will copy, for --tail rebuild.
 func (j *job) emptyOldTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	before := make(map[kafka.Part]int64)
 	for _, l := range j.reversedLanes() {

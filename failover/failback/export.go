@@ -18,12 +18,13 @@ func (o Options) exportPlace() tail.Place {
 	return tail.Place{Name: o.Export, Fallback: o.Fallback, Node: o.Node}
 }
 
-// tailRecords yields what of a lane never arrived.
+// tailRecords yields the records of a lane's tail, at the forward link's isolation level.
 func (j *job) tailRecords(ctx context.Context, l *lane) func(func(batch.Record, error) bool) {
 	return records(ctx, j.Forth.Src, j.codecs, l.oldPart, max(l.From, l.oldStart), l.End, j.Forth.Link.Isolation != "read_uncommitted")
 }
 
-// export writes what never arrived to a file and to a topic. The file is written anew by each try, the topic is gone on with.
+// export writes the tail to a file and to the tail topic. Each attempt writes the file from the start, but resumes in the
+// topic. Once a rebuild may have deleted records, the file gets a new name, so that the earlier export survives.
 func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
@@ -71,7 +72,7 @@ func (j *job) exportLanes(ctx context.Context, run *model.FailoverRun, out io.Wr
 		}
 		total, byTopic[l.Topic] = total+n, byTopic[l.Topic]+int64(n)
 	}
-	for i, r := range run.Plan.RPO { // now they are counted
+	for i, r := range run.Plan.RPO { // replace the plan's counts with the exported ones
 		n := byTopic[r.Topic]
 		run.Plan.RPO[i].Records = &n
 	}

@@ -20,38 +20,39 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// What becomes of the records on the old source that never arrived.
+// The values of --tail, which decides what happens to the old source's uncopied records after their export.
 const (
-	TailKeep    = "keep"    // they stay where they are, and newer ones follow behind them; the logs differ there for ever
-	TailForward = "forward" // they are appended to what took over, too
-	TailRebuild = "rebuild" // the old source's topics are emptied and copied anew
+	TailKeep    = "keep"    // they stay on the old source only, so the two logs differ permanently
+	TailForward = "forward" // they are also appended to the new source
+	TailRebuild = "rebuild" // the old source's topics are emptied and copied again
 )
 
-// Options are what a failback works on.
+// Options are the links, state and export location that a failback needs.
 type Options struct {
-	// Forth is the link that failed over, as its target tells, which is what took over.
+	// Forth is the link that failed over, with the state stored on its target, the new source.
 	Forth *failover.Standby
-	// Links are all of the configuration: one of them is its way back.
+	// Links are all configured links, the reverse link among them.
 	Links []config.Link
-	// Open opens what the way back keeps on the old source. There may be nothing yet: it returns nil then, or with create makes it.
+	// Open opens the reverse link's state on the old source. If there is no state topic, it creates one if create is set, and
+	// otherwise returns nil.
 	Open func(ctx context.Context, back config.Link, create bool) (*State, error)
-	// Export is the file that the tail is written to; the run's id stands for %s.
+	// Export is the file that the tail is written to; %s is replaced by the run's id.
 	Export string
 	// Fallback is the directory that gets that file if its own is not writable. Optional.
 	Fallback string
 	// Node is the node of a service that writes Export to its data directory; "" in a command.
 	Node string
-	// Progress is called with records that a step has handled since the last call, and with records that it finds to handle. Optional.
+	// Progress receives increments: the offsets that a step has read, and the offsets that it has found to read. Optional.
 	Progress func(done, total int64)
 }
 
-// State is what the way back keeps on the old source.
+// State is the content of the reverse link's state topic, on the old source.
 type State struct {
 	View  *offsetsync.View
 	Store *offsetsync.Store
 	Bases *checkpoint.Bases
-	Made  topicsync.Journal // which topics lockstep made there
-	// Configs, ACLs and Quotas record what it may change there. Without them it takes over nothing.
+	Made  topicsync.Journal // the topics that Lockstep created on the old source
+	// Configs, ACLs and Quotas record which values the reverse link may change on the old source. If one is nil, nothing is handed over.
 	Configs *configs.Journal
 	ACLs    *acl.Journal
 	Quotas  *quota.Journal
@@ -59,7 +60,7 @@ type State struct {
 	Sinks *connect.Sinks
 }
 
-// Check returns what is wrong with an operator's choices, before anything is asked.
+// Check validates an operator's options. It sends no request.
 func Check(o model.FailoverOptions) error {
 	switch {
 	case len(o.Topics) > 0 && (o.Tail != TailKeep || o.Fence != "" || o.Quiet != 0):
@@ -74,10 +75,10 @@ func Check(o model.FailoverOptions) error {
 	return nil
 }
 
-// MissingError says that a link has no way back in the configuration.
+// MissingError says that a link has no reverse link in the configuration.
 type MissingError struct{ Forth config.Link }
 
-// Error implements error. It has the lines to add.
+// Error implements error. The message includes the configuration line to add.
 func (e *MissingError) Error() string {
 	l := e.Forth
 	quoted := func(texts []string) string {
@@ -99,7 +100,7 @@ func (e *MissingError) Error() string {
 		"  - {name: %[1]s-back, source: %[2]s, target: %[3]s, reverse_of: %[1]s, topics: {%[4]s}}", l.Name, l.Target, l.Source, topics, add)
 }
 
-// Reverse returns the link that leads back from where a link leads to: its reverse_of, or the link that it is the reverse of.
+// Reverse returns the other link of a pair that reverse_of joins, in either direction, or a [MissingError].
 func Reverse(links []config.Link, of config.Link) (config.Link, error) {
 	for _, l := range links {
 		if l.ReverseOf == of.Name || of.ReverseOf == l.Name {
@@ -109,17 +110,17 @@ func Reverse(links []config.Link, of config.Link) (config.Link, error) {
 	return config.Link{}, &MissingError{of}
 }
 
-// job is one failback under way, or planned.
+// job is one failback of a whole link, planned or running. Back is the reverse link.
 type job struct {
 	Options
 	Back         config.Link
 	choices      model.FailoverOptions
 	observed     observedState
-	reverseState *State // nil while there is none
+	reverseState *State // nil while the reverse link has no state topic
 	codecs       *batch.Codecs
-	sinks        connect.Found       // applied to Back
-	unsearched   *connect.Unsearched // nil unless there may be more
-	hold         *failover.Hold      // nil in a plan
+	sinks        connect.Found       // Kafka Connect's sinks, already applied to Back
+	unsearched   *connect.Unsearched // nil unless the search may have missed sinks
+	hold         *failover.Hold      // the right to write to the run's journal; nil in a plan
 }
 
 func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {
@@ -151,7 +152,7 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 	return j, err
 }
 
-// New looks at everything and plans a failback. It changes nothing.
+// New reads both clusters and plans a failback, or a restore if c names topics. It changes nothing.
 func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Job, error) {
 	if l := o.Forth.Link; l.Schemas.Rewrites() && (len(c.Topics) > 0 || c.Tail == TailForward) {
 		return nil, model.Refused(fmt.Errorf("link %s rewrites schema ids, but --topics and --tail %s append records with their ids unchanged: fail back with --tail %s or %s",
@@ -170,7 +171,7 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 	return j.asJob(j.plan(ctx), nil), nil
 }
 
-// Resume looks at everything and returns the link's unfinished failback, to be gone on with.
+// Resume reads both clusters and returns the link's unfinished failback or restore, ready to be run or aborted.
 func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 	run, err := o.Forth.Unfinished(ctx, model.KindFailback)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// fence keeps stale clients from writing to the old source, and makes sure that lockstep itself still may. If it may not, only the
-// ACLs that this step added are removed: an abort could not restore the others.
+// fence adds ACLs that deny writes to the old source's topics, and checks that Lockstep itself can still write. If it cannot,
+// only the ACLs that this step added are removed: an abort could not restore the others.
 func (j *job) fence(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	topics, err := failover.KeptOf[string](j.Forth.Journal, run.ID, keptFenced)
 	if err == nil && topics == nil {
@@ -50,10 +50,11 @@ func (j *job) writeDeniedTopics(ctx context.Context) ([]string, error) {
 	if err != nil || len(barred) == 0 {
 		return nil, err
 	}
-	return acl.Fenced(ctx, j.Forth.Fence, barred) // for the others an ACL is missing, which the reverse link names
+	return acl.Fenced(ctx, j.Forth.Fence, barred) // the other topics lack an allow ACL, which the reverse link reports
 }
 
-// unblockWrites lets Lockstep write to the old source: it restores the throttled quotas, and returns the topics that it unblocks.
+// unblockWrites lets Lockstep write to the old source: it restores the throttled quotas, and deletes the deny ACLs that block
+// Lockstep. It returns the topics of those ACLs.
 func (j *job) unblockWrites(ctx context.Context) ([]string, error) {
 	if limits := j.throttledQuotas(); len(limits) > 0 {
 		if err := quota.Unslow(ctx, j.Forth.Fence, limits); err != nil {

@@ -11,7 +11,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// tailAppender appends the tail to what took over.
+// tailAppender returns the appender from the old source to the new one.
 func (j *job) tailAppender(run *model.FailoverRun) *appender {
 	return &appender{from: j.Forth.Src, to: j.Forth.Dst, codecs: j.codecs, readCommitted: j.Forth.Link.Isolation != "read_uncommitted",
 		journal: j.Forth.Journal, runID: run.ID, hold: j.hold, log: j.Forth.Log, progress: j.Progress}
@@ -21,7 +21,7 @@ func (l *lane) tailRange() appendRange {
 	return appendRange{from: l.oldPart, to: l.newPart, first: max(l.From, l.oldStart), end: l.End}
 }
 
-// forward appends the tail to what took over, each record once and in order.
+// forward appends the tail to the new source, each record once and in order, for --tail forward.
 func (j *job) forward(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	lanes, _ := j.lanesToForward()
 	tails := xslices.Map(lanes, (*lane).tailRange)
@@ -29,7 +29,7 @@ func (j *job) forward(ctx context.Context, run *model.FailoverRun) (failover.Res
 	return failover.Result{Detail: phrase.Count(n, "record") + " appended"}, err
 }
 
-// checkTailFits reads the tail, and returns an error for the first record that is too large for the topic it would be appended to.
+// checkTailFits reads the tail, and returns an error for the first record that is too large for its topic on the new source.
 func (j *job) checkTailFits(ctx context.Context) error {
 	lanes, topics := j.lanesToForward()
 	if len(lanes) == 0 {

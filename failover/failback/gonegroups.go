@@ -16,15 +16,15 @@ import (
 	"lockstep/internal/model"
 )
 
-// goneOffset is an offset that the link had synced and that the old source still has, although it was deleted on the new source or
-// has expired there.
+// goneOffset is a committed offset that the forward link had synced and that the old source still has, although it was deleted
+// on the new source or has expired there.
 type goneOffset struct {
 	group, oldGroup string
 	key             checkpoint.Key // on the new source
 	offset          int64          // on the old source
 }
 
-// goneOffsets returns those of the groups that can be read on both clusters.
+// goneOffsets returns every goneOffset of the groups that can be read on both clusters.
 func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, newGroups checkpoint.Picture, denied []deniedGroup) (gone []goneOffset) {
 	lanes := j.lanesByKey(func(l *lane) kafka.Part { return l.oldPart })
 	oldKeys := make(map[goneOffset]checkpoint.Key)
@@ -55,7 +55,7 @@ func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, newGr
 	return gone
 }
 
-// checkGoneOffsets names their groups.
+// checkGoneOffsets adds a finding that names the groups with gone offsets.
 func (j *job) checkGoneOffsets(f *findings, gone []goneOffset) {
 	if len(gone) == 0 {
 		return
@@ -65,9 +65,9 @@ func (j *job) checkGoneOffsets(f *findings, gone []goneOffset) {
 		model.Say("if that was intended, delete them on "+old+" too"), names...))
 }
 
-// withOutdatedBases adds the rows that end what the reverse link knows from before its own failover. Otherwise it would take an offset
-// that was deleted since for one that has just vanished. A gone offset counts as expired: the link overwrites it if the group
-// commits again.
+// withOutdatedBases adds rows that delete or replace the bases which the reverse link stored before its own failover.
+// Otherwise that link would treat an offset that was deleted since as one that has just vanished. A gone offset is stored as
+// expired, so the link overwrites it if the group commits again.
 func (j *job) withOutdatedBases(rows []checkpoint.Row, gone []goneOffset) []checkpoint.Row {
 	for _, o := range gone {
 		b := checkpoint.Base{Next: o.offset, At: time.Now(), Expired: time.Now()}

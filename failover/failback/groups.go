@@ -16,7 +16,7 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// lanesByKey returns the lanes that are turned round, by their partitions on one of the clusters.
+// lanesByKey indexes the mapped lanes by their partition on the cluster that side selects.
 func (j *job) lanesByKey(side func(*lane) kafka.Part) map[checkpoint.Key]*lane {
 	out := make(map[checkpoint.Key]*lane)
 	for _, l := range j.mappedLanes() {
@@ -25,7 +25,7 @@ func (j *job) lanesByKey(side func(*lane) kafka.Part) map[checkpoint.Key]*lane {
 	return out
 }
 
-// saveOldOffsets keeps where groups stand on the old source, so that an operator can bring them back there.
+// saveOldOffsets stores the old source's committed offsets, so that `lockstep offsets undo` can restore them.
 func (j *job) saveOldOffsets(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.awaitMembers(ctx, run); err != nil { // here the run can still be aborted
 		return failover.Result{}, err
@@ -58,8 +58,9 @@ func (j *job) saveOldOffsets(ctx context.Context, run *model.FailoverRun) (failo
 		reset.Keep(ctx, log, k, before)
 }
 
-// handOverGroups lets groups on the old source follow: the positions that they have there count as the way back's own from now on. One
-// that has not moved since the failover put it there keeps the position that it had committed itself.
+// handOverGroups stores the old source's committed offsets as bases of the reverse link, which may then overwrite them. It
+// commits nothing itself. The step stays incomplete while members or missing ACLs block a group, and can be repeated after the
+// release.
 func (j *job) handOverGroups(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
@@ -119,19 +120,20 @@ func (j *job) handOverGroups(ctx context.Context, run *model.FailoverRun) (failo
 	return failover.Result{Detail: phrase.Count(len(rows), "committed offset")}, nil
 }
 
-// groupHandover is what joins the groups of both clusters.
+// groupHandover holds the inputs, besides the groups themselves, for deciding the reverse link's first bases.
 type groupHandover struct {
-	forwardBases map[string]map[checkpoint.Key]checkpoint.Base // what the failover left on what took over, by the old source's names
-	lanes        map[checkpoint.Key]*lane                      // by the names on what took over
-	oldGroupName func(string) string                           // a group's name on the old source
-	keepsRecords bool                                          // the old source keeps its records
-	// reverseBases are the reverse link's bases once it is released. Those stored after since belong to this failback, and stay.
+	forwardBases map[string]map[checkpoint.Key]checkpoint.Base // the forward link's commits on the new source, by the old source's names
+	lanes        map[checkpoint.Key]*lane                      // by partition on the new source
+	oldGroupName func(string) string                           // maps a group's name to that on the old source
+	keepsRecords bool                                          // false if the old source is emptied
+	// reverseBases is set once the reverse link is released. Bases stored after runBegan belong to this failback, and stay.
 	reverseBases map[string]map[checkpoint.Key]checkpoint.Base
 	runBegan     time.Time
 }
 
-// plan decides what the way back has to know of positions that groups have on the old source. It also returns the groups whose
-// members there keep an offset from being committed.
+// plan returns a base for each offset that a group has committed on both clusters. If the group has not moved since the
+// failover, the base is marked Home, and the old source keeps its own offset. blocked are the groups that need a commit on the
+// old source but may have members there, by their names on the new source.
 func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Time) (rows []checkpoint.Row, blocked []string) {
 	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
 		oldName := f.oldGroupName(name)

@@ -14,16 +14,16 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// handoverResult is what a handover found of one kind.
+// handoverResult is the outcome of handing over one kind: topic configs, ACLs or quotas.
 type handoverResult struct {
 	kind  drift.Kind
 	items []drift.Item
-	// readErr says why a cluster does not show this kind. Nothing of it is handed over then.
+	// readErr is a cluster's permanent rejection of a request for this kind, which is then not handed over.
 	readErr error
 }
 
-// handOver gives the reverse link the topic configs, ACLs and quotas that the link had synced. It can be repeated until that link
-// is released.
+// handOver gives the reverse link ownership of the topic configs, ACLs and quotas that the forward link had synced. It can be
+// repeated until the reverse link is released.
 func (j *job) handOver(ctx context.Context, dryRun bool) (all []handoverResult, _ error) {
 	h, back := j.handoverScope(dryRun), j.reverseState
 	if back == nil {
@@ -50,7 +50,7 @@ func (j *job) handOver(ctx context.Context, dryRun bool) (all []handoverResult, 
 	return all, nil
 }
 
-// permanentlyRejected reports whether a cluster has rejected a request for good. A run that failed on that could never release the reverse link.
+// permanentlyRejected reports whether a retry cannot fix err. A run that failed on such an error could never release the reverse link.
 func permanentlyRejected(err error) bool {
 	broker, ok := errors.AsType[*kerr.Error](err)
 	return ok && !broker.Retriable && !errors.Is(broker, kerr.SaslAuthenticationFailed) || drift.Denied(err) || drift.Unsupported(err)
@@ -72,7 +72,7 @@ func (j *job) handoverScope(dryRun bool) drift.Handover {
 	return h
 }
 
-// applyHandover is the handover of a run. It returns what could not be handed over, as sentences.
+// applyHandover runs handOver for the release step. It returns a sentence for each kind that was skipped.
 func (j *job) applyHandover(ctx context.Context) (skipped []string, _ error) {
 	if j.reverseState.Configs == nil || j.reverseState.ACLs == nil || j.reverseState.Quotas == nil {
 		return nil, nil

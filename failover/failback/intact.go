@@ -14,8 +14,9 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// A restore maps offsets by counting records, so it turns off retention, compaction and LogAppendTime. A tool that declares the
-// topics can turn them on again at any time.
+// errInexact says that records were removed or their timestamps replaced during a restore. A restore maps offsets by counting
+// records, so it turns off retention, compaction and LogAppendTime, but a tool that manages topic configs can turn them on
+// again at any time.
 
 var errInexact = errors.New("the restore is not exact")
 
@@ -27,7 +28,7 @@ func (a *appender) inexactError(m appendRange, why string) error {
 
 const whyRemoved = "the topic or its mirror has lost records since they were copied, as by retention or compaction"
 
-// checkBatch checks a batch that the restore has written.
+// checkBatch fails if the broker has compacted a restored batch or replaced its timestamps.
 func (a *appender) checkBatch(m appendRange, h batch.Header) error {
 	switch {
 	case a.isRestore && h.LogAppend():
@@ -50,8 +51,8 @@ func (a *appender) checkLast(ctx context.Context, m appendRange, appended append
 	return a.inexactError(m, whyRemoved)
 }
 
-// prepare repeats what may have been undone since the topics were created, and waits until the source's brokers apply it. It keeps
-// other configs, such as a max.message.bytes that an operator has raised.
+// prepare creates the topics and suspends their retention again, since another client may have undone either, and waits until
+// the source's brokers apply that. It keeps other configs, such as a max.message.bytes that an operator has raised.
 func (r *restorer) prepare(ctx context.Context, run *model.FailoverRun) error {
 	if err := r.suspendRetention(ctx, run); err != nil {
 		return err
@@ -80,7 +81,8 @@ func (r *restorer) prepare(ctx context.Context, run *model.FailoverRun) error {
 // step is the Do of a failover.Action.
 type step = func(context.Context, *model.FailoverRun) (failover.Result, error)
 
-// orCopyAgain has a resumed step copy the records first if a topic was deleted since, as inexact advises.
+// orCopyAgain wraps a step that follows the copy. If a resumed run finds a topic inexact, or deleted as inexactError advises,
+// it repeats the copy and join steps, and then do.
 func (r *restorer) orCopyAgain(do step) step {
 	return func(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 		result, err := do(ctx, run)

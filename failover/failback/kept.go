@@ -5,15 +5,15 @@ import (
 	"lockstep/internal/model"
 )
 
-// What a failback keeps with its run, besides what the failover before it has kept.
+// The names of the lists that a failback stores with its run in the journal.
 const (
-	keptFenced      = "barred"    // topics that the run keeps writers from
-	keptDivergences = "stands"    // where each lane stood when the old source was at rest
-	keptExport      = "export"    // where the exported tail begins in its topic
-	keptAttempts    = "appending" // see appending
+	keptFenced      = "barred"    // the topics to which the run adds a deny ACL
+	keptDivergences = "stands"    // each lane's divergence, once the old source was quiet
+	keptExport      = "export"    // the tail topic's end offset before the export
+	keptAttempts    = "appending" // see appendAttempt
 )
 
-// cursorsAtFailover is where lanes stood when the failover began.
+// cursorsAtFailover returns each lane's offsets from when its failover began.
 func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	out := make(map[model.Lane]failover.Frozen)
 	for _, s := range j.Forth.View.Stops() {
@@ -21,7 +21,7 @@ func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 			continue
 		}
 		for id, f := range j.Forth.Journal.Frozen(j.Forth.Link.Name, s.ID) {
-			if was, ok := out[id]; !ok || f.Dst < was.Dst { // its topic may have been failed over before the others
+			if was, ok := out[id]; !ok || f.Dst < was.Dst { // a wave may have failed the topic over earlier
 				out[id] = f
 			}
 		}
@@ -29,7 +29,7 @@ func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	return out
 }
 
-// loadDivergences makes the lanes stand as they did when the run found the old source at rest.
+// loadDivergences replaces the lanes' measured divergences with those that the quiet step stored.
 func (j *job) loadDivergences(run *model.FailoverRun) error {
 	all, err := failover.KeptOf[divergence](j.Forth.Journal, run.ID, keptDivergences)
 	if err != nil {

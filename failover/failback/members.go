@@ -40,8 +40,8 @@ func (j *job) checkMembers(f *findings, blocked []string) {
 		model.Say(fmt.Sprintf("stop those members; the run waits up to %s for the sessions of killed ones to time out", sessionWait)), blocked...))
 }
 
-// awaitMembers waits until no group is blocked, or the members that were killed before the run began must have timed out. The
-// groups step reports those that are left.
+// awaitMembers waits until no group is blocked, or the sessions of members that were killed before the run began must have
+// timed out. The groups step reports the groups that are still blocked.
 func (j *job) awaitMembers(ctx context.Context, run *model.FailoverRun) error {
 	filter, err := j.Back.Groups.Filter()
 	if err != nil || !j.Back.Groups.Sync {

@@ -22,10 +22,10 @@ import (
 	"lockstep/topicsync"
 )
 
-// A run cannot be aborted once a step has started that cannot be undone. So its plan checks what those steps need, by reads and
-// validate-only requests.
+// A run cannot be aborted once an irreversible step has started. So the plan checks the ACLs, topics and export file that the
+// steps need, with reads and validate-only requests.
 
-// findings are the reasons against a run, and what its operator should know.
+// findings collects the results of a plan's checks. Any blocker makes the plan unsafe; notes only inform.
 type findings struct {
 	blockers, notes []string
 	others          []model.Finding // warnings and notes with kinds of their own
@@ -37,7 +37,7 @@ func (f *findings) fail(err error) {
 	}
 }
 
-// failIfKnown is fail for the error of a check, unless the cluster gave no verdict.
+// failIfKnown records a check's error as a blocker, or as a warning if it is inconclusive.
 func (f *findings) failIfKnown(err error) {
 	if inconclusive(err) {
 		f.unchecked(err)
@@ -69,12 +69,13 @@ func inconclusive(err error) bool {
 // aclsTimeout bounds one check of ACLs.
 const aclsTimeout = 20 * time.Second
 
-// require says no if a cluster's user is known to lack ACLs. Only those count, since a failback cannot be forced.
+// require adds a blocker if Lockstep's user on c is known to lack a needed ACL. Doubt is not enough, since a failback cannot
+// be forced.
 func (f *findings) require(ctx context.Context, c *kafka.Cluster, needed ...grants.Grant) {
 	f.fail(f.checkACLs(ctx, c, needed))
 }
 
-// recommend warns of missing ACLs without which a run may still finish. otherwise is what their lack leads to.
+// recommend warns of missing ACLs without which a run may still finish. otherwise describes the consequence.
 func (f *findings) recommend(ctx context.Context, c *kafka.Cluster, otherwise string, needed ...grants.Grant) {
 	if err := f.checkACLs(ctx, c, needed); err != nil {
 		f.others = append(f.others, finding.GrantsMissing.New(err.Error()+": "+otherwise,
@@ -82,7 +83,7 @@ func (f *findings) recommend(ctx context.Context, c *kafka.Cluster, otherwise st
 	}
 }
 
-// checkACLs returns an error that names the ACLs which a cluster's user is known to lack.
+// checkACLs returns an error that names the ACLs which Lockstep's user on c is known to lack. If the check fails, it adds a warning.
 func (f *findings) checkACLs(ctx context.Context, c *kafka.Cluster, needed []grants.Grant) error {
 	if len(needed) == 0 {
 		return nil
@@ -98,7 +99,7 @@ func (f *findings) checkACLs(ctx context.Context, c *kafka.Cluster, needed []gra
 	return fmt.Errorf("the user of cluster %s lacks %s", c.Name(), phrase.List(missing))
 }
 
-// grantsOn returns the ACLs for operations of a step on resources.
+// grantsOn returns a step's ACLs: one for each resource name and operation.
 func grantsOn(r grants.Resource, names []string, step string, ops ...grants.Operation) (out []grants.Grant) {
 	for _, name := range names {
 		for _, op := range ops {
@@ -108,7 +109,7 @@ func grantsOn(r grants.Resource, names []string, step string, ops ...grants.Oper
 	return out
 }
 
-// checkNeeds checks what a failback needs from its tail step on.
+// checkNeeds checks the prerequisites of a failback's steps, from the export on.
 func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	if _, returned := j.laterReverseFailover(); returned || j.observed.failoverID == "" || j.observed.onlyWaves {
 		return f // there is nothing to reverse
@@ -183,7 +184,8 @@ func (j *job) checkMissingTopics(ctx context.Context) error {
 	return nil
 }
 
-// checkFence names the ACLs that the last step deletes, which may be an operator's, and checks that it may remove the fence.
+// checkFence notes the deny ACLs that the release step deletes, which may be an operator's. It checks that Lockstep may delete
+// them, and may restore throttled quotas.
 func (j *job) checkFence(ctx context.Context, f *findings) {
 	if len(j.throttledQuotas()) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepRelease})
@@ -197,7 +199,7 @@ func (j *job) checkFence(ctx context.Context, f *findings) {
 	}
 }
 
-// checkNeeds returns what restoring topics would lack after their lanes are sealed. rows are the offsets that it commits.
+// checkNeeds checks the prerequisites of a restore's steps after the seal. rows are the offsets that the restore commits.
 func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f findings) {
 	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	var mirrors, recreated, groups []string

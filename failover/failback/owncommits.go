@@ -10,10 +10,10 @@ import (
 	"lockstep/internal/model"
 )
 
-// keptFound is the name under which a restore keeps its list of [foundOffset].
+// keptFound is the name under which a restore stores its list of [foundOffset].
 const keptFound = "found_offsets"
 
-// foundOffset is what a group had committed in a restored partition at the first attempt to commit there; -1 for nothing.
+// foundOffset is a group's committed offset in a restored partition before the restore first tried to commit there; -1 for none.
 type foundOffset struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -21,7 +21,8 @@ type foundOffset struct {
 	Offset    int64  `json:"offset"`
 }
 
-// keepOwnCommits takes back the writes that would rewind what a group has committed since the restore first tried to commit.
+// keepOwnCommits keeps a resumed restore from rewinding groups that have consumed meanwhile. The first call only stores the
+// committed offsets; later calls clear Write in the affected rows.
 func (r *restorer) keepOwnCommits(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row) error {
 	found, err := failover.KeptOf[foundOffset](r.Forth.Journal, run.ID, keptFound)
 	if err != nil || len(rows) == 0 {

@@ -21,49 +21,51 @@ import (
 	"lockstep/replicator"
 )
 
-// observedState is how both clusters stand.
+// observedState is the state of both clusters and of the forward link, read when a failback is planned or resumed.
 type observedState struct {
 	at                time.Time
-	oldSourceReplaced bool // what answers there is another cluster than the one that was copied
+	oldSourceReplaced bool // the old source has another cluster id than when it was copied
 	lanes             []*lane
-	failoverID        string // the run that ended the link; "" when none did
-	onlyWaves         bool   // only some of its topics were ended
-	// unprefixedTopics are topics of what took over that stay there alone, since the link gives no topic such a name.
+	failoverID        string // the run that failed over the whole link; "" if none did
+	onlyWaves         bool   // only some of the link's topics were failed over
+	// unprefixedTopics are topics of the new source that are not copied back, since their names do not fit the link's renaming.
 	unprefixedTopics []string
 }
 
-// lane is one partition that the link copies, on one of the clusters or both.
+// lane is one partition of the forward link, which exists on at least one of the clusters. hasState says that the link has
+// stored state for it, and that the mirror was not recreated since.
 type lane struct {
-	model.Lane       // of the link that failed over
+	model.Lane       // of the forward link
 	hasState         bool
 	state            offsetsync.LaneState
-	oldPart, newPart kafka.Part // on the old source, and on what took over
-	onOldSource      bool       // the old source has it
-	onNewSource      bool       // what took over has it
-	recreated        bool       // the topic is another one on a side than the one that was copied, or its copy
-	oldStart         int64      // of the old source's log
-	newStart, newEnd int64      // of the log on what took over
+	oldPart, newPart kafka.Part // on the old source, and on the new one
+	onOldSource      bool       // oldPart exists
+	onNewSource      bool       // newPart exists
+	recreated        bool       // the topic or its mirror was recreated since the copy
+	oldStart         int64      // log start offset on the old source
+	newStart, newEnd int64      // log start offset and high watermark on the new source
 	divergence
 }
 
-// divergence is where a lane stands when the old source is at rest. It is kept with the run: later steps change what it was made from.
+// divergence says where the two logs of topic T, partition P stop being the same. The quiet step stores it with the run,
+// because later steps change the logs from which it was measured.
 type divergence struct {
 	T string `json:"t"`
 	P int32  `json:"p"`
-	// From is the first offset of the old source that never arrived, or that it has lost and written anew since. End is its log's
-	// end. What lies between is the tail.
+	// [From, End) is the tail. From is the old source's first offset that was never copied, or whose copy no longer matches
+	// because a log was truncated. End is the old source's high watermark.
 	From int64 `json:"from"`
 	End  int64 `json:"end"`
-	// Next is the first offset on what took over whose record the old source does not have.
+	// Next is the new source's first offset whose record the old source lacks. The reverse link resumes there.
 	Next int64 `json:"next"`
-	// Lost says that the old source lacks records that had arrived.
+	// Lost says that one of the logs has lost copied records from its end: the old source's, or the new source's if [lane.truncated].
 	Lost bool `json:"lost,omitempty"`
 }
 
-// tailOffsets is how many offsets of the old source never arrived.
+// tailOffsets counts the offsets of the tail that the old source still has.
 func (l *lane) tailOffsets() int64 { return max(0, l.End-max(l.From, l.oldStart)) }
 
-// truncated reports whether what took over has lost copied records from the end of its log, as in an unclean election.
+// truncated reports whether the new source has lost copied records from the end of its log, as in an unclean leader election.
 func (l *lane) truncated() bool {
 	if !l.hasState || !l.onNewSource || l.recreated {
 		return false
@@ -72,7 +74,7 @@ func (l *lane) truncated() bool {
 	return copied && last.Dst >= l.newEnd
 }
 
-// sourceTimeout bounds waiting for an old source that does not take connections.
+// sourceTimeout bounds connecting to the old source, and counting its tail.
 const sourceTimeout = 5 * time.Second
 
 // ErrSourceDown says that the old source accepts no connections.
@@ -88,11 +90,11 @@ func (o Options) checkSource(ctx context.Context) error {
 	return nil
 }
 
-// observe takes a picture. It writes nothing.
+// observe reads both clusters and measures every lane. It writes nothing.
 func (j *job) observe(ctx context.Context) (observedState, error) {
 	p := observedState{at: time.Now()}
 	for _, s := range j.Forth.View.Stops() {
-		if !s.Lifted && s.ID != BirthStop && len(s.Topics) == 0 { // a way back that was never in force was not failed over
+		if !s.Lifted && s.ID != BirthStop && len(s.Topics) == 0 { // the initial stop of a reverse link is no failover
 			p.failoverID = s.ID
 		}
 	}
@@ -114,7 +116,7 @@ func (j *job) observe(ctx context.Context) (observedState, error) {
 	return p, j.measureLanes(ctx, p.lanes)
 }
 
-// collectLanes joins what both clusters have with what the link knows.
+// collectLanes returns, sorted, the partitions that the forward link has copied or selects, and those of lostReverseMirrors.
 func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {
 	ids := xslices.SetOf(slices.Concat(j.Forth.View.Lanes(), j.lostReverseMirrors(oldMeta)))
 	for name, t := range oldMeta.Topics {
@@ -133,7 +135,7 @@ func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {
 		copiedID := l.state.Opening.Identity.Src
 		l.recreated = l.hasState && l.onOldSource && copiedID.Differs(l.oldPart.ID)
 		if d := l.state.Opening.Identity.Dst; l.hasState && l.onNewSource && d.Differs(l.newPart.ID) {
-			l.hasState, l.recreated = false, true // and so is what took over
+			l.hasState, l.recreated = false, true // the stored state describes the former mirror
 		}
 		if l.onOldSource || l.onNewSource {
 			lanes = append(lanes, l)
@@ -143,7 +145,8 @@ func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {
 	return lanes
 }
 
-// markRecreated finds mirrors without ids that were recreated. An old source topic that was is found to have nothing in common.
+// markRecreated marks the recreated mirrors among those without a topic id. The old source needs no such check: for a
+// recreated topic there, findDivergence finds no record in common.
 func (j *job) markRecreated(ctx context.Context, lanes []*lane) error {
 	var mirrors []*lane
 	var states []offsetsync.LaneState
@@ -163,8 +166,8 @@ func (j *job) markRecreated(ctx context.Context, lanes []*lane) error {
 	return nil
 }
 
-// unprefixedTopics returns the topics of what took over that the link's patterns match, but that lack its prefix, and that no other link
-// copies to the old source.
+// unprefixedTopics returns the new source's topics that the forward link's patterns match, but that lack its prefix, and that
+// no other link copies to the old source.
 func (j *job) unprefixedTopics(newMeta kafka.Meta) (names []string) {
 	forth := j.Forth.Link
 	for _, name := range slices.Sorted(maps.Keys(newMeta.Topics)) {
@@ -191,7 +194,7 @@ func partOf(m kafka.Meta, topic string, partition int32) (kafka.Part, bool) {
 // readAtOnce is how many logs are read at a time.
 const readAtOnce = 32
 
-// measureLanes finds out where lanes stand.
+// measureLanes lists the lanes' start and end offsets on both clusters, and sets their divergences.
 func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
 	var oldParts, newParts []kafka.Part
 	for _, l := range lanes {
@@ -208,7 +211,7 @@ func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
 	var g errgroup.Group
 	g.SetLimit(readAtOnce)
 	for _, l := range lanes {
-		for _, o := range []kafka.Offset{oldStarts[l.oldPart], oldEnds[l.oldPart], newStarts[l.newPart], newEnds[l.newPart]} { // no answer was asked of a side that lacks it
+		for _, o := range []kafka.Offset{oldStarts[l.oldPart], oldEnds[l.oldPart], newStarts[l.newPart], newEnds[l.newPart]} { // zero for a cluster that lacks the partition
 			if o.Err != nil {
 				return fmt.Errorf("list the offsets of %s/%d: %w", l.Topic, l.Partition, o.Err)
 			}
@@ -222,14 +225,14 @@ func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
 	return g.Wait()
 }
 
-// findDivergence finds out where one lane's sides part.
+// findDivergence sets a lane's From, Next and Lost, comparing records on both clusters if both have the copied partition.
 func (j *job) findDivergence(ctx context.Context, l *lane, frozen map[model.Lane]failover.Frozen) error {
 	l.From = 0
 	l.Next = l.newStart
 	l.Lost = false
 	switch {
 	case !l.hasState || !l.onOldSource || l.recreated:
-		return nil // nothing of what is there was copied
+		return nil // the logs have no record in common
 	case !l.onNewSource:
 		l.From = l.state.Cursor.Src
 		return nil
@@ -258,9 +261,10 @@ func (j *job) findDivergence(ctx context.Context, l *lane, frozen map[model.Lane
 	return err
 }
 
-// tailIsNoops reports whether only a schema registry's starts have written the tail. One that cannot be read counts as records.
+// tailIsNoops reports whether the tail holds only the NOOP records that a schema registry writes when it starts; false if the
+// tail cannot be read.
 func (j *job) tailIsNoops(ctx context.Context, l *lane) bool {
-	if l.Partition != 0 { // a registry's topic has no other
+	if l.Partition != 0 { // a registry's topic has one partition
 		return false
 	}
 	n, _ := logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart, Isolation: logscan.Uncommitted}.CountNoops(ctx, max(l.From, l.oldStart), l.End)

@@ -16,7 +16,8 @@ import (
 	"lockstep/replicator"
 )
 
-// The names of a failback's steps, as they stand in plans, journals and reports.
+// The names of a failback's steps in plans, journals and reports. StepPositions saves the old source's committed offsets,
+// StepTurn stores the reverse link's offset maps, and StepRelease lets that link copy.
 const (
 	StepFence     = "fence"
 	StepQuiet     = "quiet"
@@ -28,7 +29,7 @@ const (
 	StepRelease   = "release"
 )
 
-// actions are the steps of a failback, in order. Up to the tail nothing is changed that somebody would miss.
+// actions returns the steps of a failback, in order. The run can be aborted until the tail step starts.
 func (j *job) actions() []failover.Action {
 	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	lanes, tail, topics := j.reversedLanes(), j.tailOffsets(), j.tailTopics()
@@ -65,13 +66,14 @@ func (j *job) describeTailStep(tail int) string {
 	return "leaves the uncopied records on " + oldSource + "; groups that are past them skip them"
 }
 
-// reversedLanes are the lanes that the way back copies from now on.
+// reversedLanes returns the lanes that the reverse link will copy.
 func (j *job) reversedLanes() []*lane {
 	return xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.onNewSource && j.copiesBack(l) })
 }
 
-// mappedLanes are the lanes whose offset maps the reverse link gets: those that it copies, and those that it has copied before and
-// excludes now. What it knows of these is outdated, and would stop them or duplicate records if they were selected again.
+// mappedLanes returns the lanes whose offset maps the reverse link gets: those that it copies, and those that it has copied
+// before and excludes now. Its stored state of the latter is outdated, and would stop them or duplicate records if they were
+// selected again.
 func (j *job) mappedLanes() []*lane {
 	return xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.onNewSource && (j.copiesBack(l) || j.hasOutdatedMap(l)) })
 }
@@ -112,7 +114,7 @@ func (j *job) misdirectedLane() (*lane, bool) {
 	return nil, false
 }
 
-// tailOffsets counts the offsets that never arrived.
+// tailOffsets counts the offsets in the tails of all lanes.
 func (j *job) tailOffsets() (n int) {
 	for _, l := range j.observed.lanes {
 		n += int(l.tailOffsets())
@@ -125,7 +127,7 @@ func (j *job) tailTopics() []string {
 	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
 }
 
-// oldTopics are the topics that the old source still has of those that are turned round.
+// oldTopics returns the topics of the reversed lanes that still exist on the old source.
 func (j *job) oldTopics() []string {
 	lanes := xslices.Filter(j.reversedLanes(), func(l *lane) bool { return l.onOldSource })
 	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
@@ -144,10 +146,10 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	return withFindings(plan, needs.others)
 }
 
-// blockers lists why a failback is not possible, or not safe, now.
+// blockers lists why the state of the links and lanes, or the choice of --tail, rules out a failback now.
 func (j *job) blockers(ctx context.Context) []string {
 	link, out := j.Forth.Link.Name, []string{}
-	if run, ok := j.Forth.Journal.Open(); ok && run.State != model.RunPartly { // lanes that it left open are named below
+	if run, ok := j.Forth.Journal.Open(); ok && run.State != model.RunPartly { // the unsettled lanes of an incomplete run are reported below
 		out = append(out, fmt.Sprintf("%s %s of link %s is %s: lockstep %s resume %s finishes it", run.Plan.Kind, run.ID, link, run.State, run.Plan.Kind.Command(), link))
 	}
 	switch {
@@ -193,7 +195,8 @@ func (j *job) blockers(ctx context.Context) []string {
 	return append(out, j.tailBlockers(ctx)...)
 }
 
-// neverFailedBack are topics that the way back copied before it was failed over itself, and that this link does not lead home.
+// neverFailedBack returns the topics that the reverse link copied before its own failover and still selects, but that the
+// forward link does not select.
 func (j *job) neverFailedBack() (names []string) {
 	if j.reverseState == nil {
 		return nil
@@ -209,14 +212,14 @@ func (j *job) neverFailedBack() (names []string) {
 	return names
 }
 
-// reverseIsCopying reports whether the way back is in force: it has copied, and nothing has ended it.
+// reverseIsCopying reports whether the reverse link has lanes and no active stop. reverseState must not be nil.
 func (j *job) reverseIsCopying() bool {
 	stops := j.reverseState.View.Stops()
 	return len(j.reverseState.View.Lanes()) > 0 && !slices.ContainsFunc(stops, isActive)
 }
 
-// laterReverseFailover returns the failover by which applications left what this link had led them to; false while they are there. The old source is
-// the live cluster then, and must not be made a standby.
+// laterReverseFailover returns the id of a failover of the reverse link that is newer than the forward link's. After one, the
+// applications use the old source again, so it must not be made a standby.
 func (j *job) laterReverseFailover() (run string, ok bool) {
 	if j.reverseState == nil {
 		return "", false
@@ -235,7 +238,7 @@ func (j *job) laterReverseFailover() (run string, ok bool) {
 	return run, ok
 }
 
-// notes tell what somebody has to know who goes ahead, and what does not speak against it.
+// notes returns the plan's remarks on partitions that are missing, have lost records or are not copied back. None blocks the run.
 func (j *job) notes() (out []string) {
 	var gone, lost, unselected []string
 	for _, l := range j.observed.lanes {
@@ -266,7 +269,7 @@ func (j *job) notes() (out []string) {
 	return out
 }
 
-// risks sums up, topic by topic, what never arrived.
+// risks counts the tail's records by topic. AtLeast marks the topics for which the count may be too low, because records are gone.
 func (j *job) risks(ctx context.Context) []model.TopicRisk {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()

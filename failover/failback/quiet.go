@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	// quietTimeout bounds waiting for the old source to be at rest.
+	// quietTimeout bounds the wait for writes to the old source to stop, unless twice --quiet is longer.
 	quietTimeout = 5 * time.Minute
 	pollInterval = 300 * time.Millisecond
 )
 
-// awaitQuiet waits until nobody writes to the old source any more and no transaction is open there, and then notes where it stands.
+// awaitQuiet waits until the old source's end offsets stop moving and no transaction is open there, then stores the divergences.
 func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	began, quietSince := time.Now(), time.Now()
 	var lastEnds map[kafka.Part]int64
@@ -57,12 +57,12 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 	}
 }
 
-// storeDivergences notes where the lanes stand now.
+// storeDivergences measures the lanes again, and stores their divergences with the run.
 func (j *job) storeDivergences(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.measureLanes(ctx, j.observed.lanes); err != nil {
 		return failover.Result{}, err
 	}
-	if why := j.tailBlockers(ctx); len(why) > 0 { // the tail may have come since the plan
+	if why := j.tailBlockers(ctx); len(why) > 0 { // the tail may have grown since the plan
 		return failover.Result{}, errors.New(why[0])
 	}
 	divergences := xslices.Map(j.observed.lanes, func(l *lane) divergence { return l.divergence })
@@ -70,7 +70,7 @@ func (j *job) storeDivergences(ctx context.Context, run *model.FailoverRun) (fai
 	return failover.Result{Detail: "no writes for " + failover.QuietFor(j.choices).String()}, failover.KeepAll(ctx, j.hold, keptDivergences, divergences)
 }
 
-// listOldEnds asks the old source for the ends of its logs, and names a partition in which a transaction is open.
+// listOldEnds returns the old source's high watermarks, and one partition with an open transaction, or "".
 func (j *job) listOldEnds(ctx context.Context) (ends map[kafka.Part]int64, open string, err error) {
 	var parts []kafka.Part
 	for _, l := range j.observed.lanes {

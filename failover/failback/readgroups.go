@@ -25,10 +25,10 @@ import (
 	"lockstep/internal/model"
 )
 
-// deniedGroup is a group that Lockstep may not describe. With DESCRIBE on the cluster, it lists other teams' groups too.
+// deniedGroup is a group that Lockstep can list but not describe. With DESCRIBE on the cluster, brokers list other teams' groups too.
 type deniedGroup struct{ cluster, name string }
 
-// withoutDenied takes such groups out of a picture's failures, and returns them. Any other failure is an error, since a retry may end it.
+// withoutDenied removes the denied groups from p.Failed, and returns them. Any other failure is an error, since a retry may fix it.
 func withoutDenied(c *kafka.Cluster, p checkpoint.Picture, err error) (denied []deniedGroup, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(p.Failed)) {
 		if errors.Is(p.Failed[name], kerr.GroupAuthorizationFailed) {
@@ -69,7 +69,7 @@ func (j *job) readOldGroups(ctx context.Context) (checkpoint.Picture, error) {
 		name, ok := filter.Source(group)
 		return ok && filter.Excludes(name) == ""
 	})
-	_, err = withoutDenied(j.Forth.Src, p, err) // it cannot commit to those
+	_, err = withoutDenied(j.Forth.Src, p, err) // the reverse link cannot commit to denied groups
 	return p, err
 }
 
@@ -92,7 +92,7 @@ func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.P
 	return newGroups, oldGroups, append(denied, more...), err
 }
 
-// checkGroups reads what the run will read. A group that it would skip is a reason against it only if the link has synced that group.
+// checkGroups adds the plan's findings about groups. A denied group blocks the run only if the forward link has synced it.
 func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if !j.Back.Groups.Sync {
 		return
@@ -107,7 +107,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 		f.unchecked(err) // the positions step reads them too, while the run can be aborted
 		return
 	}
-	if j.reverseState == nil || !j.reverseIsCopying() { // otherwise the reverse link has moved the offsets on
+	if j.reverseState == nil || !j.reverseIsCopying() { // otherwise the reverse link has already overwritten the offsets
 		j.checkMembers(f, j.blockedGroups(filter, newGroups, oldGroups))
 		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, newGroups, denied))
 		j.checkLaterCommits(ctx, f)

@@ -26,7 +26,8 @@ import (
 	"lockstep/topicsync/acl"
 )
 
-// makeTopics makes the topics, and those that somebody has made since as they were.
+// makeTopics creates the topics to restore on the source. One that another client has recreated gets the former partition
+// count and configs.
 func (r *restorer) makeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := r.suspendRetention(ctx, run); err != nil {
 		return failover.Result{}, err
@@ -52,13 +53,14 @@ func (r *restorer) makeTopic(ctx context.Context, t restoredTopic, liveBrokers i
 		return err
 	}
 	grown, err := r.Forth.Src.CreatePartitions(ctx, controllerTimeout, map[string]int32{t.name: topic.Partitions})
-	if err = cmp.Or(err, grown.Failed().Err); err != nil && !errors.Is(err, kerr.InvalidPartitions) { // it has as many, or more
+	if err = cmp.Or(err, grown.Failed().Err); err != nil && !errors.Is(err, kerr.InvalidPartitions) { // the topic has enough partitions
 		return err
 	}
 	return alterTopics(ctx, r.Forth.Src, setConfigs(topic.Configs), t.name)
 }
 
-// create creates a topic as it was, or with validateOnly checks that it could.
+// create creates a topic with its mirror's partition count and its stored configs, overridden by keepAllConfigs. With
+// validateOnly it only checks that it could.
 func (r *restorer) create(ctx context.Context, validateOnly bool, t restoredTopic, liveBrokers int) (kafka.Fitted, error) {
 	known := r.Forth.Settings(t.name)
 	topicConfigs := make(map[string]string, len(known))
@@ -67,7 +69,7 @@ func (r *restorer) create(ctx context.Context, validateOnly bool, t restoredTopi
 	parts := int32(len(t.mirror.Parts))
 	replicas := len(t.mirror.Parts[0].Replicas)
 	if insync, err := strconv.Atoi(known["min.insync.replicas"]); err == nil {
-		replicas = max(replicas, insync) // fewer would take no records
+		replicas = max(replicas, insync) // with fewer, the topic would reject writes
 	}
 	replicas, err := r.Forth.Src.ReplicationFor(ctx, t.name, replicas, liveBrokers)
 	if err != nil {
@@ -88,7 +90,7 @@ func alterTopics(ctx context.Context, c *kafka.Cluster, configs map[string]*stri
 	return cmp.Or(err, results.Failed().Explained())
 }
 
-// setConfigs returns the change that sets configs to values.
+// setConfigs returns the argument of alterTopics that sets configs to values.
 func setConfigs(values map[string]string) map[string]*string {
 	change := make(map[string]*string, len(values))
 	for key, value := range values {
@@ -97,8 +99,8 @@ func setConfigs(values map[string]string) map[string]*string {
 	return change
 }
 
-// restoreACLs gives the new topics what their copies' permissions tell of them. Brokers keep those of a deleted topic, but whoever
-// deleted it may have removed them too.
+// restoreACLs creates the topics' missing ACLs from those of their mirrors. Brokers keep the ACLs of a deleted topic, but the
+// client that deleted it may have removed them too.
 func (r *restorer) restoreACLs(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
 	part, names := r.aclPart()
 	if part == nil {
@@ -122,7 +124,7 @@ func (r *restorer) aclPart() (*acl.Part, map[string]string) {
 	return nil, names
 }
 
-// awaitTopicLeaders waits until every partition's leader answers: it refuses records before.
+// awaitTopicLeaders waits until the leader of every restored partition responds. Until then, produce requests would fail.
 func (r *restorer) awaitTopicLeaders(ctx context.Context) error {
 	return awaitLeaders(ctx, r.Forth.Src, func() error {
 		lanes, err := r.listRanges(ctx)
@@ -155,16 +157,16 @@ func awaitLeaders(ctx context.Context, c *kafka.Cluster, request func() error) e
 	}
 }
 
-// restoredPartition is how the new partition and its copy belong together.
+// restoredPartition maps the records that a restore has appended to a source partition to their offsets in the mirror.
 type restoredPartition struct {
 	appendRange
 	producers    []int64
-	spans        []model.Span // from the source to the target
-	srcStart     int64        // of the source's log
-	firstForeign int64        // up to where the source holds nothing but those records
+	spans        []model.Span // Src on the source, Dst in the mirror
+	srcStart     int64        // the source's log start offset
+	firstForeign int64        // source offset of the first record of another producer; the end offset if there is none
 }
 
-// restoredEnd is where the records end on the source.
+// restoredEnd returns the source offset after the last restored record, or srcStart if there is none.
 func (p *restoredPartition) restoredEnd() int64 {
 	if len(p.spans) == 0 {
 		return p.srcStart
@@ -173,7 +175,7 @@ func (p *restoredPartition) restoredEnd() int64 {
 	return last.Src + last.N
 }
 
-// mapPartitions finds out where the copied records stand.
+// mapPartitions fills r.partitions from the logs of both clusters, unless it is filled already.
 func (r *restorer) mapPartitions(ctx context.Context, run *model.FailoverRun) error {
 	if r.partitions != nil {
 		return nil
@@ -210,14 +212,14 @@ func (r *restorer) mapPartitions(ctx context.Context, run *model.FailoverRun) er
 	return nil
 }
 
-// findFirstForeign finds the first record in the new partition that somebody else wrote.
+// findFirstForeign sets p.srcStart and p.firstForeign.
 func (r *restorer) findFirstForeign(ctx context.Context, p *restoredPartition) error {
 	begin := r.Forth.Src.ListOffsets(ctx, []kafka.Part{p.to}, kafka.AtStart, false)[p.to]
 	end := r.Forth.Src.ListOffsets(ctx, []kafka.Part{p.to}, kafka.AtEnd, false)[p.to]
 	if err := cmp.Or(begin.Err, end.Err); err != nil {
 		return err
 	}
-	p.srcStart = begin.Offset // somebody who made the topic again may have deleted records
+	p.srcStart = begin.Offset // the client that recreated the topic may have deleted records
 	p.firstForeign = end.Offset
 	for h, err := range replicator.Headers(ctx, r.Forth.Src, p.to, p.srcStart, end.Offset) {
 		if err != nil {
@@ -231,7 +233,7 @@ func (r *restorer) findFirstForeign(ctx context.Context, p *restoredPartition) e
 	return nil
 }
 
-// mirrorToSource is the way from the target to the source.
+// mirrorToSource returns the offset map from the mirror to the restored partition.
 func (p *restoredPartition) mirrorToSource() (*offsetsync.Map, error) {
 	m := offsetsync.NewMap(p.first, 0)
 	for _, s := range p.spans {
@@ -242,7 +244,8 @@ func (p *restoredPartition) mirrorToSource() (*offsetsync.Map, error) {
 	return m, m.SetEnd(p.end, max(p.firstForeign, p.restoredEnd()))
 }
 
-// storeOffsetMaps tells the link where every record stands. What somebody else has written to the new topic is copied from its beginning.
+// storeOffsetMaps stores each restored lane's offset map and cursor under a new term. If another producer wrote before the
+// last restored record, the lane resumes at the log start offset and skips the restored batches.
 func (r *restorer) storeOffsetMaps(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	r.partitions = nil
 	if err := r.mapPartitions(ctx, run); err != nil {
@@ -272,7 +275,8 @@ func (r *restorer) storeOffsetMaps(ctx context.Context, run *model.FailoverRun) 
 	return failover.Result{Detail: phrase.Count(len(lanes), "lane")}, r.Forth.Store.Turn(ctx, t, lanes)
 }
 
-// syncedOffsets returns where groups stood in the topics, as the link followed them, and the groups that have members on the source.
+// syncedOffsets returns a row for each offset that group sync has committed in the topics' mirrors, and those of their groups
+// that have members on the source. A row's Target is the committed offset on the source now, or -1.
 func (r *restorer) syncedOffsets(ctx context.Context) (rows []checkpoint.Row, active []string, err error) {
 	byGroup := make(map[string]map[checkpoint.Key]checkpoint.Base)
 	for name, bases := range r.Forth.Bases.All() {
@@ -310,7 +314,8 @@ func (r *restorer) syncedOffsets(ctx context.Context) (rows []checkpoint.Row, ac
 	return rows, active, nil
 }
 
-// restoreOffsets puts groups on the source where they stood, and has the link know those positions as what it has followed already.
+// restoreOffsets translates the synced offsets back and commits them on the source. It stores them as bases first, so that
+// group sync treats them as already synced.
 func (r *restorer) restoreOffsets(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := r.mapPartitions(ctx, run); err != nil {
 		return failover.Result{}, err
@@ -329,7 +334,7 @@ func (r *restorer) restoreOffsets(ctx context.Context, run *model.FailoverRun) (
 		if err != nil {
 			return failover.Result{}, err
 		}
-		// Somebody else's records were read by nobody yet.
+		// A group must not skip the records of other producers, which it has not read.
 		row.Translated = min(back.Translate(row.Base.Next).Offset, p.firstForeign)
 		row.Write = true
 		row.Save = true

@@ -14,11 +14,11 @@ import (
 	"lockstep/offsetsync"
 )
 
-// BirthStop is the id of the stop that a way back begins with.
+// BirthStop is the id of the initial stop that keeps a reverse link idle until its first failback.
 const BirthStop = offsetsync.BirthStop
 
-// Withhold ends a way back that never was in force, or makes sure that it is ended: it copies nothing before a failback releases
-// it. Any node of lockstep and any failback may do so at the same time.
+// Withhold writes the initial stop of a reverse link that has never had a stop, so that it copies nothing before a failback
+// releases it. Nodes and failbacks may call it concurrently.
 func Withhold(ctx context.Context, view *offsetsync.View, store *offsetsync.Store) error {
 	if len(view.Stops()) > 0 {
 		return nil
@@ -28,7 +28,7 @@ func Withhold(ctx context.Context, view *offsetsync.View, store *offsetsync.Stor
 
 func isActive(s offsetsync.Stop) bool { return !s.Lifted }
 
-// markReversed tells links in the opposite direction to stop translating offsets through the failed-over link's map. That map
+// markReversed makes links in the opposite direction stop translating offsets through the failed-over link's map. That map
 // ends at the failover, and the reverse link commits the same offsets from now on.
 func (j *job) markReversed(ctx context.Context) error {
 	if !j.Forth.Link.Renames() {
@@ -46,7 +46,7 @@ func (j *job) markReversed(ctx context.Context) error {
 	return nil
 }
 
-// release lets the way back copy.
+// release lets the reverse link copy: it unblocks writes to the old source, hands over configs, ACLs and quotas, and lifts all stops.
 func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.openReverseState(ctx); err != nil {
 		return failover.Result{}, err
@@ -62,7 +62,7 @@ func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Res
 	if err != nil {
 		return failover.Result{}, err
 	}
-	// The one of its birth may be written by a node that starts at this moment.
+	// Always lift the initial stop: a node that is starting may be writing it right now.
 	for _, s := range append(j.reverseState.View.Stops(), offsetsync.Stop{ID: BirthStop}) {
 		if s.Lifted {
 			continue
@@ -77,8 +77,8 @@ func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Res
 	return failover.Result{Detail: strings.Join(details, "; ")}, j.reverseState.View.Barrier(ctx)
 }
 
-// claim notes which clusters the way back joins: what appears on its source from now on is copied from its beginning. One of them may have
-// been built anew since the link copied last.
+// claim stores the ids of the reverse link's clusters, either of which may have been rebuilt since that link last copied. With
+// a claim stored, topics that appear on its source later are copied from the start.
 func (j *job) claim(ctx context.Context, run *model.FailoverRun) error {
 	src, err := j.Forth.Dst.ID(ctx)
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 	"lockstep/topicsync"
 )
 
-// The steps that make topics anew, besides those of a failover that end their lanes before.
+// The steps that only a restore has: create the topics, restore their ACLs, copy the records, and store the offset maps.
 const (
 	StepMake        = "make"
 	StepPermissions = "permissions"
@@ -32,28 +32,28 @@ const (
 	StepJoin        = "join"
 )
 
-// restorer makes topics anew that the source has lost while the link goes on with the others: from their copies, which keep being
-// their copies.
+// restorer restores deleted source topics from their mirrors, while the link keeps copying the other topics. The link is not
+// reversed: afterwards it resumes copying into the same mirrors.
 type restorer struct {
 	Options
 	choices    model.FailoverOptions
 	codecs     *batch.Codecs
-	stopJob    *failover.Job // ends the topics' lanes
+	stopJob    *failover.Job // a failover of the topics, of which only the stop, seal and settle steps run
 	topics     []restoredTopic
 	hold       *failover.Hold
-	partitions map[model.Lane]*restoredPartition // see join
+	partitions map[model.Lane]*restoredPartition // nil until mapPartitions
 	copied     bool                              // this process has run the copy step
 }
 
-// restoredTopic is a topic that is made anew.
+// restoredTopic is a source topic to restore.
 type restoredTopic struct {
 	name       string // on the source
 	mirror     kafka.TopicMeta
-	recreated  bool // somebody has made a topic of this name since
+	recreated  bool // the source has a topic of this name again
 	hasRecords bool // that topic has records
 }
 
-// planRestore looks at everything and plans to make topics anew that match one of the patterns. It changes nothing.
+// planRestore plans the restore of the lost topics that match one of the patterns. It changes nothing.
 func (o Options) planRestore(ctx context.Context, patterns []string) (*failover.Job, error) {
 	if err := o.Forth.View.Barrier(ctx); err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (o Options) planRestore(ctx context.Context, patterns []string) (*failover.
 	return r.asJob(plan, nil), err
 }
 
-// refuseRewritten refuses topics whose copies differ from the source's records: they would go back with the target's schema ids.
+// refuseRewritten rejects topics whose records the link has changed: they would be restored with the target's schema ids.
 func (o Options) refuseRewritten(topics []string) error {
 	for id, m := range o.Forth.View.Maps() {
 		if fingerprint, from := m.Map.Rules(); slices.Contains(topics, id.Topic) && (fingerprint != 0 || from > 0) {
@@ -84,7 +84,7 @@ func (o Options) refuseRewritten(topics []string) error {
 	return nil
 }
 
-// newRestorer gathers what making the topics anew that c names works on.
+// newRestorer describes the topics that c names, and their mirrors.
 func (o Options) newRestorer(ctx context.Context, c model.FailoverOptions) (*restorer, error) {
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
@@ -113,7 +113,7 @@ func (o Options) newRestorer(ctx context.Context, c model.FailoverOptions) (*res
 	return r, nil
 }
 
-// markNonEmpty notes which of the topics have records on the source now.
+// markNonEmpty sets each topic's hasRecords from the source's current offsets.
 func (r *restorer) markNonEmpty(ctx context.Context) error {
 	src := r.Forth.Src
 	return awaitLeaders(ctx, src, func() error {
@@ -139,7 +139,7 @@ func (r *restorer) markNonEmpty(ctx context.Context) error {
 	})
 }
 
-// mirrorNames returns the names on the target of all topics with lanes.
+// mirrorNames returns the name of the mirror of each source topic that has lanes.
 func (o Options) mirrorNames() map[string]string {
 	out := make(map[string]string)
 	for _, id := range o.Forth.View.Lanes() {
@@ -150,7 +150,8 @@ func (o Options) mirrorNames() map[string]string {
 	return out
 }
 
-// lostTopics returns the topics that match one of the patterns, and that the source has no more.
+// lostTopics returns the copied topics that match one of the patterns and were deleted or recreated on the source. Finding
+// none is an error.
 func (o Options) lostTopics(ctx context.Context, patterns []string) ([]string, error) {
 	var names []string
 	for _, p := range patterns {
@@ -194,7 +195,7 @@ func (o Options) recreated(ctx context.Context, topic string) bool {
 	return slices.ContainsFunc(replicator.CompareSources(ctx, o.Forth.Src, o.Forth.Dst, copies), func(c replicator.Comparison) bool { return c.Recreated != "" })
 }
 
-// actions are the steps, in order. The link leaves the topics alone from the first to the last of them.
+// actions returns the steps of a restore, in order. The link does not copy the topics between the first step and the last.
 func (r *restorer) actions() []failover.Action {
 	src, dst, link := r.Forth.Src.Name(), r.Forth.Dst.Name(), r.Forth.Link.Name
 	var out []failover.Action
@@ -219,7 +220,7 @@ func (r *restorer) actions() []failover.Action {
 		failover.Action{Name: StepRelease, Do: r.release, Does: fmt.Sprintf("lets link %s go on with the topics", link)})
 }
 
-// asJob is what is planned, or gone on with.
+// asJob wraps the restore for package failover. run is the unfinished run to resume, or nil.
 func (r *restorer) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failover.Job {
 	return &failover.Job{Plan: plan, Standby: r.Forth, Unfinished: run, Actions: func(h *failover.Hold) []failover.Action {
 		r.hold = h
@@ -253,7 +254,7 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 	return p, err
 }
 
-// check lists why it is not possible now.
+// check returns the blockers and warnings of the restore's plan.
 func (r *restorer) check(ctx context.Context) (findings, error) {
 	link, out := r.Forth.Link.Name, []string{}
 	if run, ok := r.Forth.Journal.Open(); ok && run.State != model.RunPartly {
@@ -283,7 +284,8 @@ func (r *restorer) check(ctx context.Context) (findings, error) {
 	return f, err
 }
 
-// compactionBlockers names topics whose old records must not follow behind new ones.
+// compactionBlockers returns a blocker for each compacted topic that has new records on the source, since the restored values
+// would overwrite them. A check that fails is a blocker too.
 func (r *restorer) compactionBlockers(ctx context.Context) (out []string) {
 	if err := r.markNonEmpty(ctx); err != nil {
 		return []string{err.Error()}
@@ -302,7 +304,8 @@ func (r *restorer) compactionBlockers(ctx context.Context) (out []string) {
 	return out
 }
 
-// checkAndMakeTopics repeats the plan's check, since a producer may have written to an empty topic meanwhile.
+// checkAndMakeTopics repeats the plan's compaction check before makeTopics, since a producer may have written to an empty
+// topic meanwhile.
 func (r *restorer) checkAndMakeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if because := r.compactionBlockers(ctx); len(because) > 0 {
 		return failover.Result{}, errors.New(because[0] + "; then resume")
@@ -315,7 +318,7 @@ func activeText(cluster string, groups []string) string {
 		phrase.Count(len(groups), "group"), cluster, phrase.List(groups))
 }
 
-// listRanges returns the partitions to copy, as they are on both clusters now.
+// listRanges returns, by lane, the mirror's current offset range and the source partition to append it to.
 func (r *restorer) listRanges(ctx context.Context) (map[model.Lane]appendRange, error) {
 	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	if err != nil {
@@ -349,7 +352,7 @@ func (r *restorer) appender(run *model.FailoverRun) *appender {
 	return &appender{from: r.Forth.Dst, to: r.Forth.Src, codecs: r.codecs, readCommitted: true, isRestore: true, journal: r.Forth.Journal, runID: run.ID, hold: r.hold, log: r.Forth.Log, progress: r.Progress}
 }
 
-// copyRecords appends the records of the copies to the new topics.
+// copyRecords appends the mirrors' records to the source topics.
 func (r *restorer) copyRecords(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	r.copied = true
 	if err := r.prepare(ctx, run); err != nil {
@@ -367,7 +370,7 @@ func (r *restorer) copyRecords(ctx context.Context, run *model.FailoverRun) (fai
 	return failover.Result{Detail: phrase.Count(n, "record")}, err
 }
 
-// release lets the link go on with the topics.
+// release restores the topics' retention and lifts the run's stop, so that the link resumes copying them.
 func (r *restorer) release(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := r.restoreRetention(ctx, run); err != nil {
 		return failover.Result{}, err

@@ -10,14 +10,15 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// keptConfigs is the name under which a run keeps settings that it changes for a while.
+// keptConfigs is the name under which a restore stores its list of [savedConfigs].
 const keptConfigs = "retained"
 
-// keepAllConfigs are settings with which a topic keeps every record, and takes old ones where had, its own settings, would refuse them. What is
-// copied back has its old times, and nothing of it, nor of the copy, may go or be thinned before it is known where each record stands.
+// keepAllConfigs returns the topic configs under which a topic keeps every record and its timestamp. They also lift any limit
+// on a record's age in own, the topic's own configs. Restored records have old timestamps, and neither log may lose a record
+// to retention or compaction before the offsets are mapped.
 func keepAllConfigs(own map[string]string) map[string]string {
 	out := map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1", "message.timestamp.type": "CreateTime"}
-	for _, key := range []string{"message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"} { // which of them there is depends on the version
+	for _, key := range []string{"message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"} { // the key depends on the Kafka version
 		if _, ok := own[key]; ok {
 			out[key] = "9223372036854775807"
 		}
@@ -25,14 +26,15 @@ func keepAllConfigs(own map[string]string) map[string]string {
 	return out
 }
 
-// savedConfigs are the settings of whole that a topic had of its own.
+// savedConfigs holds, in Had, a topic's own values for the keys of keepAllConfigs before the restore.
 type savedConfigs struct {
 	Topic string            `json:"topic"`
-	Copy  bool              `json:"copy,omitempty"` // it is the copy
+	Copy  bool              `json:"copy,omitempty"` // Topic is a mirror
 	Had   map[string]string `json:"had"`
 }
 
-// suspendRetention has the copies keep all that they hold, and notes before what they and topics that somebody has made again had.
+// suspendRetention applies keepAllConfigs to the mirrors. A run's first call saves the previous values of the mirrors and of
+// recreated source topics beforehand.
 func (r *restorer) suspendRetention(ctx context.Context, run *model.FailoverRun) error {
 	saved, err := failover.KeptOf[savedConfigs](r.Forth.Journal, run.ID, keptConfigs)
 	if err != nil {
@@ -74,7 +76,7 @@ func (r *restorer) suspendRetention(ctx context.Context, run *model.FailoverRun)
 	return nil
 }
 
-// restoreRetention gives the topics on both clusters the settings back that decide what they keep.
+// restoreRetention undoes keepAllConfigs on both clusters.
 func (r *restorer) restoreRetention(ctx context.Context, run *model.FailoverRun) error {
 	saved, err := failover.KeptOf[savedConfigs](r.Forth.Journal, run.ID, keptConfigs)
 	if err != nil {
@@ -90,7 +92,7 @@ func (r *restorer) restoreRetention(ctx context.Context, run *model.FailoverRun)
 	}
 	for _, t := range r.topics {
 		known := r.Forth.Settings(t.name)
-		if len(known) == 0 { // the link does not keep settings: those that somebody gave the new topic count
+		if len(known) == 0 { // the link has stored no configs, so use those of the recreated topic
 			known = recreated[t.name]
 		}
 		if err := restoreConfigs(ctx, r.Forth.Src, t.name, known); err != nil {

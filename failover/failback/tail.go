@@ -13,12 +13,12 @@ import (
 	"lockstep/topicsync"
 )
 
-// handleTail does what the operator chose for the records that never arrived.
+// handleTail keeps, forwards or deletes the old source's uncopied records, as --tail says. It is the first irreversible step.
 func (j *job) handleTail(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
 	}
-	if err := j.checkStillQuiet(ctx, run); err != nil { // it may be resumed days later
+	if err := j.checkStillQuiet(ctx, run); err != nil { // the run may be resumed days later
 		return failover.Result{}, fmt.Errorf("%w: %w", failover.ErrNotBegun, err)
 	}
 	if err := j.markReversed(ctx); err != nil {
@@ -35,13 +35,13 @@ func (j *job) handleTail(ctx context.Context, run *model.FailoverRun) (failover.
 	return failover.Result{Detail: "leaves the uncopied records on " + j.Forth.Src.Name(), Skipped: true}, nil
 }
 
-// lanesToForward are the lanes whose tail can be appended to what took over, and their topics there.
+// lanesToForward returns the reversed lanes that have a tail, and their topics on the new source.
 func (j *job) lanesToForward() (lanes []*lane, topics []string) {
 	lanes = xslices.Filter(j.reversedLanes(), func(l *lane) bool { return l.tailOffsets() > 0 })
 	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.newPart.Topic }))
 }
 
-// tailBlockers lists what speaks against what the operator chose for the tail.
+// tailBlockers lists why the choice of --tail cannot be carried out.
 func (j *job) tailBlockers(ctx context.Context) (out []string) {
 	if j.choices.Tail == TailRebuild {
 		if err := j.emptier().Check(ctx); err != nil {
@@ -66,7 +66,7 @@ func (j *job) tailBlockers(ctx context.Context) (out []string) {
 		out = append(out, fmt.Sprintf("--tail forward would put old values over newer ones in %s (%s): they are compacted; with --tail keep, write by hand what is needed of the export",
 			phrase.Count(len(compacted), "topic"), phrase.List(compacted)))
 	}
-	// A tail that cannot be read yet, as behind an open transaction, is checked by the export, before anything changes.
+	// A tail that cannot be read yet, as after an open transaction, is checked by the export step, before anything changes.
 	if tooLarge, ok := errors.AsType[*tooLargeError](j.checkTailFits(ctx)); ok {
 		out = append(out, tooLarge.Error())
 	}

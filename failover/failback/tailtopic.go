@@ -18,7 +18,7 @@ import (
 	"lockstep/topicsync"
 )
 
-// The headers that an exported record has besides its own: where it stood.
+// The headers that the export adds to a record: the run, and the record's origin on the old source.
 const (
 	headerRun       = "lockstep.run"
 	headerTopic     = "lockstep.topic"
@@ -33,18 +33,18 @@ func TailTopic(link string) string { return "lockstep." + link + ".tail" }
 
 func (j *job) tailTopic() string { return TailTopic(j.Forth.Link.Name) }
 
-// tailWriter writes to the topic for what never arrived, each record once.
+// tailWriter writes the old source's uncopied records to the tail topic, each once even if the run is resumed.
 type tailWriter struct {
 	*produce.Producer
 	run, topic   string
-	lastExported map[string]int64 // by topic/partition: the last offset that stands there
+	lastExported map[string]int64 // by "topic/partition": the last source offset that earlier attempts wrote
 	omitted      int              // records that are only in the file
 }
 
 const (
 	keyMaxMessage = "max.message.bytes"
-	// tailBytes is the least max.message.bytes that is requested for the topic, tailHeadroom what it gets more than the topics
-	// whose records it takes: they get further headers.
+	// tailBytes is the least max.message.bytes that is requested for the tail topic. tailHeadroom is added to the limits of the
+	// exported topics, to make room for the extra headers.
 	tailBytes    = 33 << 20
 	tailHeadroom = 1 << 20
 )
@@ -64,17 +64,17 @@ func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error
 	limit := produce.DefaultMessageBytes
 	if limits, readErr := produce.BatchLimits(ctx, j.Forth.Dst, []string{w.topic}); readErr == nil {
 		limit = limits[w.topic]
-	} else if n, _ := strconv.Atoi(created.Configs[keyMaxMessage]); n > 0 && err == nil { // the user may not describe its configs
+	} else if n, _ := strconv.Atoi(created.Configs[keyMaxMessage]); n > 0 && err == nil { // Lockstep may lack DESCRIBE_CONFIGS
 		limit = min(n, produce.DefaultLargestBatch)
 	}
 	w.Producer, err = produce.NewProducer(j.Forth.Dst, "tail", limit, kgo.ManualPartitioner())
 	return w, err
 }
 
-// tailTopicBytes returns the max.message.bytes with which the topic takes the records of the old source.
+// tailTopicBytes returns the max.message.bytes that the tail topic needs for the old source's records.
 func (j *job) tailTopicBytes(ctx context.Context) int {
 	size := tailBytes
-	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Src, j.tailTopics()) // what is too large after all is omitted
+	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Src, j.tailTopics()) // at worst, large records are only in the file
 	for _, l := range limits {
 		size = max(size, min(int(l.MaxMessageBytes)+tailHeadroom, produce.ClientBytes))
 	}
@@ -87,7 +87,7 @@ func (j *job) tailTopicSpec(size int) kafka.TopicSpec {
 			"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1", keyMaxMessage: strconv.Itoa(size)}}}
 }
 
-// growTailTopic raises the limit of a topic that an earlier run has created, if it may. Otherwise large records are omitted.
+// growTailTopic tries to raise max.message.bytes of an existing tail topic. If that fails, large records are only in the file.
 func (j *job) growTailTopic(ctx context.Context, size int) {
 	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, []string{j.tailTopic()})
 	if had := int(limits[j.tailTopic()].MaxMessageBytes); had > 0 && had < size {
@@ -95,7 +95,7 @@ func (j *job) growTailTopic(ctx context.Context, size int) {
 	}
 }
 
-// checkTailTopic returns why the topic cannot be created, or else a note if it will keep less than the file.
+// checkTailTopic returns why the tail topic cannot be created, or else notes if it will keep less than the file.
 func (j *job) checkTailTopic(ctx context.Context) (because, notes []string) {
 	if j.tailOffsets() == 0 {
 		return nil, nil
@@ -117,7 +117,8 @@ func (j *job) checkTailTopic(ctx context.Context) (because, notes []string) {
 	return nil, notes
 }
 
-// findExported finds out what an earlier try of this run has written already.
+// findExported fills w.lastExported from the records that earlier attempts of this run wrote. The first attempt only stores
+// the tail topic's end offset, from which later ones read.
 func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 	p := kafka.Part{Topic: w.topic}
 	var end kafka.Offset
@@ -146,7 +147,8 @@ func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 	return nil
 }
 
-// export writes a record with the headers that say where it stood. Of one that does not fit it writes only those.
+// export writes a record with its origin headers, unless an earlier attempt did. A record that is too large loses its key,
+// value and own headers.
 func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error {
 	var origin []kgo.RecordHeader
 	for _, h := range [][2]string{{headerRun, w.run}, {headerTopic, l.Topic}, {headerPartition, strconv.Itoa(int(l.Partition))}, {headerOffset, strconv.FormatInt(r.Offset, 10)}} {

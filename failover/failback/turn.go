@@ -18,7 +18,8 @@ import (
 	"lockstep/topicsync"
 )
 
-// turn tells the way back where every record stands on both sides, and where to go on.
+// turn reverses the lanes: it stores each one's offset map and cursor in the reverse link's state topic, under a new term. It
+// first creates the topics that the old source lacks.
 func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.loadDivergences(run); err != nil {
 		return failover.Result{}, err
@@ -47,7 +48,7 @@ func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result
 	return failover.Result{Detail: phrase.Count(len(lanes), "lane")}, j.reverseState.Store.Backdate(ctx, j.failoverTimes(lanes))
 }
 
-// failoverTimes returns when the topic of each lane was failed over: the reverse link is behind since then.
+// failoverTimes returns when the topic of each lane was failed over. The reverse link's lag counts from then.
 func (j *job) failoverTimes(lanes []offsetsync.Turned) map[model.Lane]time.Time {
 	out := make(map[model.Lane]time.Time, len(lanes))
 	for _, s := range j.Forth.View.Stops() {
@@ -64,8 +65,8 @@ func (j *job) failoverTimes(lanes []offsetsync.Turned) map[model.Lane]time.Time 
 	return out
 }
 
-// checkStillQuiet makes sure that the old source is as it was when it was found at rest. If not, the run begins there anew when it is
-// resumed.
+// checkStillQuiet fails if an end offset of the old source has moved since the quiet step. It then resets that step, so that a
+// resumed run restarts there.
 func (j *job) checkStillQuiet(ctx context.Context, run *model.FailoverRun) error {
 	ends, _, err := j.listOldEnds(ctx)
 	if err != nil {
@@ -80,7 +81,8 @@ func (j *job) checkStillQuiet(ctx context.Context, run *model.FailoverRun) error
 	return nil
 }
 
-// openReverseState makes the way back's state if there is none, and ends it until it is released: nobody may copy in the middle of this.
+// openReverseState opens or creates the reverse link's state. A new link gets its initial stop, so that no node copies before
+// the release.
 func (j *job) openReverseState(ctx context.Context) (err error) {
 	j.reverseState, err = j.Open(ctx, j.Back, true)
 	if err != nil {
@@ -92,7 +94,8 @@ func (j *job) openReverseState(ctx context.Context) (err error) {
 	return j.reverseState.View.Barrier(ctx)
 }
 
-// createMissingTopics makes the topics anew that the old source does not have any more, with the settings that they have now.
+// createMissingTopics runs the reverse link's topic sync once if the old source lacks a partition. The topics get their
+// current configs on the new source.
 func (j *job) createMissingTopics(ctx context.Context) (topicsync.Offered, error) {
 	made := make(topicsync.Offered)
 	for _, l := range j.reversedLanes() {
@@ -105,7 +108,7 @@ func (j *job) createMissingTopics(ctx context.Context) (topicsync.Offered, error
 	return made, nil
 }
 
-// turnedLanes returns what the way back has to know of each lane.
+// turnedLanes returns the starting state of each lane of the reverse link. made is the result of createMissingTopics.
 func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topicsync.Offered) ([]offsetsync.Turned, error) {
 	forwarding := j.tailAppender(run)
 	attempts, err := forwarding.attempts()
@@ -147,8 +150,8 @@ func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topi
 	return out, nil
 }
 
-// alreadyOnOldSource returns what of the records behind a lane's next one the old source has already: those that the link wrote before the
-// partition was sealed and behind somebody else's, and the tail, if it was appended.
+// alreadyOnOldSource returns the new source's records from l.Next on that the reverse link must skip, or nil: those that the
+// forward link wrote after another producer's records and before the seal, and a forwarded tail.
 func (j *job) alreadyOnOldSource(ctx context.Context, l *lane, a *appender, attempts []appendAttempt) (*offsetsync.Prior, error) {
 	var producers []int64
 	var spans []model.Span
@@ -180,8 +183,8 @@ func (j *job) alreadyOnOldSource(ctx context.Context, l *lane, a *appender, atte
 	return offsetsync.NewPrior(producers, l.commonOrderEnd(), append(spans, tail...))
 }
 
-// commonOrderEnd is where the order of both sides parts on what took over: behind the last record that was copied in front of the next one. A
-// marker may stand between, and whoever stands in front of it has read no more.
+// commonOrderEnd returns the new source's offset up to which both logs have the same order: the one after the last copied
+// record below Next. Markers may lie between it and Next, and a consumer at such a marker has read the same records.
 func (l *lane) commonOrderEnd() int64 {
 	if !l.hasState || l.recreated {
 		return l.Next

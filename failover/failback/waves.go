@@ -10,7 +10,7 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// wavesRefusal rejects the failback of topics that were failed over alone, and names the failback that works.
+// wavesRefusal explains why topics that were failed over with --topics cannot be failed back alone, and names the remedy.
 func (o Options) wavesRefusal(topics []string) string {
 	link := o.Forth.Link.Name
 	remedy := model.WaveAdvice(link).String()
@@ -20,7 +20,7 @@ func (o Options) wavesRefusal(topics []string) string {
 	return fmt.Sprintf("%s (%s) failed over to %s with --topics; %s", phrase.Count(len(topics), "topic"), phrase.List(topics), o.Forth.Dst.Name(), remedy)
 }
 
-// stoppedRefusal rejects the restore of topics that a wave or an unfinished restore has stopped.
+// stoppedRefusal explains why topics that a wave or an unfinished restore has stopped cannot be restored.
 func (o Options) stoppedRefusal(s offsetsync.Stop) string {
 	if run, _ := o.Forth.Journal.Run(s.ID); run.Plan.Kind == model.KindFailback {
 		return fmt.Sprintf("run %s is already restoring %s", s.ID, phrase.List(s.Topics))

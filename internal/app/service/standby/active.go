@@ -11,8 +11,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// ActiveOfPair returns the name of a reverse link or of the link that it reverses, whichever is not idle. A link that was failed
-// over is active until its failback. Each of the two state topics decides that alone, so one cluster is enough.
+// ActiveOfPair returns the name of a reverse link or of the link that it reverses, whichever is not idle. A link that was
+// failed over is active until its failback. Either link's state topic shows which is active, so one reachable cluster is enough.
 func ActiveOfPair(ctx context.Context, cfg *config.Config, reverse config.Link) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

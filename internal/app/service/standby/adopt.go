@@ -22,7 +22,7 @@ type adoptionPlan struct {
 	link  config.Link
 	src   *kafka.Cluster
 	state *State
-	links []config.Link // all of the configuration
+	links []config.Link // all configured links
 
 	steps   []model.OrderStep
 	matches []replicator.MatchRequest

@@ -15,7 +15,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// withCauses returns a job's plan as it is shown. The job keeps the plan that is stored.
+// withCauses returns a copy of a job's plan, with its diagnosed causes unless the run is resumed. Causes are shown but not stored.
 func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.FailoverPlan {
 	plan, s := job.Plan, job.Standby
 	switch {
@@ -48,13 +48,13 @@ func markFailedOver(ctx context.Context, link *api.Link, s *failover.Standby, so
 		if !sourceUp {
 			return
 		}
-		if i, _ := failover.NewWatch(s.Src, s.View, s.Journal, link.Name).Look(ctx, stop); i != nil { // failover status reports an error
+		if i, _ := failover.NewWatch(s.Src, s.View, s.Journal, link.Name).Look(ctx, stop); i != nil { // the error is left to `failover status` to report
 			link.Reason, link.Detail = api.SplitBrain, i.String()
 		}
 	}
 }
 
-// apiLink returns what the configuration says of a link.
+// apiLink returns an api.Link with only the fields that come from the configuration.
 func (o *Offline) apiLink(l config.Link) api.Link {
 	return api.Link{Name: l.Name, Source: l.Source, Target: l.Target, Staging: l.Staging(),
 		SourceBrokers: o.cfg.Clusters[l.Source].Brokers, TargetBrokers: o.cfg.Clusters[l.Target].Brokers}
@@ -69,7 +69,8 @@ type TargetError struct {
 // Unwrap returns the error of the request.
 func (e *TargetError) Unwrap() error { return e.error }
 
-// targetError adds the cause to the error of the first request to a target, unless a broker has responded with that error.
+// targetError wraps the error of the first request to a target in a TargetError, if it is a failure to connect, a network
+// error or a timeout.
 func (o *Offline) targetError(ctx context.Context, l config.Link, err error) error {
 	_, connect := errors.AsType[*kafka.ConnectError](err)
 	_, gaveUp := errors.AsType[*waiting.LimitError](context.Cause(ctx))
@@ -77,6 +78,6 @@ func (o *Offline) targetError(ctx context.Context, l config.Link, err error) err
 		return err
 	}
 	cause := diagnosis.Diagnose(diagnosis.Facts{Link: o.apiLink(l), Target: &diagnosis.Outage{Err: err}})[0]
-	cause.Detail = "" // the error has it
+	cause.Detail = "" // err already has the detail
 	return &TargetError{err, cause}
 }

@@ -14,8 +14,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Drill makes a drill of a link by its configuration alone, with clients of its own, and keeps the report. It is the same
-// whoever asks for it: the command, or the service that does it from time to time.
+// Drill rehearses a link's failover and stores the report in the state topic. It uses only the configuration and its own
+// clients, so the command and the service's scheduled drills behave alike.
 func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options, log *slog.Logger) (drill.Report, error) {
 	off := NewOffline(ctx, cfg, log)
 	defer off.Close()
@@ -62,7 +62,7 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	return r, nil
 }
 
-// checkDrillAllowed refuses a drill of a link whose failover is no rehearsal any more.
+// checkDrillAllowed rejects a drill while the link has an unfinished run or is stopped as a whole.
 func checkDrillAllowed(state *State, name string) error {
 	if run, ok := state.Runs.Open(); ok {
 		return model.Refused(&failover.UnderwayError{Run: run})
@@ -73,12 +73,13 @@ func checkDrillAllowed(state *State, name string) error {
 	return nil
 }
 
-// reportNotStoredError says that a drill came to its end and that its report is not in the state topic.
+// reportNotStoredError says that a drill finished, but its report could not be written to the state topic.
 type reportNotStoredError struct{ error }
 
 func (e *reportNotStoredError) Unwrap() error { return e.error }
 
-// previewPromotion tells what a promotion of the link's target would do, and which users it lacks. Nothing is changed.
+// previewPromotion returns the changes that a failover would make to the target's configs, ACLs and quotas, and the users that
+// the target lacks. It changes nothing.
 func (o *Offline) previewPromotion(ctx context.Context, name string) (map[drift.Kind]drift.Outcome, error) {
 	_, k, err := o.inspectTopics(ctx, name)
 	if err != nil {
@@ -88,7 +89,7 @@ func (o *Offline) previewPromotion(ctx context.Context, name string) (map[drift.
 	if err != nil {
 		return nil, err
 	}
-	// A promotion asks no source, which alone knows the users.
+	// A promotion does not query the source, so the users need a comparison of their own.
 	users, err := k.Order(ctx, drift.Order{DryRun: true, Kinds: []drift.Kind{drift.User}})
 	maps.Copy(r.Outcomes, users.Outcomes)
 	return r.Outcomes, err

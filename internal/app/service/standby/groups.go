@@ -16,8 +16,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Groups shows the groups as the source showed them last: their positions are in the state topic, and what the target
-// holds of them is asked for.
+// Groups returns a link's groups, with the source's committed offsets as last stored in the state topic, and the target's
+// current ones.
 func (o *Offline) Groups(ctx context.Context, name string) ([]api.Group, error) {
 	v, err := o.groupView(ctx, name)
 	return v.All(), err
@@ -56,14 +56,14 @@ func (o *Offline) groupView(ctx context.Context, name string) (apiview.Groups, e
 	return v, err
 }
 
-// LinkConfig returns the configuration of a link that was opened.
+// LinkConfig returns the configuration of a link; the zero value for an unknown name.
 func (o *Offline) LinkConfig(name string) config.Link {
 	cfg, _ := o.cfg.Link(name)
 	return cfg
 }
 
-// previewGroupSync plans with the positions that the source showed last. Nothing is written, and nobody will: what would be is
-// told as such.
+// previewGroupSync plans one pass of group sync from the last stored source offsets. It commits nothing, and pending rows say
+// that no service will.
 func (s *State) previewGroupSync(ctx context.Context, name string, filter checkpoint.Filter) (checkpoint.Pass, error) {
 	bases := s.Bases.All()
 	lanes, err := s.landedLanes(ctx, name, bases)
@@ -98,7 +98,8 @@ func lastWritten(bases map[string]map[checkpoint.Key]checkpoint.Base) (at time.T
 	return at
 }
 
-// landedLanes are the lanes that groups have positions in, with everything that landed on the target.
+// landedLanes returns the lanes in which groups have synced offsets, with offset maps that cover every copied record; see
+// [State.Landed].
 func (s *State) landedLanes(ctx context.Context, name string, bases map[string]map[checkpoint.Key]checkpoint.Base) (map[checkpoint.Key]checkpoint.Lane, error) {
 	stored := make(map[model.Lane]offsetsync.LaneState)
 	for _, byPartition := range bases {
@@ -125,7 +126,8 @@ func offlineLane(st offsetsync.LaneState) checkpoint.Lane {
 	return lane
 }
 
-// OffsetsNow asks the target where groups stand. known are the groups that there are, by their names on the source.
+// OffsetsNow fetches the current committed offsets of the requested groups from c. known lists the link's groups by their
+// source names, and rename gives their names on c.
 func OffsetsNow(ctx context.Context, link string, c *kafka.Cluster, req api.TranslateRequest, known []string, rename func(string) string,
 	view *offsetsync.View) ([]apiview.GroupOffset, error) {
 	names := apiview.WantedGroups(req, known)
@@ -134,8 +136,8 @@ func OffsetsNow(ctx context.Context, link string, c *kafka.Cluster, req api.Tran
 	return apiview.OffsetsOfCluster(link, checkpoint.Reread(ctx, c, renamed), req, names, rename, apiview.LinkKeys(view, req.Reverse), at)
 }
 
-// groupOffsets tells where groups stand: on the target as it is now, on the source too if it answers, and else as the state
-// topic was told last.
+// groupOffsets returns the committed offsets to translate: the target's for a reverse request, otherwise the source's. If the
+// source is unreachable, it returns those last stored in the state topic.
 func (o *Offline) groupOffsets(ctx context.Context, name string, state *State, req api.TranslateRequest) ([]apiview.GroupOffset, error) {
 	cfg := o.LinkConfig(name)
 	filter, err := cfg.Groups.Filter()
@@ -159,10 +161,10 @@ func (o *Offline) groupOffsets(ctx context.Context, name string, state *State, r
 	return apiview.OffsetsOfBases(name, bases, req, filter.Target)
 }
 
-// sourceTimeout is how long a source may take to say that it is there.
+// sourceTimeout bounds the check that a source is reachable.
 const sourceTimeout = 5 * time.Second
 
-// reachableSource returns the clients of a source, nil when it does not answer.
+// reachableSource returns the clients of a source, or nil if it does not respond.
 func (o *Offline) reachableSource(ctx context.Context, cluster string) *kafka.Cluster {
 	src, err := o.clusters.Named(cluster)
 	if err != nil {

@@ -18,8 +18,8 @@ type noStateError struct{ error }
 
 func (e noStateError) Unwrap() error { return e.error }
 
-// explainMissingState explains that a link's target has no state topic. It needs no source: the target's topics show whether the link may
-// have copied there.
+// explainMissingState returns the error for a target without a state topic. It needs no source: the target's topics show
+// whether the link may have copied there.
 func explainMissingState(ctx context.Context, dst *kafka.Cluster, l config.Link) error {
 	topic := statelog.Topic(l.Name)
 	meta, err := dst.Metadata(ctx)

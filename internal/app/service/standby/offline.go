@@ -19,7 +19,8 @@ import (
 	"lockstep/replicator"
 )
 
-// Offline answers from the targets alone: their state topics and the headers of their logs. It writes nothing.
+// Offline implements the API's queries without a running service, mainly from the targets' state topics and batch headers. Its
+// queries write nothing.
 type Offline struct {
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -41,7 +42,7 @@ func NewOffline(ctx context.Context, cfg *config.Config, log *slog.Logger) *Offl
 	return &Offline{ctx: ctx, cancel: cancel, cfg: cfg, log: log, opened: make(map[string]*State), clusters: NewClusters(cfg, log)}
 }
 
-// Close stops following the state topics and closes the clients.
+// Close stops reading the state topics and closes the clients.
 func (o *Offline) Close() {
 	o.cancel()
 	o.wg.Wait()
@@ -51,7 +52,7 @@ func (o *Offline) Close() {
 	o.clusters.Close()
 }
 
-// Open follows the state topic of a link to its present end.
+// Open returns a link's state, read up to the current end of its state topic. The state keeps updating until Close.
 func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -85,7 +86,7 @@ func (o *Offline) openWithSource(ctx context.Context, name string) (*State, *kaf
 	return state, src, err
 }
 
-// follow reads the state topic to its end, and goes on reading it until o is closed.
+// follow reads the state topic to its end, and keeps consuming it in the background until o is closed.
 func (o *Offline) follow(ctx context.Context, state *State, cfg config.Link) (err error) {
 	exists, err := state.StateLog.Exists(ctx)
 	if err != nil {
@@ -198,8 +199,8 @@ func (o *Offline) Gaps(ctx context.Context, name string) ([]api.Gap, error) {
 	return apiview.Gaps(state.View), nil
 }
 
-// Translate joins the stored maps with the headers that landed after the last stored cursor, so that it is exact for
-// every record on the target.
+// Translate implements api.Backend. It extends the stored offset maps with [State.Landed], so that it is exact for every
+// record on the target.
 func (o *Offline) Translate(ctx context.Context, name string, req api.TranslateRequest) ([]api.Offset, error) {
 	state, err := o.Open(ctx, name)
 	if err != nil {
@@ -229,7 +230,7 @@ func (o *Offline) Translate(ctx context.Context, name string, req api.TranslateR
 	})
 }
 
-// Landed brings lanes up to what the target's logs really hold.
+// Landed extends the lanes' cursors and offset maps by the batches that reached the target after the last stored cursor.
 func (s *State) Landed(ctx context.Context, lanes map[model.Lane]offsetsync.LaneState) (map[model.Lane]offsetsync.LaneState, error) {
 	out, errs := replicator.Landed(ctx, s.Dst, lanes)
 	for id, err := range errs {
@@ -238,7 +239,7 @@ func (s *State) Landed(ctx context.Context, lanes map[model.Lane]offsetsync.Lane
 	return out, nil
 }
 
-// Order is refused: only the service that owns a link may act on it.
+// Order rejects every operator command: only the service that owns a link may act on it.
 func (o *Offline) Order(context.Context, string, model.Order) ([]model.OrderStep, error) {
 	return nil, api.Refused("start lockstep run, or name the running one with --server", "no service runs here")
 }

@@ -5,7 +5,7 @@ import (
 	"os/user"
 )
 
-// Operator says who gives an order: the user and the machine.
+// Operator returns user@host of this process, to record who ran a command.
 func Operator() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {

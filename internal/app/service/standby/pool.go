@@ -9,8 +9,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Pool holds the Kafka clients of the clusters in use. Links of one cluster share them; they are closed when the last
-// of those links has ended.
+// Pool holds reference-counted Kafka clients, so that the links of one cluster share them.
 type Pool struct {
 	log *slog.Logger
 
@@ -18,7 +17,7 @@ type Pool struct {
 	open map[*kafka.Cluster]*poolEntry
 }
 
-// poolEntry is a cluster's clients in use.
+// poolEntry holds the configuration of a cluster's clients, and the number of Take calls without a Give.
 type poolEntry struct {
 	cfg  config.Cluster
 	refs int
@@ -29,8 +28,8 @@ func NewPool(log *slog.Logger) *Pool {
 	return &Pool{log: log, open: make(map[*kafka.Cluster]*poolEntry)}
 }
 
-// Take returns the clients of a cluster as it is configured now; whoever has those of an older configuration keeps
-// them. It opens no connection. The caller gives them back.
+// Take returns the clients for cfg; those of an older configuration stay valid for their users. It opens no connection. The
+// caller releases them with Give.
 func (p *Pool) Take(cfg config.Cluster) (*kafka.Cluster, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +47,7 @@ func (p *Pool) Take(cfg config.Cluster) (*kafka.Cluster, error) {
 	return k, nil
 }
 
-// Give takes clients back. Nil is nothing.
+// Give releases clients that Take returned, and closes them after their last user. It ignores nil.
 func (p *Pool) Give(k *kafka.Cluster) {
 	p.mu.Lock()
 	u := p.open[k]

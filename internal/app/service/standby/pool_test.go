@@ -8,7 +8,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// The clients of a cluster are shared as long as its settings stay, and closed with the last link that uses them.
+// The clients of a cluster are shared while its configuration is unchanged, and closed with the last link that uses them.
 func TestClients_AreSharedUntilTheClusterChanges(t *testing.T) {
 	t.Parallel()
 	cs := NewPool(slog.New(slog.DiscardHandler))

@@ -19,15 +19,15 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// RefreshStep is what a refresh does to one topic.
+// RefreshStep is the plan for one topic of a refresh, which empties a staging link's mirrors and copies them again.
 type RefreshStep struct {
 	model.OrderStep
 	Topic string // on the source
-	// Compacted is set for a mirror that is only compacted. Kafka deletes no records of it until its configs are changed.
+	// Compacted holds the configs to restore if the mirror's cleanup.policy is compact, under which Kafka rejects DeleteRecords.
 	Compacted *slicelog.Configs
 }
 
-// Steps returns the steps as they are shown.
+// Steps returns the OrderStep of each step, for display.
 func Steps(plan []RefreshStep) []model.OrderStep {
 	return xslices.Map(plan, func(s RefreshStep) model.OrderStep { return s.OrderStep })
 }
@@ -58,8 +58,8 @@ func notStaging(link string) error {
 	return model.Refused(fmt.Errorf("link %s is a standby link; only a link with purpose: staging can be refreshed", link))
 }
 
-// PlanRefresh says what refreshing an order's source topics would do; without topics, all that the link has copied and still selects.
-// It changes nothing. The caller runs View.
+// PlanRefresh plans the refresh of the source topics in o.Topics, or if that is empty, of all that the link has copied and
+// still selects. It changes nothing. The caller runs View.
 func (s *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config.Link, o model.Order) ([]RefreshStep, error) {
 	if !link.Allows().Refresh {
 		return nil, notStaging(link.Name)
@@ -130,12 +130,12 @@ func (s *State) planTopic(link config.Link, topic, name string, m *mirrorInfo) R
 	return step
 }
 
-// mirrorInfo is what a refresh needs to know of a target topic.
+// mirrorInfo describes a target topic that a refresh would empty.
 type mirrorInfo struct {
 	missing   bool
 	offsets   int64 // between the start and end offsets of its partitions
 	compacted *slicelog.Configs
-	err       error // why it cannot be emptied
+	err       error // why the topic cannot be emptied
 }
 
 func (s *State) describeMirrors(ctx context.Context, names []string) (map[string]*mirrorInfo, error) {
@@ -155,7 +155,7 @@ func (s *State) describeMirrors(ctx context.Context, names []string) (map[string
 		out[name] = &mirrorInfo{err: t.Err}
 		for _, p := range t.Parts {
 			parts = append(parts, kafka.Part{Topic: name, ID: t.ID, Partition: p.Partition})
-			probes[kafka.Part{Topic: name, ID: t.ID}] = 0 // deletes nothing
+			probes[kafka.Part{Topic: name, ID: t.ID}] = 0 // deleting up to offset 0 only tests whether DeleteRecords is allowed
 		}
 	}
 	starts, ends := s.Dst.ListOffsets(ctx, parts, kafka.AtStart, false), s.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)

@@ -28,19 +28,19 @@ type Repair struct {
 	Offline *Offline
 	Link    string
 	Topics  []string // on the source; empty for all, and for the state topic
-	// Progress is told how many partitions still wait for a new replica.
+	// Progress receives the number of partitions that still wait for a new replica.
 	Progress func(partitions int)
 
 	dst       *kafka.Cluster
 	additions map[string]replicas.Addition
-	names     []string // of the steps' topics on the target
+	names     []string // the target topic of each step
 	steps     []model.OrderStep
 }
 
-// repairNeeds is how a topic of the target stands.
+// repairNeeds says whether a target topic needs more replicas or a higher min.insync.replicas.
 type repairNeeds struct {
 	subject   string
-	replicas  int  // that it is to have; 0 if it has enough
+	replicas  int  // the wanted replication factor; 0 if the topic has enough replicas
 	minISRDue bool // min.insync.replicas is to be raised, perhaps only when more replicas are in sync
 	// minISR is the change that raises it, if that can be done now. It may remove the topic's value, so that the default applies.
 	minISR *configs.Setting
@@ -78,7 +78,7 @@ func (r *Repair) Plan(ctx context.Context) ([]model.OrderStep, error) {
 	return slices.Clone(r.steps), nil
 }
 
-// Do executes the plan. A step that is neither done nor failed is still being copied by the brokers.
+// Do executes the steps that Plan returned. If a step is neither done nor failed, the brokers are still reassigning its partitions.
 func (r *Repair) Do(ctx context.Context) ([]model.OrderStep, error) {
 	var started []string
 	for i, name := range r.names {
@@ -90,7 +90,7 @@ func (r *Repair) Do(ctx context.Context) ([]model.OrderStep, error) {
 	}
 	unfinished := replicas.Await(ctx, r.dst, started, r.Progress)
 	started = slices.DeleteFunc(started, func(name string) bool { return slices.Contains(unfinished, name) })
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout) // topics that made it in time are completed
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout) // complete the reassigned topics even after a timeout
 	defer cancel()
 	errs := r.raiseMinISR(ctx, started)
 	for i, name := range r.names {
@@ -106,7 +106,8 @@ func (r *Repair) Do(ctx context.Context) ([]model.OrderStep, error) {
 // metadataLag is how long brokers get to show a reassignment that the controller has finished.
 const metadataLag = 5 * time.Second
 
-// raiseMinISR returns the errors by topic.
+// raiseMinISR raises min.insync.replicas where it is too low, waiting up to metadataLag for new replicas to show as in sync.
+// It returns the errors by topic.
 func (r *Repair) raiseMinISR(ctx context.Context, topics []string) map[string]error {
 	errs := make(map[string]error)
 	for deadline := time.Now().Add(metadataLag); len(topics) > 0; {
@@ -185,7 +186,8 @@ func (r *Repair) inspect(ctx context.Context) (map[string]repairNeeds, error) {
 	return found, nil
 }
 
-// inspectStateTopic compares the state topic's min.insync.replicas with that for its replication factor and the link's topics.
+// inspectStateTopic compares the state topic's min.insync.replicas with the value that its replication factor and the link's
+// topics call for.
 func (r *Repair) inspectStateTopic(ctx context.Context, link config.Link) (repairNeeds, error) {
 	src, err := r.Offline.clusters.Named(link.Source)
 	if err != nil {
@@ -214,7 +216,7 @@ func (r *Repair) inspectStateTopic(ctx context.Context, link config.Link) (repai
 	return w, nil
 }
 
-// intOrZero returns 0 for what is not one.
+// intOrZero parses an integer; nil and other text give 0.
 func intOrZero(text *string) int {
 	if text == nil {
 		return 0

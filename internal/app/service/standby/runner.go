@@ -36,7 +36,7 @@ type RunOptions struct {
 // ExportName is the default name of a failback's file; %s is the run's ID.
 const ExportName = "lockstep-tail-%s.jsonl"
 
-// unsafeRemedy says how to go ahead although a plan is not safe.
+// unsafeRemedy returns the remedy for an unsafe plan. Only a failover offers --force.
 func (o RunOptions) unsafeRemedy() string {
 	if o.Kind == model.KindFailback || o.Kind == model.KindDiscard {
 		return "fix them first"
@@ -44,17 +44,18 @@ func (o RunOptions) unsafeRemedy() string {
 	return "--force overrides that"
 }
 
-// planner plans runs of one link, and finds the one that is not over.
+// planner plans a new run of one link, or returns its unfinished run.
 type planner interface {
 	New(ctx context.Context, o model.FailoverOptions) (*failover.Job, error)
 	Resume(ctx context.Context) (*failover.Job, error)
 }
 
-// Runner plans and carries out runs with nothing but the configuration and the target: in a command as in a service.
+// Runner plans and executes failovers, failbacks and discards, in a command or in a service. It uses only the configuration
+// and the clusters, never a running link.
 type Runner struct {
 	RunOptions
 	Offline *Offline
-	// Planned and changed are told of the plan before it is carried out, and of each step that begins or ends. Optional.
+	// Planned is called with the plan before it runs, and Changed whenever a step starts or finishes. Both are optional.
 	Planned func(model.FailoverPlan)
 	Changed func(model.FailoverRun)
 	// Progress is failback.Options.Progress. Optional.
@@ -157,7 +158,7 @@ func (r *Runner) Failover(ctx context.Context, link string, req api.FailoverRequ
 		do = job.Abort
 	}
 	run, err := do(ctx, failover.Request{By: req.By, Reason: req.Reason, TakeOver: req.TakeOver}, r.Changed)
-	if run.Plan.Kind == model.KindDiscard && model.IsRefused(err) { // an open run would be in the way of a failback
+	if run.Plan.Kind == model.KindDiscard && model.IsRefused(err) { // abort, since an unfinished run would block a failback
 		job.Unfinished = &run
 		if _, abortErr := job.Abort(ctx, failover.Request{}, nil); abortErr == nil {
 			return model.FailoverRun{}, api.Refused("", "%v; the failover is not discarded", err)
@@ -204,7 +205,7 @@ func (r *Runner) FailoverRuns(ctx context.Context, link string) ([]model.Failove
 	return runs, nil
 }
 
-// ForFailover returns what a failover of a link works on.
+// ForFailover opens a link's state, and returns it with the clients, store and hooks that a failover needs.
 func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Standby, error) {
 	if err := RefuseStaging(o.cfg, name); err != nil {
 		return nil, err
@@ -227,7 +228,7 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 	return s, nil
 }
 
-// Standby returns the link's target with everything of the state that the verdict reads. A run needs the source and a store too.
+// Standby returns the link's target and state, enough to decide whether a failover is safe. A run needs [Offline.ForFailover].
 func (s *State) Standby(link config.Link) *failover.Standby {
 	settings := func(topic string) map[string]string {
 		r, _ := s.Configs.Of(topic)
@@ -255,7 +256,7 @@ func RefuseStaging(cfg *config.Config, name string) error {
 	return nil
 }
 
-// openReverseState opens what a link keeps on its target, nil when that has nothing of it yet; with create it is made.
+// openReverseState is failback.Options.Open. Without a state topic it returns nil, or creates the topic if create is set.
 func (o *Offline) openReverseState(ctx context.Context, link config.Link, create bool) (*failback.State, error) {
 	dst, err := o.clusters.Named(link.Target)
 	if err != nil {
@@ -292,7 +293,7 @@ func ClaimFindings(j *claims.Journal) (out []model.Finding) {
 	return out
 }
 
-// StateFinding returns the failover finding for a fault of a link's state topic.
+// StateFinding returns the failover finding for a problem with a link's state topic.
 func StateFinding(link, detail string, remedy model.Advice) model.Finding {
 	remedy = remedy.Or(model.CmdValidate.With().In("", " names the remedy"))
 	return finding.StateTopic.New(detail, remedy.And(model.CmdForce.With(link, "").In("or ", " uses the state that is left")))

@@ -29,7 +29,7 @@ func (s *State) SliceOf(link config.Link, topic string) config.Link {
 	return WithPeriod(link, s.Slices.Period(topic)).ForTopic(topic)
 }
 
-// periodOf returns a link's Start and StopAt counted from now. One that is no time is zero.
+// periodOf resolves a link's Start and StopAt against the current time. A value that is not a time, such as earliest, gives zero.
 func periodOf(link config.Link) model.Period {
 	now := time.Now()
 	start, _ := when.ParseStart(link.Start, time.UTC, now)
@@ -52,7 +52,7 @@ func CheckPeriod(link config.Link, p model.Period) error {
 	return nil
 }
 
-// SliceText describes a link's Start and StopAt, with the times that days stand for.
+// SliceText describes a link's Start and StopAt. A day is shown with the time that it resolves to.
 func SliceText(link config.Link) string {
 	resolved := func(text string, at time.Time) string {
 		if _, err := when.ParseMoment(text, time.Now()); err != nil && !at.IsZero() {
@@ -67,10 +67,10 @@ func SliceText(link config.Link) string {
 	return "from " + resolved(link.Start, t.From) + " to " + resolved(link.StopAt, t.To)
 }
 
-// LostKeys says that a slice leaves out records of a compacted topic, and with them keys that other topics may refer to.
+// LostKeys warns that a slice omits records of a compacted topic, and with them keys that other topics may refer to.
 type LostKeys struct{ Topic, Detail, Remedy string }
 
-// KeyCheck finds the compacted topics of a staging link of which a slice leaves out records.
+// KeyCheck finds the compacted topics in which a staging link's start or stop_at omits records.
 type KeyCheck struct {
 	Source *kafka.Cluster
 	// Slice returns the link with the Start and StopAt of a source topic.

@@ -33,7 +33,8 @@ import (
 	"lockstep/verify"
 )
 
-// State is what a link has stored in its state topic. A running link and a command read it the same way.
+// State bundles the tables of a link's state topic, which is on Dst. View consumes the topic and fills all of them, so they
+// are current only while View.Run runs. A running link and a command read the state the same way.
 type State struct {
 	Dst      *kafka.Cluster
 	StateLog *statelog.Log
@@ -78,15 +79,15 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 	return s
 }
 
-// NewStore returns a writer of the state that has an id of its own.
+// NewStore returns a writer to the state topic, with a new writer id.
 func (s *State) NewStore() *offsetsync.Store {
 	return offsetsync.NewStore(s.StateLog, s.View, uuid.NewString()[:8])
 }
 
-// FailedOver returns the stop with which the target took over the whole link, if it did.
+// FailedOver returns the active stop of the whole link, if any: a failover's, or the initial stop of a reverse link.
 func (s *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(s.View) }
 
-// EndedTopics returns the topics that have moved, or are being restored.
+// EndedTopics returns the topics that waves have failed over, or that are being restored.
 func (s *State) EndedTopics() map[string]bool { return ownership.Stopped(s.View.Pauses()) }
 
 // Moved returns the topics that waves have failed over.
@@ -114,7 +115,8 @@ func (s *State) Applications(topics []string) ownership.Applications {
 	return usage.Of(xslices.Set(topics, func(topic string) string { return cmp.Or(mirrors[topic], topic) }))
 }
 
-// Parts returns what syncs a link's partition counts, topic configs, ACLs and quotas, and among them the part for configs.
+// Parts returns the components that sync or compare a link's partition counts, topic configs, ACLs, quotas and users. The
+// second result is the one for topic configs.
 func (s *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, canTrim func(dst string) bool, trimForbidden func(dst string) error,
 	ruleSet func() *rules.Set, log *slog.Logger) ([]drift.Part, *configs.Part) {
 	recreated := func(ctx context.Context, topics []drift.Topic) map[string]error {
@@ -131,7 +133,7 @@ func (s *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, 
 	}, c
 }
 
-// findRecreated is configs.Options.Recreated. One partition that can be compared is enough to tell that a topic is the copied one.
+// findRecreated is configs.Options.Recreated: it compares the records of source topics with those of their mirrors.
 func (s *State) findRecreated(ctx context.Context, src *kafka.Cluster, set *rules.Set, topics []drift.Topic) map[string]error {
 	var copies []replicator.Copy
 	for _, t := range topics {
@@ -160,7 +162,7 @@ func (s *State) findRecreated(ctx context.Context, src *kafka.Cluster, set *rule
 	return found
 }
 
-// Known returns the topics that a lane joined when it was opened last, or between which its partition was repartitioned.
+// Known returns the mirror's name and both topic ids, as stored at a lane's last opening or for its repartitioned topic.
 func (s *State) Known(id model.Lane) (model.Identity, bool) {
 	if st, ok := s.View.Lane(id); ok {
 		return st.Opening.Identity, true

@@ -11,7 +11,7 @@ import (
 	"lockstep/topicsync"
 )
 
-// Topics looks at both sides.
+// Topics lists a link's topics and their states. Both clusters must be reachable.
 func (o *Offline) Topics(ctx context.Context, name string) ([]api.Topic, error) {
 	s, _, err := o.inspectTopics(ctx, name)
 	if _, missing := errors.AsType[noStateError](err); missing {
@@ -49,7 +49,7 @@ func (o *Offline) topicsWithoutState(ctx context.Context, name string) ([]api.To
 	return topics, nil
 }
 
-// Diff compares both sides, with what the state topic says of what lockstep wrote.
+// Diff compares topics, configs, ACLs and quotas on source and target. The state topic shows which values Lockstep wrote.
 func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.Diff, error) {
 	s, k, err := o.inspectTopics(ctx, name)
 	if err != nil {
@@ -63,7 +63,8 @@ func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.D
 	return apiview.Diff(name, r), err
 }
 
-// inspectTopics sees which topics a link has on both sides. Nothing is changed.
+// inspectTopics lists a link's topics on both clusters. It returns the syncer that holds them, and a keeper that can compare
+// them. It changes nothing.
 func (o *Offline) inspectTopics(ctx context.Context, name string) (*topicsync.Syncer, *topicsync.Keeper, error) {
 	state, src, err := o.openWithSource(ctx, name)
 	if err != nil {

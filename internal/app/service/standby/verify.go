@@ -47,7 +47,7 @@ func (s *State) VerifySummary(link config.Link) verify.Summary {
 	stopped, known := s.EndedTopics(), make(map[string]bool)
 	return s.Verified.Summary(func(topic string) bool {
 		selected, ok := known[topic]
-		if !ok { // once for all its lanes
+		if !ok { // match the patterns once per topic, not per lane
 			selected = verifiable(link, topic)
 			known[topic] = selected
 		}

@@ -6,10 +6,10 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Pauses returns the link's pauses as they are shown.
+// Pauses returns the link's pauses as the API shows them.
 func (s *State) Pauses() []api.Pause { return shownPauses(s.View, s.Runs) }
 
-// shownPauses marks the topics that were failed over alone, until the rest of the link has followed.
+// shownPauses converts a link's pauses, and marks those of waves. Once the whole link is stopped, only operators' pauses are listed.
 func shownPauses(view *offsetsync.View, runs *failover.Journal) (out []api.Pause) {
 	_, linkStopped := failover.LinkStop(view)
 	for _, p := range view.Pauses() {
