@@ -112,7 +112,8 @@ func (a *appender) appendAll(ctx context.Context, ranges []appendRange) (n int, 
 	for len(topics) > 0 { // one producer for all topics with the same batch size limit
 		size := limitOf(topics[0])
 		appended, err := a.appendWithLimit(ctx, ranges, func(m appendRange) bool { return limitOf(m.to.Topic) == size }, size)
-		if n += appended; err != nil {
+		n += appended
+		if err != nil {
 			return n, fmt.Errorf("append records to cluster %s: %w", a.to.Name(), err)
 		}
 		topics = slices.DeleteFunc(topics, func(t string) bool { return limitOf(t) == size })
@@ -147,7 +148,8 @@ func (a *appender) appendWithLimit(ctx context.Context, ranges []appendRange, se
 			if err != nil {
 				return n, err
 			}
-			if n++; appended.count > 0 {
+			n++
+			if appended.count > 0 {
 				appended.count--
 				continue
 			}
@@ -184,7 +186,8 @@ func (a *appender) beginAttempt(ctx context.Context, ranges []appendRange, cl *k
 				return nil, o.Err
 			}
 			if len(next.Ends) == endsPerAttempt {
-				attempts, next = append(attempts, next), appendAttempt{Producer: pid}
+				attempts = append(attempts, next)
+				next = appendAttempt{Producer: pid}
 			}
 			next.Ends = append(next.Ends, partEnd{p.Topic, p.Partition, o.Offset})
 		}
@@ -264,8 +267,10 @@ func (a *appender) mapAppended(ctx context.Context, m appendRange, appended appe
 		} else {
 			out = append(out, model.Span{Src: appendedAt, Dst: r.Offset, N: 1})
 		}
-		if inSpan++; inSpan == appended.spans[span].N {
-			span, inSpan = span+1, 0
+		inSpan++
+		if inSpan == appended.spans[span].N {
+			span++
+			inSpan = 0
 		}
 	}
 	if span < len(appended.spans) {

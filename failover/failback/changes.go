@@ -90,7 +90,9 @@ func describeChange(i drift.Item) string {
 
 // changeFinding returns the finding for the items of one kind and state; see drift.Handover.
 func (j *job) changeFinding(kind drift.Kind, state drift.State, items []string) model.Finding {
-	oldSource, newSource, changes := j.Forth.Src.Name(), j.Forth.Dst.Name(), phrase.Count(len(items), kindNouns[kind]+" change")
+	oldSource := j.Forth.Src.Name()
+	newSource := j.Forth.Dst.Name()
+	changes := phrase.Count(len(items), kindNouns[kind]+" change")
 	found := func(k finding.Kind, detail, remedy string) model.Finding {
 		return k.Of(string(kind)).New(detail, model.Say(remedy), items...)
 	}

@@ -92,7 +92,9 @@ func (j *job) deletedTails() (names []string) {
 // offset when the failover began; 0 or -1 if unknown.
 func (l *lane) tailDeleted(endAtFailover int64) bool {
 	from := l.state.Cursor.Src
-	return l.hasState && (from < endAtFailover && (l.recreated || l.End < endAtFailover) || !l.recreated && l.oldStart > from)
+	endLost := from < endAtFailover && (l.recreated || l.End < endAtFailover)
+	startDeleted := !l.recreated && l.oldStart > from
+	return l.hasState && (endLost || startDeleted)
 }
 
 // topicsWithKnownEnds returns the topics whose end offsets a failover could still read on the source.

@@ -70,7 +70,8 @@ func (j *job) exportLanes(ctx context.Context, run *model.FailoverRun, out io.Wr
 		if err != nil {
 			return 0, fmt.Errorf("export %s/%d: %w", l.Topic, l.Partition, err)
 		}
-		total, byTopic[l.Topic] = total+n, byTopic[l.Topic]+int64(n)
+		total += n
+		byTopic[l.Topic] += int64(n)
 	}
 	for i, r := range run.Plan.RPO { // replace the plan's counts with the exported ones
 		n := byTopic[r.Topic]

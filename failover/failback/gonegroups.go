@@ -60,7 +60,8 @@ func (j *job) checkGoneOffsets(f *findings, gone []goneOffset) {
 	if len(gone) == 0 {
 		return
 	}
-	names, old := xslices.SortedKeys(gone, func(o goneOffset) string { return o.oldGroup }), j.Forth.Src.Name()
+	names := xslices.SortedKeys(gone, func(o goneOffset) string { return o.oldGroup })
+	old := j.Forth.Src.Name()
 	f.others = append(f.others, finding.GroupsDeleted.New(fmt.Sprintf("%s with committed offsets that %s no longer has will keep the former ones on %s", phrase.Count(len(names), "group"), j.Forth.Dst.Name(), old),
 		model.Say("if that was intended, delete them on "+old+" too"), names...))
 }

@@ -86,7 +86,8 @@ func (j *job) handOverGroups(ctx context.Context, run *model.FailoverRun) (failo
 	}
 	f := j.newGroupHandover(filter)
 	if released { // the reverse link syncs the other groups already
-		f.reverseBases, f.runBegan = j.reverseState.Bases.All(), run.Began
+		f.reverseBases = j.reverseState.Bases.All()
+		f.runBegan = run.Began
 		maps.DeleteFunc(newGroups.Groups, func(name string, _ checkpoint.Group) bool {
 			return !slices.ContainsFunc(run.Plan.Groups, func(o model.GroupOutcome) bool { return o.Group == name || o.Group == filter.Target(name) })
 		})
@@ -155,12 +156,15 @@ func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Tim
 			}
 			newOffset := newGroups.Groups[name].Offsets[k].Offset
 			if b := f.reverseBases[name][k]; b.At.After(f.runBegan) {
-				needsCommit = needsCommit || oldCommit.Offset == b.Next && !(b.Home && b.Source == newOffset)
+				stillHome := b.Home && b.Source == newOffset
+				needsCommit = needsCommit || oldCommit.Offset == b.Next && !stillHome
 				continue
 			}
 			atFailover, known := f.forwardBases[oldName][oldKey]
 			b := checkpoint.Base{Source: newOffset, Next: oldCommit.Offset, At: at}
-			b.Home = f.keepsRecords && !l.Lost && !l.recreated && known && atFailover.Next == newOffset
+			logIntact := f.keepsRecords && !l.Lost && !l.recreated
+			unmoved := known && atFailover.Next == newOffset
+			b.Home = logIntact && unmoved
 			if oldName != name {
 				b.DstGroup = oldName
 			}

@@ -25,7 +25,8 @@ type handoverResult struct {
 // handOver gives the reverse link ownership of the topic configs, ACLs and quotas that the forward link had synced. It can be
 // repeated until the reverse link is released.
 func (j *job) handOver(ctx context.Context, dryRun bool) (all []handoverResult, _ error) {
-	h, back := j.handoverScope(dryRun), j.reverseState
+	h := j.handoverScope(dryRun)
+	back := j.reverseState
 	if back == nil {
 		back = &State{}
 	}

@@ -204,7 +204,8 @@ func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f fin
 	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	var mirrors, recreated, groups []string
 	for _, t := range r.topics {
-		if mirrors = append(mirrors, t.mirror.Name); t.recreated {
+		mirrors = append(mirrors, t.mirror.Name)
+		if t.recreated {
 			recreated = append(recreated, t.name)
 		}
 		if err == nil && t.mirror.Err == nil { // one cause usually fails all topics

@@ -109,7 +109,8 @@ func (j *job) observe(ctx context.Context) (observedState, error) {
 	}
 	claim, ok := j.Forth.View.Claim()
 	p.oldSourceReplaced = ok && claim.SourceCluster != oldMeta.ClusterID
-	p.lanes, p.unprefixedTopics = j.collectLanes(oldMeta, newMeta), j.unprefixedTopics(newMeta)
+	p.lanes = j.collectLanes(oldMeta, newMeta)
+	p.unprefixedTopics = j.unprefixedTopics(newMeta)
 	if err := j.markRecreated(ctx, p.lanes); err != nil {
 		return p, err
 	}
@@ -135,7 +136,8 @@ func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {
 		copiedID := l.state.Opening.Identity.Src
 		l.recreated = l.hasState && l.onOldSource && copiedID.Differs(l.oldPart.ID)
 		if d := l.state.Opening.Identity.Dst; l.hasState && l.onNewSource && d.Differs(l.newPart.ID) {
-			l.hasState, l.recreated = false, true // the stored state describes the former mirror
+			l.hasState = false // the stored state describes the former mirror
+			l.recreated = true
 		}
 		if l.onOldSource || l.onNewSource {
 			lanes = append(lanes, l)
@@ -152,7 +154,8 @@ func (j *job) markRecreated(ctx context.Context, lanes []*lane) error {
 	var states []offsetsync.LaneState
 	for _, l := range lanes {
 		if l.hasState && l.onNewSource && l.state.Opening.Identity.Dst.IsZero() {
-			mirrors, states = append(mirrors, l), append(states, l.state)
+			mirrors = append(mirrors, l)
+			states = append(states, l.state)
 		}
 	}
 	for i, got := range replicator.CompareMirrors(ctx, j.Forth.Dst, j.Forth.View.Terms(), states) {
@@ -160,7 +163,8 @@ func (j *job) markRecreated(ctx context.Context, lanes []*lane) error {
 			return fmt.Errorf("check whether %s was recreated on cluster %s: %w", mirrors[i].newPart, j.Forth.Dst.Name(), got.Err)
 		}
 		if got.Recreated != "" {
-			mirrors[i].hasState, mirrors[i].recreated = false, true
+			mirrors[i].hasState = false
+			mirrors[i].recreated = true
 		}
 	}
 	return nil
@@ -205,8 +209,10 @@ func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
 			newParts = append(newParts, l.newPart)
 		}
 	}
-	oldStarts, oldEnds := j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtStart, false), j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtEnd, false)
-	newStarts, newEnds := j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtStart, false), j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtEnd, false)
+	oldStarts := j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtStart, false)
+	oldEnds := j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtEnd, false)
+	newStarts := j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtStart, false)
+	newEnds := j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtEnd, false)
 	frozen := j.cursorsAtFailover()
 	var g errgroup.Group
 	g.SetLimit(readAtOnce)
@@ -246,7 +252,8 @@ func (j *job) findDivergence(ctx context.Context, l *lane, frozen map[model.Lane
 		return fmt.Errorf("compare %s/%d on both clusters: %w", l.Topic, l.Partition, err)
 	}
 	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
-	l.From, l.Next = common, min(l.state.Cursor.Dst, l.newEnd)
+	l.From = common
+	l.Next = min(l.state.Cursor.Dst, l.newEnd)
 	l.Lost = copied && last.Src >= common
 	if l.Lost {
 		l.Next = min(l.state.Map.Translate(common).Offset, l.newEnd)

@@ -32,7 +32,9 @@ const (
 // actions returns the steps of a failback, in order. The run can be aborted until the tail step starts.
 func (j *job) actions() []failover.Action {
 	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
-	lanes, tail, topics := j.reversedLanes(), j.tailOffsets(), j.tailTopics()
+	lanes := j.reversedLanes()
+	tail := j.tailOffsets()
+	topics := j.tailTopics()
 	var out []failover.Action
 	if j.choices.Fence != "" {
 		out = append(out, failover.Action{Name: StepFence, CanUndo: true, Do: j.fence, Undo: j.unfence,
@@ -148,7 +150,8 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 
 // blockers lists why the state of the links and lanes, or the choice of --tail, rules out a failback now.
 func (j *job) blockers(ctx context.Context) []string {
-	link, out := j.Forth.Link.Name, []string{}
+	link := j.Forth.Link.Name
+	out := []string{}
 	if run, ok := j.Forth.Journal.Open(); ok && run.State != model.RunPartly { // the unsettled lanes of an incomplete run are reported below
 		out = append(out, fmt.Sprintf("%s %s of link %s is %s: lockstep %s resume %s finishes it", run.Plan.Kind, run.ID, link, run.State, run.Plan.Kind.Command(), link))
 	}
@@ -275,7 +278,8 @@ func (j *job) risks(ctx context.Context) []model.TopicRisk {
 	defer cancel()
 	withTail := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.tailOffsets() > 0 })
 	stable := j.Forth.Src.ListOffsets(ctx, xslices.Map(withTail, func(l *lane) kafka.Part { return l.oldPart }), kafka.AtEnd, true)
-	frozen, endSeen := j.cursorsAtFailover(), j.topicsWithKnownEnds()
+	frozen := j.cursorsAtFailover()
+	endSeen := j.topicsWithKnownEnds()
 	out := []model.TopicRisk{}
 	for _, l := range j.observed.lanes {
 		if n := len(out); n == 0 || out[n-1].Topic != l.Topic {

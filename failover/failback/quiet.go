@@ -31,15 +31,20 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 		ends, open, err := j.listOldEnds(ctx)
 		switch {
 		case err != nil:
-			lastEnds, quietSince, why = nil, time.Now(), err.Error()
+			lastEnds = nil
+			quietSince = time.Now()
+			why = err.Error()
 		case open != "":
-			lastEnds, quietSince, why = ends, time.Now(), "a transaction is open in "+open
+			lastEnds = ends
+			quietSince = time.Now()
+			why = "a transaction is open in " + open
 		case lastEnds != nil && time.Since(quietSince) >= failover.QuietFor(j.choices):
 			return j.storeDivergences(ctx, run)
 		}
 		for p, end := range ends {
 			if was, ok := lastEnds[p]; ok && was != end {
-				quietSince, why = time.Now(), fmt.Sprintf("%s went from %d to %d", p, was, end)
+				quietSince = time.Now()
+				why = fmt.Sprintf("%s went from %d to %d", p, was, end)
 			}
 		}
 		if ends != nil {

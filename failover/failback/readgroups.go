@@ -155,7 +155,10 @@ func (j *job) oldName(g deniedGroup, filter checkpoint.Filter) string {
 // readGroupsWithRetry repeats readGroups for a few seconds while coordinators move, as in a rolling restart.
 func (j *job) readGroupsWithRetry(ctx context.Context) (newGroups, oldGroups checkpoint.Picture, denied []deniedGroup, err error) {
 	newGroups, oldGroups, denied, err = j.readGroups(ctx)
-	for until := time.Now().Add(grace.Period); checkpoint.IsMoving(err) && time.Now().Before(until) && pause.For(ctx, pollInterval); {
+	for until := time.Now().Add(grace.Period); checkpoint.IsMoving(err) && time.Now().Before(until); {
+		if !pause.For(ctx, pollInterval) {
+			break
+		}
 		newGroups, oldGroups, denied, err = j.readGroups(ctx)
 	}
 	return newGroups, oldGroups, denied, err

@@ -95,7 +95,8 @@ func (o Options) newRestorer(ctx context.Context, c model.FailoverOptions) (*res
 	if err != nil {
 		return nil, err
 	}
-	mirrors, names := o.mirrorNames(), make([]string, len(c.Topics))
+	mirrors := o.mirrorNames()
+	names := make([]string, len(c.Topics))
 	for i, t := range c.Topics {
 		names[i] = mirrors[t]
 	}
@@ -173,7 +174,13 @@ func (o Options) lostTopics(ctx context.Context, patterns []string) ([]string, e
 	names = slices.DeleteFunc(names, func(name string) bool {
 		st, _ := o.Forth.View.Lane(model.Lane{Link: o.Forth.Link.Name, Topic: name})
 		copiedID, current := st.Opening.Identity.Src, srcMeta.Topics[name]
-		return !errors.Is(current.Err, kerr.UnknownTopicOrPartition) && !copiedID.Differs(current.ID) && !(copiedID.IsZero() && o.recreated(ctx, name))
+		if errors.Is(current.Err, kerr.UnknownTopicOrPartition) || copiedID.Differs(current.ID) {
+			return false
+		}
+		if copiedID.IsZero() { // without a topic id, only the records show a recreation
+			return !o.recreated(ctx, name)
+		}
+		return true
 	})
 	if len(names) == 0 && len(moved) > 0 {
 		return nil, model.Refused(errors.New(o.wavesRefusal(moved)))
@@ -197,14 +204,17 @@ func (o Options) recreated(ctx context.Context, topic string) bool {
 
 // actions returns the steps of a restore, in order. The link does not copy the topics between the first step and the last.
 func (r *restorer) actions() []failover.Action {
-	src, dst, link := r.Forth.Src.Name(), r.Forth.Dst.Name(), r.Forth.Link.Name
+	src := r.Forth.Src.Name()
+	dst := r.Forth.Dst.Name()
+	link := r.Forth.Link.Name
 	var out []failover.Action
 	for _, a := range r.stopJob.Actions(r.hold) {
 		if slices.Contains([]string{failover.StepStop, failover.StepSeal, failover.StepSettle}, a.Name) {
 			out = append(out, a)
 		}
 	}
-	topics, parts := phrase.Count(len(r.topics), "topic"), 0
+	topics := phrase.Count(len(r.topics), "topic")
+	parts := 0
 	for _, t := range r.topics {
 		parts += len(t.mirror.Parts)
 	}
@@ -256,7 +266,8 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 
 // check returns the blockers and warnings of the restore's plan.
 func (r *restorer) check(ctx context.Context) (findings, error) {
-	link, out := r.Forth.Link.Name, []string{}
+	link := r.Forth.Link.Name
+	out := []string{}
 	if run, ok := r.Forth.Journal.Open(); ok && run.State != model.RunPartly {
 		out = append(out, (&failover.UnderwayError{Run: run}).Error())
 	}
@@ -337,7 +348,8 @@ func (r *restorer) listRanges(ctx context.Context) (map[model.Lane]appendRange, 
 			parts = append(parts, m.from)
 		}
 	}
-	starts, ends := r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false), r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	starts := r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
+	ends := r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for id, m := range out {
 		if err := cmp.Or(starts[m.from].Err, ends[m.from].Err); err != nil {
 			return nil, fmt.Errorf("list the offsets of %s on cluster %s: %w", m.from, r.Forth.Dst.Name(), err)

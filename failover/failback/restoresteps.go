@@ -151,7 +151,8 @@ func awaitLeaders(ctx context.Context, c *kafka.Cluster, request func() error) e
 		if err == nil || time.Since(began) > leadersTimeout {
 			return err
 		}
-		if wait.Because(err.Error()); !poll.Wait(ctx, err) {
+		wait.Because(err.Error())
+		if !poll.Wait(ctx, err) {
 			return context.Cause(ctx)
 		}
 	}

@@ -43,7 +43,8 @@ func (r *restorer) suspendRetention(ctx context.Context, run *model.FailoverRun)
 	if saved == nil {
 		var mirrors, recreated []string
 		for _, t := range r.topics {
-			if mirrors = append(mirrors, t.mirror.Name); t.recreated {
+			mirrors = append(mirrors, t.mirror.Name)
+			if t.recreated {
 				recreated = append(recreated, t.name)
 			}
 		}

@@ -155,9 +155,12 @@ func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error 
 		origin = append(origin, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
 	}
 	rec := produce.RecordOf(r)
-	rec.Topic, rec.Headers = w.topic, append(rec.Headers, origin...)
+	rec.Topic = w.topic
+	rec.Headers = append(rec.Headers, origin...)
 	if !produce.Fits(rec, w.Limit) {
-		rec.Key, rec.Value, rec.Headers = nil, nil, append(origin, kgo.RecordHeader{Key: headerOmitted, Value: []byte("too_large")})
+		rec.Key = nil
+		rec.Value = nil
+		rec.Headers = append(origin, kgo.RecordHeader{Key: headerOmitted, Value: []byte("too_large")})
 		w.omitted++
 	}
 	if last, ok := w.lastExported[fmt.Sprintf("%s/%d", l.Topic, l.Partition)]; ok && r.Offset <= last {

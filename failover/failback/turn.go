@@ -57,7 +57,8 @@ func (j *job) failoverTimes(lanes []offsetsync.Turned) map[model.Lane]time.Time 
 		}
 		for _, l := range lanes {
 			at, ok := out[l.Lane]
-			if (len(s.Topics) == 0 || slices.Contains(s.Topics, l.Identity.DstTopic)) && (!ok || s.At.Before(at)) {
+			covered := len(s.Topics) == 0 || slices.Contains(s.Topics, l.Identity.DstTopic)
+			if covered && (!ok || s.At.Before(at)) {
 				out[l.Lane] = s.At
 			}
 		}
@@ -132,9 +133,11 @@ func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topi
 		case !l.onOldSource && !isMade:
 			return nil, fmt.Errorf("topic %s could not be created on cluster %s", l.Topic, j.Forth.Src.Name())
 		case !l.onOldSource:
-			t.Identity, t.At = id, model.Cursor{Src: first.Offset}
+			t.Identity = id
+			t.At = model.Cursor{Src: first.Offset}
 		case j.choices.Tail == TailRebuild:
-			t.At.Src, t.Anew = first.Offset, true
+			t.At.Src = first.Offset
+			t.Anew = true
 		case l.hasState && !l.recreated:
 			t.Forth = l.state.Map
 		}

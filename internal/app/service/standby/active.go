@@ -22,7 +22,8 @@ func ActiveOfPair(ctx context.Context, cfg *config.Config, reverse config.Link) 
 	var wg sync.WaitGroup
 	for i, name := range names {
 		wg.Go(func() {
-			if idle[i], errs[i] = isIdle(ctx, cfg, name); errs[i] == nil {
+			idle[i], errs[i] = isIdle(ctx, cfg, name)
+			if errs[i] == nil {
 				cancel()
 			}
 		})

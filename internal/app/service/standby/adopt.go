@@ -83,7 +83,8 @@ func (p *adoptionPlan) addTopics(ctx context.Context) error {
 			parts = append(parts, kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: part.Partition})
 		}
 	}
-	ends, starts := dst.ListOffsets(requestCtx, parts, kafka.AtEnd, false), dst.ListOffsets(requestCtx, parts, kafka.AtStart, false)
+	ends := dst.ListOffsets(requestCtx, parts, kafka.AtEnd, false)
+	starts := dst.ListOffsets(requestCtx, parts, kafka.AtStart, false)
 	refusals, _ := claimer.Preview(ctx, claims.Request{Link: p.link, Src: srcMeta, Dst: dstMeta, Topics: topicsync.ClaimsOf(wanted)}, RequestTimeout)
 	for _, w := range wanted {
 		if r, refused := refusals[w.Src.Name]; refused {
@@ -103,7 +104,8 @@ func (p *adoptionPlan) addLanes(w topicsync.Wanted, starts, ends map[kafka.Part]
 	ident, _ := w.Identity()
 	ident.DstTopic = w.Dst.Name // also of a mirror that does not exist yet
 	for n := range int32(len(w.Src.Parts)) {
-		id, part := model.Lane{Link: p.link.Name, Topic: w.Src.Name, Partition: n}, kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: n}
+		id := model.Lane{Link: p.link.Name, Topic: w.Src.Name, Partition: n}
+		part := kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: n}
 		s := model.OrderStep{Subject: id.String()}
 		st, found := p.state.View.Lane(id)
 		switch err := cmp.Or(starts[part].Err, ends[part].Err); {
@@ -117,7 +119,8 @@ func (p *adoptionPlan) addLanes(w topicsync.Wanted, starts, ends map[kafka.Part]
 			if req.Empty {
 				s.State, s.Does = "empty", p.emptyText(part, ends[part].Offset)
 			}
-			p.matches, p.stepOf = append(p.matches, req), append(p.stepOf, len(p.steps))
+			p.matches = append(p.matches, req)
+			p.stepOf = append(p.stepOf, len(p.steps))
 		}
 		p.steps = append(p.steps, s)
 	}
@@ -157,7 +160,8 @@ func (p *adoptionPlan) match(ctx context.Context, progress func(matched, all int
 func describeMatch(ctx context.Context, s *model.OrderStep, id model.Lane, prepared replicator.PreparedMatch) {
 	s.Unchecked = prepared.Unchecked
 	if prepared.Err != nil {
-		s.Refused, s.Does = prepared.Err.Error(), ""
+		s.Refused = prepared.Err.Error()
+		s.Does = ""
 	} else if prepared.ResumeAt > 0 {
 		s.Does = fmt.Sprintf("the target holds no record; resumes at source offset %d, after MirrorMaker 2's stored offset", prepared.ResumeAt)
 	}
@@ -170,6 +174,7 @@ func describeMatch(ctx context.Context, s *model.OrderStep, id model.Lane, prepa
 	case err != nil:
 		s.Refused = err.Error()
 	default:
-		s.Match, s.Does = &match.Match, replicator.MatchText(match.Match)
+		s.Match = &match.Match
+		s.Does = replicator.MatchText(match.Match)
 	}
 }

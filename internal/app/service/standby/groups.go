@@ -150,7 +150,8 @@ func (o *Offline) groupOffsets(ctx context.Context, name string, state *State, r
 		return OffsetsNow(ctx, name, state.Dst, req, known, filter.Target, state.View)
 	}
 	if src := o.reachableSource(ctx, cfg.Source); src != nil {
-		names, at := apiview.WantedGroups(req, known), time.Now()
+		names := apiview.WantedGroups(req, known)
+		at := time.Now()
 		p, err := checkpoint.Resumable(ctx, src, checkpoint.Reread(ctx, src, names), checkpoint.ResumeOptions{Filter: filter, Bases: bases,
 			Lanes: checkpoint.StoredLanes(state.View), Selects: func(topic string) bool { ok, _ := cfg.Selects(topic); return ok }})
 		if err != nil {

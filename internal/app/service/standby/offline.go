@@ -129,7 +129,8 @@ func (o *Offline) SourceTopics(ctx context.Context, name string) (map[string]str
 	} else if err != nil {
 		return nil, err
 	}
-	link, sources := o.LinkConfig(name), make(map[string]string)
+	link := o.LinkConfig(name)
+	sources := make(map[string]string)
 	for src, dst := range state.Claims.Held() {
 		if link.TargetTopic(src) == dst {
 			sources[dst] = src
@@ -145,7 +146,8 @@ func (o *Offline) Links(context.Context) ([]api.Link, error) {
 		out = append(out, api.Link{Name: l.Name, Source: l.Source, Target: l.Target, State: api.LinkStateStopped, Seal: "unknown",
 			SafeToFailOver: api.SafetyUnknown(), Lanes: api.Counts{ByState: map[string]int{}}, Groups: api.Counts{ByState: map[string]int{}}})
 		if a := &out[len(out)-1]; l.Staging() {
-			a.Staging, a.SafeToFailOver = true, api.SafetyNotApplicable()
+			a.Staging = true
+			a.SafeToFailOver = api.SafetyNotApplicable()
 		}
 	}
 	return out, nil

@@ -68,7 +68,8 @@ func (s *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 		return nil, err
 	}
 	link = WithPeriod(link, o.Period)
-	topics, mirrors := o.Topics, s.CopiedMirrors(link)
+	topics := o.Topics
+	mirrors := s.CopiedMirrors(link)
 	for _, t := range topics {
 		if mirrors[t] == "" {
 			return nil, model.Refused(fmt.Errorf("link %s has not copied a source topic %q; lockstep topics list shows its topics", link.Name, t))
@@ -158,10 +159,12 @@ func (s *State) describeMirrors(ctx context.Context, names []string) (map[string
 			probes[kafka.Part{Topic: name, ID: t.ID}] = 0 // deleting up to offset 0 only tests whether DeleteRecords is allowed
 		}
 	}
-	starts, ends := s.Dst.ListOffsets(ctx, parts, kafka.AtStart, false), s.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	starts := s.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
+	ends := s.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for _, p := range parts {
 		m := out[p.Topic]
-		m.offsets, m.err = m.offsets+max(0, ends[p].Offset-starts[p].Offset), cmp.Or(m.err, starts[p].Err, ends[p].Err)
+		m.offsets += max(0, ends[p].Offset-starts[p].Offset)
+		m.err = cmp.Or(m.err, starts[p].Err, ends[p].Err)
 	}
 	var compacted []string
 	for p, probed := range s.Dst.DeleteRecords(ctx, probes) {

@@ -61,7 +61,8 @@ func (r *Repair) Plan(ctx context.Context) ([]model.OrderStep, error) {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(found)) {
-		w, step := found[name], model.OrderStep{Subject: found[name].subject, State: "too few replicas"}
+		w := found[name]
+		step := model.OrderStep{Subject: found[name].subject, State: "too few replicas"}
 		switch a, adds := r.additions[name]; {
 		case adds && len(a.Assign) > 0:
 			step.Does = fmt.Sprintf("raises the replicas of %s to %d, using %s (id %s); then min.insync.replicas, if it is too low",
@@ -73,7 +74,8 @@ func (r *Repair) Plan(ctx context.Context) ([]model.OrderStep, error) {
 		default:
 			continue
 		}
-		r.names, r.steps = append(r.names, name), append(r.steps, step)
+		r.names = append(r.names, name)
+		r.steps = append(r.steps, step)
 	}
 	return slices.Clone(r.steps), nil
 }
@@ -127,11 +129,13 @@ func (r *Repair) raiseMinISR(ctx context.Context, topics []string) map[string]er
 			}
 		}
 		for i, err := range configs.Write(ctx, r.dst, settings) {
-			if errs[settings[i].Topic] = err; drift.Denied(err) {
+			errs[settings[i].Topic] = err
+			if drift.Denied(err) {
 				errs[settings[i].Topic] = fmt.Errorf("%w; %s", err, drift.Grant("AlterConfigs", "--topic "+settings[i].Topic))
 			}
 		}
-		if topics = retry; len(retry) > 0 {
+		topics = retry
+		if len(retry) > 0 {
 			pause.For(ctx, time.Second)
 		}
 	}
@@ -164,7 +168,8 @@ func (r *Repair) inspect(ctx context.Context) (map[string]repairNeeds, error) {
 		}
 	}
 	if len(r.Topics) == 0 {
-		if found[statelog.Topic(r.Link)], err = r.inspectStateTopic(ctx, scope.Link); err != nil {
+		found[statelog.Topic(r.Link)], err = r.inspectStateTopic(ctx, scope.Link)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -222,8 +222,13 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 		}
 	}
 	s := state.Standby(cfg)
-	s.Src, s.Fence, s.Store, s.Hooks, s.Log = src, fence, state.NewStore(), o.cfg.Hooks, o.log
-	s.Registry, s.Rules = schemas.NewSyncer(o.cfg, cfg, state.Schemas).Sampling(src), o.rulesIfAny(cfg)
+	s.Src = src
+	s.Fence = fence
+	s.Store = state.NewStore()
+	s.Hooks = o.cfg.Hooks
+	s.Log = o.log
+	s.Registry = schemas.NewSyncer(o.cfg, cfg, state.Schemas).Sampling(src)
+	s.Rules = o.rulesIfAny(cfg)
 	s.Parts, _ = state.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return s.Rules }, o.log)
 	return s, nil
 }

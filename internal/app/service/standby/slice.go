@@ -88,7 +88,8 @@ func (c KeyCheck) Run(ctx context.Context, topics []string) (found []LostKeys) {
 		return !link.Allows().Slices || link.StartsEarliest() && link.StopAt == ""
 	})
 	cleanups := c.Source.Cleanups(ctx, topics)
-	if maps.DeleteFunc(cleanups, func(_ string, c kafka.Cleanup) bool { return !c.Compacted }); len(cleanups) == 0 {
+	maps.DeleteFunc(cleanups, func(_ string, c kafka.Cleanup) bool { return !c.Compacted })
+	if len(cleanups) == 0 {
 		return nil
 	}
 	topics = slices.Sorted(maps.Keys(cleanups))
@@ -99,7 +100,9 @@ func (c KeyCheck) Run(ctx context.Context, topics []string) (found []LostKeys) {
 			parts = append(parts, kafka.Part{Topic: topic, Partition: p.Partition})
 		}
 		link := c.Slice(topic)
-		if older, newer := c.omitsOlder(ctx, link, parts), c.omitsNewer(ctx, link, parts); older || newer {
+		older := c.omitsOlder(ctx, link, parts)
+		newer := c.omitsNewer(ctx, link, parts)
+		if older || newer {
 			found = append(found, lostKeys(link, topic, older, newer))
 		}
 	}
@@ -110,14 +113,16 @@ func (c KeyCheck) omitsOlder(ctx context.Context, link config.Link, parts []kafk
 	if link.StartsEarliest() {
 		return false
 	}
-	t, at := periodOf(link), kafka.AtEnd
+	t := periodOf(link)
+	at := kafka.AtEnd
 	if !t.From.IsZero() {
 		at = t.From.UnixMilli()
 	} else if link.StartsLast() > 0 && !t.To.IsZero() {
 		at = t.To.UnixMilli()
 	}
 	// Compaction does not move the log start offset, so the oldest record is found by its timestamp.
-	oldest, starts := c.Source.ListOffsets(ctx, parts, 0, false), c.Source.ListOffsets(ctx, parts, at, false)
+	oldest := c.Source.ListOffsets(ctx, parts, 0, false)
+	starts := c.Source.ListOffsets(ctx, parts, at, false)
 	ends := c.Source.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	return slices.ContainsFunc(parts, func(p kafka.Part) bool {
 		start := starts[p]

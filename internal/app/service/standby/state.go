@@ -146,7 +146,9 @@ func (s *State) findRecreated(ctx context.Context, src *kafka.Cluster, set *rule
 	}
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	found, compared, recreated := make(map[string]error), make(map[string]bool), make(map[string]error)
+	found := make(map[string]error)
+	compared := make(map[string]bool)
+	recreated := make(map[string]error)
 	for i, got := range replicator.CompareSources(ctx, src, s.Dst, copies) {
 		switch topic := copies[i].Src.Topic; {
 		case got.Recreated != "":

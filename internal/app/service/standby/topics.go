@@ -42,7 +42,8 @@ func (o *Offline) topicsWithoutState(ctx context.Context, name string) ([]api.To
 	topics := apiview.Topics{Link: name, Topics: s.Topics()}.All()
 	for i, t := range topics {
 		if t.State == string(topicsync.TopicWaiting) || t.State == string(topicsync.TopicCopied) {
-			topics[i].State, topics[i].Remedy = string(topicsync.TopicWaiting), ""
+			topics[i].State = string(topicsync.TopicWaiting)
+			topics[i].Remedy = ""
 			topics[i].Detail = "no state topic on the target yet"
 		}
 	}

@@ -44,7 +44,8 @@ func (o *Offline) Verify(ctx context.Context, name string, opts verify.Options) 
 
 // VerifySummary summarizes the stored results of the topics that the link still copies.
 func (s *State) VerifySummary(link config.Link) verify.Summary {
-	stopped, known := s.EndedTopics(), make(map[string]bool)
+	stopped := s.EndedTopics()
+	known := make(map[string]bool)
 	return s.Verified.Summary(func(topic string) bool {
 		selected, ok := known[topic]
 		if !ok { // match the patterns once per topic, not per lane
