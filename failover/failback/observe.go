@@ -251,12 +251,8 @@ func (j *job) findDivergence(ctx context.Context, l *lane, frozen map[model.Lane
 	if err != nil {
 		return fmt.Errorf("compare %s/%d on both clusters: %w", l.Topic, l.Partition, err)
 	}
-	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
-	l.From = common
-	l.Next = min(l.state.Cursor.Dst, l.newEnd)
-	l.Lost = copied && last.Src >= common
+	l.divergeAt(common)
 	if l.Lost {
-		l.Next = min(l.state.Map.Translate(common).Offset, l.newEnd)
 		return nil
 	}
 	if j.tailIsNoops(ctx, l) {
@@ -266,6 +262,17 @@ func (j *job) findDivergence(ctx context.Context, l *lane, frozen map[model.Lane
 		l.Next, err = j.Forth.FirstStranger(ctx, l.newPart, l.state, max(f.Dst, l.newStart))
 	}
 	return err
+}
+
+// divergeAt sets From, Next and Lost, given that both logs have the same records below the old source's offset common.
+func (l *lane) divergeAt(common int64) {
+	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
+	l.From = common
+	l.Next = min(l.state.Cursor.Dst, l.newEnd)
+	l.Lost = copied && last.Src >= common
+	if l.Lost {
+		l.Next = min(l.state.Map.Translate(common).Offset, l.newEnd)
+	}
 }
 
 // tailIsNoops reports whether the tail holds only the NOOP records that a schema registry writes when it starts; false if the

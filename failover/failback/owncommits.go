@@ -34,18 +34,24 @@ func (r *restorer) keepOwnCommits(ctx context.Context, run *model.FailoverRun, r
 		}
 		return failover.KeepAll(ctx, r.hold, keptFound, found)
 	}
+	run.Plan.Groups = skipRewinds(rows, found)
+	return nil
+}
+
+// skipRewinds clears Write in each row whose group has committed since found was stored, to an offset after the restored one. It
+// returns one outcome for each such group. rows are sorted by group.
+func skipRewinds(rows []checkpoint.Row, found []foundOffset) (skipped []model.GroupOutcome) {
 	unchanged := xslices.SetOf(found)
-	run.Plan.Groups = nil
 	for i := range rows {
 		row := &rows[i]
 		if !row.Write || row.Target <= row.Translated || unchanged[foundOffset{row.Group, row.Topic, row.Partition, row.Target}] {
 			continue
 		}
 		row.Write = false
-		if n := len(run.Plan.Groups); n == 0 || run.Plan.Groups[n-1].Group != row.Group {
-			run.Plan.Groups = append(run.Plan.Groups, model.GroupOutcome{Group: row.Group, State: string(checkpoint.StateMovedOnTarget),
+		if n := len(skipped); n == 0 || skipped[n-1].Group != row.Group {
+			skipped = append(skipped, model.GroupOutcome{Group: row.Group, State: string(checkpoint.StateMovedOnTarget),
 				Detail: fmt.Sprintf("it has committed %d in %s since, and is not rewound to %d", row.Target, row.Key, row.Translated)})
 		}
 	}
-	return nil
+	return skipped
 }

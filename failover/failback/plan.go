@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/replicator"
 )
 
@@ -175,16 +176,7 @@ func (j *job) blockers(ctx context.Context) []string {
 		out = append(out, fmt.Sprintf("link %s copied topic %s to %s, but link %s would copy that back to %s, which gets the same name: "+
 			"put {match: '%s', to: '%[3]s'} first in topics.renames of link %[1]s", link, l.Topic, l.newPart.Topic, j.Back.Name, j.Back.TargetTopic(l.newPart.Topic), regexp.QuoteMeta(l.Topic)))
 	}
-	var unsettled, recreated []string
-	for _, l := range j.observed.lanes {
-		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
-		switch {
-		case l.onNewSource && (l.hasState && !replicator.Ended(l.state) || l.state.Fault != nil):
-			unsettled = append(unsettled, name)
-		case l.onOldSource && l.onNewSource && (l.recreated || j.observed.oldSourceReplaced) && l.End > l.oldStart && j.choices.Tail != TailRebuild:
-			recreated = append(recreated, name)
-		}
-	}
+	unsettled, recreated := j.observed.blockingLanes(j.choices.Tail)
 	if len(unsettled) > 0 {
 		out = append(out, fmt.Sprintf("the last copied offset of %s is not known (%s): lockstep failover resume %s determines it", phrase.Count(len(unsettled), "lane"), phrase.List(unsettled), link))
 	}
@@ -196,6 +188,22 @@ func (j *job) blockers(ctx context.Context) []string {
 		out = append(out, fmt.Sprintf("link %s would write to %s again (%s), which were never failed back: exclude them from that link", j.Back.Name, phrase.Count(len(topics), "topic"), phrase.List(topics)))
 	}
 	return append(out, j.tailBlockers(ctx)...)
+}
+
+// blockingLanes names the lanes that rule out a failback with the given --tail: those whose last copied offset the failover has
+// not determined, and those in which the old source holds records of another topic than the one that was copied.
+func (s *observedState) blockingLanes(tail string) (unsettled, recreated []string) {
+	for _, l := range s.lanes {
+		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
+		unrelatedLogs := l.onOldSource && l.onNewSource && (l.recreated || s.oldSourceReplaced)
+		switch {
+		case l.onNewSource && (l.hasState && !replicator.Ended(l.state) || l.state.Fault != nil):
+			unsettled = append(unsettled, name)
+		case unrelatedLogs && l.End > l.oldStart && tail != TailRebuild:
+			recreated = append(recreated, name)
+		}
+	}
+	return unsettled, recreated
 }
 
 // neverFailedBack returns the topics that the reverse link copied before its own failover and still selects, but that the
@@ -227,13 +235,18 @@ func (j *job) laterReverseFailover() (run string, ok bool) {
 	if j.reverseState == nil {
 		return "", false
 	}
+	return laterFailover(j.Forth.View.Stops(), j.reverseState.View.Stops())
+}
+
+// laterFailover returns the id of an active failover among the reverse link's stops that is newer than all of the forward link's.
+func laterFailover(forward, reverse []offsetsync.Stop) (run string, ok bool) {
 	var failedOverAt time.Time
-	for _, s := range j.Forth.View.Stops() {
+	for _, s := range forward {
 		if isActive(s) && s.ID != BirthStop && s.At.After(failedOverAt) {
 			failedOverAt = s.At
 		}
 	}
-	for _, s := range j.reverseState.View.Stops() {
+	for _, s := range reverse {
 		if isActive(s) && s.ID != BirthStop && s.At.After(failedOverAt) {
 			run, ok = s.ID, true
 		}
@@ -289,10 +302,17 @@ func (j *job) risks(ctx context.Context) []model.TopicRisk {
 		from := l.End - l.tailOffsets()
 		decided := min(max(from, stable[l.oldPart].Offset), l.End) // a read would wait at an open transaction, whose offsets count as records
 		*out[len(out)-1].Records += log.Count(ctx, from, decided) + l.End - decided
-		logGone := l.hasState && (!l.onOldSource || l.recreated)
-		if l.tailDeleted(frozen[l.Lane].Readable) || j.copiesBack(l) && (l.mirrorLost() || logGone && !endSeen[l.Topic]) {
+		if l.mayHaveLostMore(frozen[l.Lane].Readable, j.copiesBack(l), endSeen[l.Topic]) {
 			out[len(out)-1].AtLeast = true
 		}
 	}
 	return out
+}
+
+// mayHaveLostMore reports whether more records may be lost than the lane's tail holds now. endAtFailover is as in tailDeleted, and
+// endSeen says that the failover read it from the source itself.
+func (l *lane) mayHaveLostMore(endAtFailover int64, copiesBack, endSeen bool) bool {
+	logGone := l.hasState && (!l.onOldSource || l.recreated)
+	unknown := l.mirrorLost() || logGone && !endSeen
+	return l.tailDeleted(endAtFailover) || copiesBack && unknown
 }

@@ -121,27 +121,14 @@ func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topi
 	starts := j.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
 	out := make([]offsetsync.Turned, 0, len(lanes))
 	for _, l := range lanes {
-		t := offsetsync.Turned{
-			Lane:     model.Lane{Link: j.Back.Name, Topic: l.newPart.Topic, Partition: l.Partition},
-			Identity: model.Identity{DstTopic: l.Topic, Src: l.newPart.ID, Dst: l.oldPart.ID}, At: model.Cursor{Src: l.Next, Dst: l.End},
-		}
 		first := starts[l.newPart]
 		if first.Err != nil {
 			return nil, fmt.Errorf("list the log start offset of %s on cluster %s: %w", l.newPart, j.Forth.Dst.Name(), first.Err)
 		}
-		switch id, isMade := made[t.Lane]; {
-		case !l.onOldSource && !isMade:
+		t, ok := l.turned(j.Back.Name, j.choices.Tail, first.Offset, made)
+		if !ok {
 			return nil, fmt.Errorf("topic %s could not be created on cluster %s", l.Topic, j.Forth.Src.Name())
-		case !l.onOldSource:
-			t.Identity = id
-			t.At = model.Cursor{Src: first.Offset}
-		case j.choices.Tail == TailRebuild:
-			t.At.Src = first.Offset
-			t.Anew = true
-		case l.hasState && !l.recreated:
-			t.Forth = l.state.Map
 		}
-		t.Recreated = (l.recreated || !l.onOldSource) && (t.Identity.Src.IsZero() || t.Identity.Dst.IsZero())
 		if l.onOldSource && j.choices.Tail != TailRebuild {
 			t.Prior, err = j.alreadyOnOldSource(ctx, l, forwarding, attempts)
 			if err != nil {
@@ -151,6 +138,29 @@ func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topi
 		out = append(out, t)
 	}
 	return out, nil
+}
+
+// turned decides where the reverse link starts in a lane, and whether it inherits the offset map. newStart is the new source's
+// current log start offset. It reports false if the old source lacks the partition, and made does too.
+func (l *lane) turned(reverseLink, tail string, newStart int64, made topicsync.Offered) (offsetsync.Turned, bool) {
+	t := offsetsync.Turned{
+		Lane:     model.Lane{Link: reverseLink, Topic: l.newPart.Topic, Partition: l.Partition},
+		Identity: model.Identity{DstTopic: l.Topic, Src: l.newPart.ID, Dst: l.oldPart.ID}, At: model.Cursor{Src: l.Next, Dst: l.End},
+	}
+	switch id, isMade := made[t.Lane]; {
+	case !l.onOldSource && !isMade:
+		return t, false
+	case !l.onOldSource:
+		t.Identity = id
+		t.At = model.Cursor{Src: newStart}
+	case tail == TailRebuild:
+		t.At.Src = newStart
+		t.Anew = true
+	case l.hasState && !l.recreated:
+		t.Forth = l.state.Map
+	}
+	t.Recreated = (l.recreated || !l.onOldSource) && (t.Identity.Src.IsZero() || t.Identity.Dst.IsZero())
+	return t, true
 }
 
 // alreadyOnOldSource returns the new source's records from l.Next on that the reverse link must skip, or nil: those that the

@@ -29,6 +29,11 @@ func ActiveOfPair(ctx context.Context, cfg *config.Config, reverse config.Link) 
 		})
 	}
 	wg.Wait()
+	return chooseActive(names, idle, errs)
+}
+
+// chooseActive picks the active link from the results of isIdle for the forward link and the reverse link, in that order.
+func chooseActive(names [2]string, idle [2]bool, errs [2]error) (string, error) {
 	if i := slices.Index(errs[:], nil); i >= 0 {
 		if idle[i] {
 			i = 1 - i
@@ -58,8 +63,16 @@ func isIdle(ctx context.Context, cfg *config.Config, name string) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	stops := state.View.Stops()
-	return link.ReverseOf != "" && len(stops) == 0 || slices.ContainsFunc(stops, func(s offsetsync.Stop) bool {
-		return !s.Lifted && len(s.Topics) == 0 && (s.ID == offsetsync.BirthStop || state.Runs.Returning(s))
-	}), nil
+	return idleByStops(link.ReverseOf != "", state.View.Stops(), state.Runs.Returning), nil
+}
+
+// idleByStops reports whether a link is idle: it is a reverse link that was never released, or it was failed over and then failed back.
+func idleByStops(isReverse bool, stops []offsetsync.Stop, failedBack func(offsetsync.Stop) bool) bool {
+	if isReverse && len(stops) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(stops, func(s offsetsync.Stop) bool {
+		stopsLink := !s.Lifted && len(s.Topics) == 0
+		return stopsLink && (s.ID == offsetsync.BirthStop || failedBack(s))
+	})
 }

@@ -173,14 +173,20 @@ func (r *Repair) inspect(ctx context.Context) (map[string]repairNeeds, error) {
 			return nil, err
 		}
 	}
-	for _, i := range report.Items() {
+	addNeeds(found, report.Items(), scope.Link.Configs.Sync)
+	return found, nil
+}
+
+// addNeeds updates the topics in found from their differences to the source. A repair never lowers min.insync.replicas.
+func addNeeds(found map[string]repairNeeds, items []drift.Item, syncsConfigs bool) {
+	for _, i := range items {
 		w, ok := found[i.DstTopic]
 		switch {
 		case !ok:
 			continue
 		case i.Kind == drift.Replication && i.State == drift.Missing:
 			w.replicas = intOrZero(i.Wanted)
-		case i.Name == configs.KeyMinISR && i.State == drift.Pending && scope.Link.Configs.Sync && intOrZero(cmp.Or(i.Wanted, i.Source)) > intOrZero(i.Target):
+		case i.Name == configs.KeyMinISR && i.State == drift.Pending && syncsConfigs && intOrZero(cmp.Or(i.Wanted, i.Source)) > intOrZero(i.Target):
 			w.minISRDue = true
 			if i.Does != "" {
 				w.minISR = &configs.Setting{Topic: i.DstTopic, Key: i.Name, Value: i.Wanted}
@@ -188,7 +194,6 @@ func (r *Repair) inspect(ctx context.Context) (map[string]repairNeeds, error) {
 		}
 		found[i.DstTopic] = w
 	}
-	return found, nil
 }
 
 // inspectStateTopic compares the state topic's min.insync.replicas with the value that its replication factor and the link's
@@ -212,13 +217,18 @@ func (r *Repair) inspectStateTopic(ctx context.Context, link config.Link) (repai
 		return repairNeeds{}, fmt.Errorf("read the configs of topic %s: %w", name, s.Err)
 	}
 	assigned, inSync := meta.Topics[name].Replicas()
-	has, known := s.Effective[configs.KeyMinISR]
-	want := mirrors.StateMinISR(assigned)
+	return stateTopicNeeds(name, s.Effective, mirrors.StateMinISR(assigned), inSync), nil
+}
+
+// stateTopicNeeds decides whether to raise min.insync.replicas to want. That waits until as many replicas are in sync, or the topic
+// would reject writes.
+func stateTopicNeeds(name string, effective map[string]string, want, inSync int) repairNeeds {
+	has, known := effective[configs.KeyMinISR]
 	w := repairNeeds{subject: name, minISRDue: known && intOrZero(&has) < want}
 	if w.minISRDue && inSync >= want {
 		w.minISR = &configs.Setting{Topic: name, Key: configs.KeyMinISR, Value: new(strconv.Itoa(want))}
 	}
-	return w, nil
+	return w
 }
 
 // intOrZero parses an integer; nil and other text give 0.

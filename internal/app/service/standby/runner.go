@@ -44,6 +44,14 @@ func (o RunOptions) unsafeRemedy() string {
 	return "--force overrides that"
 }
 
+// refuseUnsafe rejects a new run whose plan is not safe, unless it is forced.
+func (o RunOptions) refuseUnsafe(plan model.FailoverPlan, req api.FailoverRequest) error {
+	if !req.Resume && !req.Abort && plan.Safe != "yes" && !req.Force {
+		return api.Refused(o.unsafeRemedy(), "it is not safe, because %s: nothing was done", plan.Because[0])
+	}
+	return nil
+}
+
 // planner plans a new run of one link, or returns its unfinished run.
 type planner interface {
 	New(ctx context.Context, o model.FailoverOptions) (*failover.Job, error)
@@ -150,8 +158,8 @@ func (r *Runner) Failover(ctx context.Context, link string, req api.FailoverRequ
 	if r.Planned != nil {
 		r.Planned(r.withCauses(ctx, job))
 	}
-	if !req.Resume && !req.Abort && job.Plan.Safe != "yes" && !req.Force {
-		return model.FailoverRun{}, api.Refused(r.unsafeRemedy(), "it is not safe, because %s: nothing was done", job.Plan.Because[0])
+	if err := r.refuseUnsafe(job.Plan, req); err != nil {
+		return model.FailoverRun{}, err
 	}
 	do := job.Run
 	if req.Abort {

@@ -146,10 +146,16 @@ func (s *State) findRecreated(ctx context.Context, src *kafka.Cluster, set *rule
 	}
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
+	return recreatedTopics(copies, replicator.CompareSources(ctx, src, s.Dst, copies))
+}
+
+// recreatedTopics reduces the comparison of each copy to a result by source topic: nil if any partition shows that the topic was
+// recreated, and an error if none could be compared. Otherwise the topic is the copied one, and has no entry.
+func recreatedTopics(copies []replicator.Copy, comparisons []replicator.Comparison) map[string]error {
 	found := make(map[string]error)
 	compared := make(map[string]bool)
 	recreated := make(map[string]error)
-	for i, got := range replicator.CompareSources(ctx, src, s.Dst, copies) {
+	for i, got := range comparisons {
 		switch topic := copies[i].Src.Topic; {
 		case got.Recreated != "":
 			recreated[topic] = nil
