@@ -1,0 +1,34 @@
+package failback
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/internal/kafka"
+)
+
+func TestFindings_OnlyCertainFailuresBlock(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		err                error
+		blockers, warnings int
+	}{
+		"success":           {nil, 0, 0},
+		"missing ACL":       {kerr.TopicAuthorizationFailed, 1, 0},
+		"policy":            {kerr.PolicyViolation, 1, 0},
+		"brokers down":      {kafka.ErrBrokersDown, 1, 0},
+		"retriable":         {kerr.NotController, 0, 1},
+		"server error":      {kerr.UnknownServerError, 0, 1},
+		"timeout":           {context.DeadlineExceeded, 0, 1},
+		"connection closed": {io.EOF, 0, 1},
+	} {
+		var f findings
+		f.failIfKnown(c.err)
+		if len(f.blockers) != c.blockers || len(f.others) != c.warnings {
+			t.Errorf("%s: got %+v, want %d blockers and %d warnings", name, f, c.blockers, c.warnings)
+		}
+	}
+}
