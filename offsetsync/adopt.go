@@ -70,8 +70,8 @@ func (m *Map) HasUnmapped() bool { return m.unmapped != nil }
 // that a consumer reads records again and skips none.
 func (m *Map) Unmapped(t Translation) bool { return t.Kind == BeforeStart && m.unmapped != nil }
 
-// from returns what is left when the target's log starts at dst, of copies that end at target offset end.
-func (u *Unmapped) from(dst, end int64) *Unmapped {
+// remaining returns what is left when the target's log starts at dst, of copies that end at target offset end.
+func (u *Unmapped) remaining(dst, end int64) *Unmapped {
 	switch {
 	case u == nil || dst >= end:
 		return nil
@@ -91,7 +91,7 @@ func (m *Map) inverseUnmapped() *Unmapped {
 
 // inherit carries on what the opening before knew of an adoption and of rules. A rebuild or another topic ends it.
 func (o *Opening) inherit(prev Opening) {
-	if _, same := merge(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
+	if _, same := mergeIdentity(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
 		return
 	}
 	if o.Rules != prev.Rules {
@@ -115,7 +115,7 @@ func (v *View) First(o Opening) Opening {
 	o.N = 1
 	o.Prev = ""
 	o.Closed = nil
-	if st, ok := v.stored(o.Lane); ok && st.Opening.Provisional {
+	if st, ok := v.storedLane(o.Lane); ok && st.Opening.Provisional {
 		o.N, o.Prev = st.Opening.N+1, st.Opening.Nonce
 	}
 	return o
@@ -123,7 +123,7 @@ func (v *View) First(o Opening) Opening {
 
 // IsProvisional reports whether the lane's newest opening is the provisional one with this nonce.
 func (v *View) IsProvisional(l model.Lane, nonce string) bool {
-	st, ok := v.stored(l)
+	st, ok := v.storedLane(l)
 	return ok && st.Opening.Provisional && st.Opening.Nonce == nonce
 }
 
@@ -137,12 +137,12 @@ func (s *Store) Adopt(ctx context.Context, l model.Lane, ident model.Identity, m
 		return Opening{}, fmt.Errorf("store the offset map: %w", err)
 	}
 	defer s.Forget(l)
-	st, _ := s.view.stored(l)
+	st, _ := s.view.storedLane(l)
 	if st.Opening.N != first.N {
 		return Opening{}, fmt.Errorf("store the offset map: %w", &LaneError{l, ErrForestalled})
 	}
-	w := &spanWalk{at: start}
-	w.next, w.stop = iter.Pull(m.records())
+	w := &spanWalk{cursor: start}
+	w.next, w.stop = iter.Pull(m.recordSpans())
 	defer w.stop()
 	if err := s.writeSpans(ctx, map[model.Lane]*spanWalk{l: w}); err != nil {
 		return Opening{}, fmt.Errorf("store the offset map: %w", err)
@@ -150,15 +150,15 @@ func (s *Store) Adopt(ctx context.Context, l model.Lane, ident model.Identity, m
 	if err := s.view.Barrier(ctx); err != nil { // Open counts the entries that the view shows
 		return Opening{}, fmt.Errorf("read the offset map back: %w", err)
 	}
-	end := model.Cursor{Src: m.stop.Src, Dst: m.stop.Dst, SrcEpoch: -1}
+	end := model.Cursor{Src: m.end.Src, Dst: m.end.Dst, SrcEpoch: -1}
 	closed := end
-	closed.Count = w.at.Count
+	closed.Count = w.cursor.Count
 	return Opening{Lane: l, N: first.N + 1, Prev: st.Opening.Nonce, Identity: ident, Origin: end, Closed: &Closed{Cursor: closed},
 		Adoption: &Adoption{To: end.Dst}, Unmapped: unmapped}, nil
 }
 
-// records yields the spans that hold records.
-func (m *Map) records() iter.Seq[model.Span] {
+// recordSpans yields the spans that hold records.
+func (m *Map) recordSpans() iter.Seq[model.Span] {
 	return func(yield func(model.Span) bool) {
 		for s := range m.Spans() {
 			if s.N > 0 && !yield(s) {

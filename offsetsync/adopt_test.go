@@ -69,7 +69,7 @@ func (l *dyingLog) Queue(ctx context.Context, es ...statelog.Entry) (func(contex
 
 func TestAdopt_MapStoredInPartIsNoState(t *testing.T) {
 	t.Parallel()
-	m := adoptedMap(t, turnSpans+10)
+	m := adoptedMap(t, spansPerWrite+10)
 	for entries, stored := 0, false; !stored; entries++ {
 		log := &memLog{}
 		view := log.view()
@@ -83,7 +83,7 @@ func TestAdopt_MapStoredInPartIsNoState(t *testing.T) {
 		shorter := mapOf(t, model.Span{Src: 2000, Dst: 1800, N: 5})
 		adopt(t, next, shorter)
 		st, _ := next.view.Lane(theLane)
-		if diff := cmp.Diff(slices.Collect(shorter.records()), slices.Collect(st.Map.records())); diff != "" || st.Fault != nil || st.Cursor.Src != 2005 {
+		if diff := cmp.Diff(slices.Collect(shorter.recordSpans()), slices.Collect(st.Map.recordSpans())); diff != "" || st.Fault != nil || st.Cursor.Src != 2005 {
 			t.Fatalf("after %d entries, the next adoption has cursor %+v and fault %v\n%s", entries, st.Cursor, st.Fault, diff)
 		}
 	}
@@ -91,12 +91,12 @@ func TestAdopt_MapStoredInPartIsNoState(t *testing.T) {
 
 func TestAdopt_IsHandedOnUntilARebuild(t *testing.T) {
 	t.Parallel()
-	for name, m := range map[string]*Map{"records": adoptedMap(t, turnSpans+10), "empty": NewMap(1000, 900)} {
+	for name, m := range map[string]*Map{"records": adoptedMap(t, spansPerWrite+10), "empty": NewMap(1000, 900)} {
 		p := (&memLog{}).process("a")
 		adopt(t, p, m)
 		_, end := m.End()
 		st := reopen(t, p, func(*Opening) {})
-		if diff := cmp.Diff(slices.Collect(m.records()), slices.Collect(st.Map.records())); diff != "" || st.AdoptedTo != end || !st.Map.HasUnmapped() {
+		if diff := cmp.Diff(slices.Collect(m.recordSpans()), slices.Collect(st.Map.recordSpans())); diff != "" || st.AdoptedTo != end || !st.Map.HasUnmapped() {
 			t.Errorf("%s: adopted to %d, want %d; unmapped: %v\n%s", name, st.AdoptedTo, end, st.Map.HasUnmapped(), diff)
 		}
 		if st = reopen(t, p, func(o *Opening) { o.Anew = true }); st.AdoptedTo != 0 || st.Map.HasUnmapped() {

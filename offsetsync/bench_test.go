@@ -55,8 +55,8 @@ func BenchmarkView_CursorBehindAMillionHoles(b *testing.B) {
 	v := replay(openings)
 	for l := range v.lanes {
 		s := v.lanes[l]
-		s.m = holes(b, 1_000_000)
-		s.m.stop = s.m.start
+		s.offsetMap = holes(b, 1_000_000)
+		s.offsetMap.end = s.offsetMap.start
 	}
 	b.ReportAllocs()
 	for b.Loop() {

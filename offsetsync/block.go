@@ -12,17 +12,17 @@ const blockLen = 128
 // block is blockLen spans in a few bytes each: for every span the distance to the end of the one before on both sides,
 // then its length. The first begins at (src, dst).
 type block struct {
-	src, dst int64
-	upTo     int64 // records up to its end, as the map that made it counted them
-	data     []byte
+	src, dst       int64
+	recordsThrough int64 // records up to its end, as the map that made it counted them
+	data           []byte
 }
 
-// end returns the offsets behind a span.
-func end(s model.Span) (src, dst int64) { return s.Src + s.N, s.Dst + s.N }
+// spanEnd returns the offsets behind a span.
+func spanEnd(s model.Span) (src, dst int64) { return s.Src + s.N, s.Dst + s.N }
 
 // encodeBlock encodes spans that follow each other on both sides; before is the number of records in front of them.
 func encodeBlock(spans []model.Span, before int64) block {
-	b := block{src: spans[0].Src, dst: spans[0].Dst, upTo: before + countRecords(spans)}
+	b := block{src: spans[0].Src, dst: spans[0].Dst, recordsThrough: before + countRecords(spans)}
 	data := appendSpans(make([]byte, 0, 4*len(spans)), b.src, b.dst, spans)
 	b.data = append(make([]byte, 0, len(data)), data...)
 	return b
@@ -34,18 +34,18 @@ func appendSpans(out []byte, src, dst int64, spans []model.Span) []byte {
 		out = binary.AppendUvarint(out, uint64(s.Src-src))
 		out = binary.AppendUvarint(out, uint64(s.Dst-dst))
 		out = binary.AppendUvarint(out, uint64(s.N))
-		src, dst = end(s)
+		src, dst = spanEnd(s)
 	}
 	return out
 }
 
-// spans decodes the block onto the end of buf.
-func (b block) spans(buf []model.Span) []model.Span {
+// decode decodes the block onto the end of buf.
+func (b block) decode(buf []model.Span) []model.Span {
 	src, dst, data := b.src, b.dst, b.data
 	for len(data) > 0 {
 		var s model.Span
 		s, data = nextSpan(src, dst, data)
-		src, dst = end(s)
+		src, dst = spanEnd(s)
 		buf = append(buf, s)
 	}
 	return buf

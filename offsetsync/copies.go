@@ -33,7 +33,7 @@ func (m *Map) Copy(src int64) (dst int64, ok bool) {
 // Original returns which record of the source the one at target offset dst is the copy of. It reports false when the map does
 // not know it as one.
 func (m *Map) Original(dst int64) (src int64, ok bool) {
-	if part, src := m.prior.holding(dst); part != nil {
+	if part, src := m.prior.findByDst(dst); part != nil {
 		return src, true
 	}
 	at, _ := m.find(dst, byDst)
@@ -43,7 +43,7 @@ func (m *Map) Original(dst int64) (src int64, ok bool) {
 
 // SpanFrom returns the first copied records at or after source offset src, as far as they are consecutive on both sides. If there
 // are none, it returns the map's end as a span of no records. Records in a Prior are not covered.
-func (m *Map) SpanFrom(src int64) model.Span { return m.from(max(src, m.start.Src)) }
+func (m *Map) SpanFrom(src int64) model.Span { return m.spanAtOrAfter(max(src, m.start.Src)) }
 
 // SpanFromTarget is SpanFrom for a target offset.
 func (m *Map) SpanFromTarget(dst int64) model.Span {
@@ -52,5 +52,5 @@ func (m *Map) SpanFromTarget(dst int64) model.Span {
 	if d := dst - at.Dst; d < at.N {
 		return model.Span{Src: at.Src + d, Dst: dst, N: at.N - d}
 	}
-	return m.copied(next)
+	return m.skipMarks(next)
 }

@@ -9,45 +9,45 @@ import (
 // Records returns how many copied records stand at target offsets [dstFrom, dstTo), of those that the map covers. It
 // decodes at most two blocks.
 func (m *Map) Records(dstFrom, dstTo int64) int64 {
-	dstFrom, dstTo = max(dstFrom, m.start.Dst), min(dstTo, m.stop.Dst)
+	dstFrom, dstTo = max(dstFrom, m.start.Dst), min(dstTo, m.end.Dst)
 	if dstFrom >= dstTo {
 		return 0
 	}
-	return m.below(dstTo) - m.below(dstFrom)
+	return m.recordsBelow(dstTo) - m.recordsBelow(dstFrom)
 }
 
-// below counts the records at target offsets below dst, from a beginning that all counts of one map share.
-func (m *Map) below(dst int64) int64 {
-	if m.some && m.last.Dst < dst {
-		return m.inBlocks() + countRecords(m.tail) + min(m.last.N, dst-m.last.Dst)
+// recordsBelow counts the records at target offsets below dst, from a beginning that all counts of one map share.
+func (m *Map) recordsBelow(dst int64) int64 {
+	if m.hasLast && m.last.Dst < dst {
+		return m.recordsThroughBlocks() + countRecords(m.tail) + min(m.last.N, dst-m.last.Dst)
 	}
 	if len(m.tail) > 0 && m.tail[0].Dst < dst {
-		return m.inBlocks() + countBelow(m.tail, dst)
+		return m.recordsThroughBlocks() + countBelow(m.tail, dst)
 	}
 	i := sort.Search(len(m.blocks), func(i int) bool { return m.blocks[i].dst >= dst })
 	if i == 0 {
-		return m.inFront()
+		return m.recordsBeforeBlocks()
 	}
 	var buf [blockLen]model.Span
-	spans := m.blocks[i-1].spans(buf[:0])
-	return m.blocks[i-1].upTo - countRecords(spans) + countBelow(spans, dst)
+	spans := m.blocks[i-1].decode(buf[:0])
+	return m.blocks[i-1].recordsThrough - countRecords(spans) + countBelow(spans, dst)
 }
 
-// inBlocks returns the number of records up to the end of the blocks.
-func (m *Map) inBlocks() int64 {
+// recordsThroughBlocks returns the number of records up to the end of the blocks.
+func (m *Map) recordsThroughBlocks() int64 {
 	if len(m.blocks) == 0 {
 		return 0
 	}
-	return m.blocks[len(m.blocks)-1].upTo
+	return m.blocks[len(m.blocks)-1].recordsThrough
 }
 
-// inFront returns the number of records in front of the blocks: those that DropBefore took away.
-func (m *Map) inFront() int64 {
+// recordsBeforeBlocks returns the number of records in front of the blocks: those that DropBefore took away.
+func (m *Map) recordsBeforeBlocks() int64 {
 	if len(m.blocks) == 0 {
 		return 0
 	}
 	var buf [blockLen]model.Span
-	return m.blocks[0].upTo - countRecords(m.blocks[0].spans(buf[:0]))
+	return m.blocks[0].recordsThrough - countRecords(m.blocks[0].decode(buf[:0]))
 }
 
 func countRecords(spans []model.Span) (n int64) {

@@ -63,9 +63,9 @@ func change(t *rapid.T, m *Map) {
 	case 0:
 		m.DropBefore(rapid.SampledFrom(places(m, byDst)).Draw(t, "log start"))
 	case 1:
-		m.cutRecords(rapid.Int64Range(0, 500).Draw(t, "cut"))
+		m.removeLastRecords(rapid.Int64Range(0, 500).Draw(t, "cut"))
 	case 2:
-		m.cut(rapid.SampledFrom(places(m, bySrc)).Draw(t, "src"), rapid.SampledFrom(places(m, byDst)).Draw(t, "dst"))
+		m.truncate(rapid.SampledFrom(places(m, bySrc)).Draw(t, "src"), rapid.SampledFrom(places(m, byDst)).Draw(t, "dst"))
 	case 3:
 		for i := range rapid.Int64Range(0, 300).Draw(t, "more") {
 			if err := m.Append(model.Span{Src: src + 1 + 4*i, Dst: dst + 3*i, N: 1 + i%3}); err != nil {

@@ -21,8 +21,8 @@ func (m *Map) Encode(out []byte) []byte {
 	out = append(out, mapVersion)
 	out = binary.AppendUvarint(out, uint64(m.start.Src))
 	out = binary.AppendUvarint(out, uint64(m.start.Dst))
-	out = binary.AppendUvarint(out, uint64(m.stop.Src-m.start.Src))
-	out = binary.AppendUvarint(out, uint64(m.stop.Dst-m.start.Dst))
+	out = binary.AppendUvarint(out, uint64(m.end.Src-m.start.Src))
+	out = binary.AppendUvarint(out, uint64(m.end.Dst-m.start.Dst))
 	n := 0
 	for range m.Spans() {
 		n++
@@ -31,7 +31,7 @@ func (m *Map) Encode(out []byte) []byte {
 	src, dst := m.start.Src, m.start.Dst
 	for s := range m.Spans() {
 		out = appendSpans(out, src, dst, []model.Span{s})
-		src, dst = end(s)
+		src, dst = spanEnd(s)
 	}
 	return out
 }
@@ -44,7 +44,7 @@ func DecodeMap(b []byte) (*Map, error) {
 	}
 	m := NewMap(r.number(0), 0)
 	m.start.Dst = r.number(0)
-	stop := position{r.number(m.start.Src), r.number(m.start.Dst)}
+	end := offsetPair{r.number(m.start.Src), r.number(m.start.Dst)}
 	n := r.number(0)
 	src, dst := m.start.Src, m.start.Dst
 	for ; n > 0 && r.err == nil; n-- {
@@ -53,13 +53,13 @@ func DecodeMap(b []byte) (*Map, error) {
 		if r.err == nil {
 			r.err = m.Append(s)
 		}
-		src, dst = end(s)
+		src, dst = spanEnd(s)
 	}
 	if r.err == nil && len(r.b) > 0 {
 		r.err = fmt.Errorf("%d bytes follow the end", len(r.b))
 	}
 	if r.err == nil {
-		r.err = m.SetEnd(stop.Src, stop.Dst)
+		r.err = m.SetEnd(end.Src, end.Dst)
 	}
 	if r.err != nil {
 		return nil, fmt.Errorf("decode offset map: %w: %w", ErrMalformed, r.err)

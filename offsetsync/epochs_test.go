@@ -120,7 +120,7 @@ func TestGolden_Epochs(t *testing.T) {
 	files := map[string]statelog.Entry{
 		"opening_epochs": s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(o)),
 	}
-	s.begin(o)
+	s.addWriter(o)
 	cursor := model.Cursor{Src: 12_400, Dst: 12_391, Count: 50, SrcEpoch: 6}
 	if err := s.Save(t.Context(), []Progress{{Lane: theLane, Opening: 4, Cursor: cursor, Epochs: someEpochs()}}); err != nil {
 		t.Fatal(err)

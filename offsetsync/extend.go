@@ -19,7 +19,7 @@ func (s LaneState) Extend(t Tailed) (LaneState, error) {
 	}
 	m := s.Map.Clone()
 	for c := s.Cursor.Count; c < t.Cursor.Count; {
-		n := min(t.Cursor.Count, untilJump(s.Plan, c), untilLanding(land, c)) - c
+		n := min(t.Cursor.Count, nextJumpCount(s.Plan, c), nextLandingCount(land, c)) - c
 		span := model.Span{Src: PlanSrc(s.Plan, s.Opening.Origin, c), Dst: LandDst(land, s.Opening.Origin, c), N: n}
 		if err := m.Append(span); err != nil {
 			return s, fmt.Errorf("%w: record %d: %w", ErrDiverged, c, err)
@@ -37,21 +37,21 @@ func (s LaneState) Extend(t Tailed) (LaneState, error) {
 	return s, nil
 }
 
-// untilJump and untilLanding return the count at which the next entry behind count begins.
-func untilJump(plan []model.Jump, count int64) int64 {
-	return behind(plan, count, func(j model.Jump) int64 { return j.Count })
+// nextJumpCount and nextLandingCount return the count at which the next entry behind count begins.
+func nextJumpCount(plan []model.Jump, count int64) int64 {
+	return nextEntryCount(plan, count, func(j model.Jump) int64 { return j.Count })
 }
 
-func untilLanding(land []model.Landing, count int64) int64 {
-	return behind(land, count, func(l model.Landing) int64 { return l.Count })
+func nextLandingCount(land []model.Landing, count int64) int64 {
+	return nextEntryCount(land, count, func(l model.Landing) int64 { return l.Count })
 }
 
-func behind[T any](entries []T, count int64, of func(T) int64) int64 {
+func nextEntryCount[T any](entries []T, count int64, of func(T) int64) int64 {
 	if i := lastAtOrBelow(entries, count, of) + 1; i < len(entries) {
 		return of(entries[i])
 	}
-	return endless
+	return unreachableCount
 }
 
-// endless is a count that no lane reaches.
-const endless = int64(1) << 62
+// unreachableCount is a count that no lane reaches.
+const unreachableCount = int64(1) << 62

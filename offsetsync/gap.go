@@ -6,10 +6,10 @@ import (
 	"lockstep/internal/model"
 )
 
-// gap takes a record of the gap ledger. A gap leaves it only with its lane, not by a tombstone. A writer that was not sure
+// applyGap takes a record of the gap ledger. A gap leaves it only with its lane, not by a tombstone. A writer that was not sure
 // whether its record arrived writes it again, with another nonce. A worker that had been replaced when it wrote is not
 // believed: its successor may still have read what the source lost since.
-func (l *lane) gap(key string, r laneRecord, value []byte) error {
+func (l *lane) applyGap(key string, r parsedKey, value []byte) error {
 	if value == nil {
 		l.gapKeys = slices.DeleteFunc(l.gapKeys, func(k string) bool { return k == key })
 		return nil
@@ -27,9 +27,9 @@ func (l *lane) gap(key string, r laneRecord, value []byte) error {
 		return o.From == g.From && o.To == g.To && o.Reason == g.Reason && o.DstFrom == g.DstFrom && o.DstTo == g.DstTo
 	}
 	if i := slices.IndexFunc(l.gaps, same); i >= 0 {
-		l.foundIn[i] = max(l.foundIn[i], v.Opening)
+		l.gapOpenings[i] = max(l.gapOpenings[i], v.Opening)
 	} else {
-		l.gaps, l.foundIn = append(l.gaps, g), append(l.foundIn, v.Opening)
+		l.gaps, l.gapOpenings = append(l.gaps, g), append(l.gapOpenings, v.Opening)
 	}
 	return nil
 }
@@ -38,19 +38,19 @@ func gapKey(g model.Gap, nonce string) string {
 	return laneKey(g.Lane, kindGap, itoa(g.From), nonce)
 }
 
-// cursorSound takes a cursor whose numbers can be.
-func (l *lane) cursorSound(key string, id openingID, c cursorValue) error {
-	if err := sound(key, c.Cursor); err != nil {
+// checkAndApplyCursor takes a cursor whose numbers can be.
+func (l *lane) checkAndApplyCursor(key string, id openingID, c cursorValue) error {
+	if err := checkCursorRange(key, c.Cursor); err != nil {
 		return err
 	}
-	l.cursor(id, c)
+	l.applyCursor(id, c)
 	return nil
 }
 
 // parseSealKey reads the parts of seal/TOPIC/PARTITION/TERM/NONCE.
-func parseSealKey(link string, parts []string) (laneRecord, bool) {
+func parseSealKey(link string, parts []string) (parsedKey, bool) {
 	if len(parts) != 5 {
-		return laneRecord{}, false
+		return parsedKey{}, false
 	}
 	return parseLaneKey(link, []string{kindLane, parts[1], parts[2], kindSeal, parts[3], parts[4]})
 }

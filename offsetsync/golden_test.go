@@ -76,7 +76,7 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 		out[name] = log.entries[len(log.entries)-1]
 	}
 	add("gap", s.Gap(ctx, model.Gap{Lane: theLane, From: 100, To: 250, Reason: "retention", At: goldenTime}))
-	s.begin(o)
+	s.addWriter(o)
 	add("plan", s.Plan(ctx, map[model.Lane]PlanAdd{theLane: {Opening: 4, Jumps: []model.Jump{{Count: 0, Src: 12_350}, {Count: 70, Src: 12_422}, {Count: 1_000_000, Src: 1 << 40}}}}))
 	add("epochs", s.Plan(ctx, map[model.Lane]PlanAdd{theLane: {Opening: 4, Epochs: []model.EpochStart{{Epoch: 6, Src: 12_000}, {Epoch: 9, Src: 12_422}}}}))
 	add("cursor", s.Save(ctx, []Progress{{
@@ -217,7 +217,7 @@ func TestGolden_TrimIsRead(t *testing.T) {
 		if o := l.newest(); v.err != nil || o.plan.total != 900 || o.land.total != 12 {
 			t.Errorf("%s: %v, %d plan and %d landing entries", name, v.err, o.plan.total, o.land.total)
 		}
-		if src, _ := l.m.Start(); src != start {
+		if src, _ := l.offsetMap.Start(); src != start {
 			t.Errorf("%s: the map starts at source offset %d, want %d", name, src, start)
 		}
 	}

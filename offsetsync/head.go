@@ -19,17 +19,17 @@ type Head struct {
 // Head returns the head of a mirror whose log starts at dstStart. startsEarliest says that the link starts new lanes at the
 // source's log start. It reports false if that is not known, because the mirror starts with copies that are not mapped.
 func (s LaneState) Head(dstStart int64, startsEarliest bool) (Head, bool) {
-	held := s.Map
-	_, firstDst := held.Start()
-	if dstStart > firstDst || held.HasUnmapped() {
-		held = held.Clone()
-		held.DropBefore(dstStart)
+	retained := s.Map
+	_, firstDst := retained.Start()
+	if dstStart > firstDst || retained.HasUnmapped() {
+		retained = retained.Clone()
+		retained.DropBefore(dstStart)
 	}
-	if held.HasUnmapped() {
+	if retained.HasUnmapped() {
 		return Head{}, false
 	}
 	var h Head
-	h.From, _ = held.Start()
+	h.From, _ = retained.Start()
 	h.Chosen = slices.ContainsFunc(s.Gaps, func(g model.Gap) bool { return g.Reason == model.GapAdopted && g.To == h.From })
 	// The map forgets what the target deleted, so where a link with a later start began can only be inferred.
 	untouched := dstStart < firstDst || s.Opening.N == 1 && s.Opening.Origin.Src == h.From

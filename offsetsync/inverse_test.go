@@ -17,7 +17,7 @@ func TestInverse_FollowsAGrowingMap(t *testing.T) {
 		for range rapid.IntRange(1, 8).Draw(t, "pictures") {
 			for range rapid.IntRange(0, 30).Draw(t, "spans") {
 				small := rapid.Int64Range(0, 2)
-				s := model.Span{Src: m.stop.Src + small.Draw(t, "source hole"), Dst: m.stop.Dst + small.Draw(t, "target hole"), N: small.Draw(t, "records")}
+				s := model.Span{Src: m.end.Src + small.Draw(t, "source hole"), Dst: m.end.Dst + small.Draw(t, "target hole"), N: small.Draw(t, "records")}
 				if err := m.Append(s); err != nil {
 					t.Fatal(err)
 				}
@@ -25,13 +25,13 @@ func TestInverse_FollowsAGrowingMap(t *testing.T) {
 					original[s.Dst+i] = s.Src + i
 				}
 			}
-			m.DropBefore(rapid.Int64Range(0, m.stop.Dst).Draw(t, "log start"))
+			m.DropBefore(rapid.Int64Range(0, m.end.Dst).Draw(t, "log start"))
 			var err error
 			if inv, err = m.Inverse(inv); err != nil {
 				t.Fatal(err)
 			}
-			want := m.stop.Src
-			for dst := m.stop.Dst + 1; dst >= m.start.Dst; dst-- {
+			want := m.end.Src
+			for dst := m.end.Dst + 1; dst >= m.start.Dst; dst-- {
 				if src, ok := original[dst]; ok {
 					want = src
 				}

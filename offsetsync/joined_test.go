@@ -33,7 +33,7 @@ func compacted(log []written, n int) []written {
 func TestLine_ReadsJoinedSegmentsWhileTheLogIsCompacted(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		w := newTail(point{}, segmentSize{rapid.IntRange(1, 40).Draw(t, "piece"), rapid.IntRange(1, 150).Draw(t, "whole")})
+		w := newSegmentWriter(point{}, segmentSize{rapid.IntRange(1, 40).Draw(t, "piece"), rapid.IntRange(1, 150).Draw(t, "whole")})
 		want := []point{{}}
 		var log []written
 		for range rapid.IntRange(1, 60).Draw(t, "calls") {
@@ -51,12 +51,12 @@ func TestLine_ReadsJoinedSegmentsWhileTheLogIsCompacted(t *testing.T) {
 				log = append(log, written{s, len(log)})
 			}
 			if rapid.Bool().Draw(t, "answered") {
-				w.stored()
+				w.markDurable()
 			} else {
-				w.unsure()
+				w.markInDoubt()
 			}
 		}
-		l := newLine(point{})
+		l := newJumpList(point{})
 		for pos := 0; pos < len(log); { // all reading is from pos on, whatever compaction does meanwhile
 			until := rapid.IntRange(pos+1, len(log)).Draw(t, "reads up to")
 			for _, r := range compacted(log, rapid.IntRange(0, len(log)).Draw(t, "compacted up to")) {
@@ -78,14 +78,14 @@ func TestLine_ReadsJoinedSegmentsWhileTheLogIsCompacted(t *testing.T) {
 		for _, r := range log {
 			stored[r.n] = r.value != nil
 		}
-		fresh := newLine(point{}) // whoever reads what is left finds the same, wherever writing ended
+		fresh := newJumpList(point{}) // whoever reads what is left finds the same, wherever writing ended
 		left := rapid.IntRange(0, len(log)).Draw(t, "written")
 		for _, r := range compacted(log[:left], left) {
 			if err := fresh.apply(r.n, r.value); r.value != nil && err != nil {
 				t.Fatal(err)
 			}
 		}
-		before := newLine(point{})
+		before := newJumpList(point{})
 		for _, r := range log[:left] {
 			if err := before.apply(r.n, r.value); r.value != nil && err != nil {
 				t.Fatal(err)
@@ -94,7 +94,7 @@ func TestLine_ReadsJoinedSegmentsWhileTheLogIsCompacted(t *testing.T) {
 		if !slices.Equal(fresh.pts, before.pts) {
 			t.Fatalf("%d entries are left of %d", len(fresh.pts), len(before.pts))
 		}
-		for _, f := range l.firsts {
+		for _, f := range l.segmentStarts {
 			if !stored[f.seg] {
 				t.Fatalf("segment %d is taken for stored", f.seg)
 			}

@@ -25,8 +25,8 @@ const (
 	kindGap     = "gap"
 	kindTrim    = "trim"
 
-	released = "released"
-	lifted   = "lifted"
+	suffixReleased = "released"
+	suffixLifted   = "lifted"
 )
 
 // openingID is what plan, landing and cursor belong to.
@@ -47,8 +47,8 @@ func segmentKey(l model.Lane, kind string, id openingID, seg int) string {
 	return laneKey(l, kind, strconv.FormatUint(id.n, 10), id.nonce, itoa(int64(seg)))
 }
 
-// laneRecord is a taken-apart key of a lane: lane/TOPIC/PARTITION/KIND/NUMBER/NONCE[/SEGMENT].
-type laneRecord struct {
+// parsedKey is a taken-apart key of a lane: lane/TOPIC/PARTITION/KIND/NUMBER/NONCE[/SEGMENT].
+type parsedKey struct {
 	lane model.Lane
 	kind string
 	id   openingID // of a gap: its first offset, and a nonce
@@ -56,7 +56,7 @@ type laneRecord struct {
 }
 
 // parseLaneKey reads the parts behind the first of a lane's key.
-func parseLaneKey(link string, parts []string) (r laneRecord, ok bool) {
+func parseLaneKey(link string, parts []string) (r parsedKey, ok bool) {
 	if len(parts) != 6 && len(parts) != 7 {
 		return r, false
 	}
@@ -68,7 +68,7 @@ func parseLaneKey(link string, parts []string) (r laneRecord, ok bool) {
 	if err != nil {
 		return r, false
 	}
-	r = laneRecord{lane: model.Lane{Link: link, Topic: parts[1], Partition: int32(partition)}, kind: parts[3], id: openingID{n, parts[5]}}
+	r = parsedKey{lane: model.Lane{Link: link, Topic: parts[1], Partition: int32(partition)}, kind: parts[3], id: openingID{n, parts[5]}}
 	segmented := r.kind == kindPlan || r.kind == kindLand
 	if !segmented || len(parts) == 6 {
 		return r, !segmented && len(parts) == 6

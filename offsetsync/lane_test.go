@@ -241,12 +241,12 @@ func TestLane_OpeningsWithoutRecordsTakeNoRoom(t *testing.T) {
 
 func TestLane_OlderSegmentAgainChangesNothing(t *testing.T) {
 	t.Parallel()
-	w := newTail(point{}, segmentSize{1, 1})
+	w := newSegmentWriter(point{}, segmentSize{1, 1})
 	if err := w.add([]point{{1, 10}, {2, 20}}); err != nil {
 		t.Fatal(err)
 	}
 	segs := w.unsaved()
-	l := newLine(point{})
+	l := newJumpList(point{})
 	for _, i := range []int{0, 1, 0, 1} {
 		if err := l.apply(i, segs[i].value); err != nil {
 			t.Fatal(err)

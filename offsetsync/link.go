@@ -153,39 +153,39 @@ func newLinkState() linkState {
 func (s *linkState) apply(key string, parts []string, value []byte, now time.Time) (bool, error) {
 	switch {
 	case parts[0] == kindClaim && len(parts) == 2:
-		return true, s.claim(key, value)
-	case parts[0] == kindClaim && len(parts) == 3 && parts[2] == released:
+		return true, s.applyClaim(key, value)
+	case parts[0] == kindClaim && len(parts) == 3 && parts[2] == suffixReleased:
 		var v releaseValue
-		return true, take(key, value, &v, func() error { s.claims.released[parts[1]] = true; return nil }, func() {})
+		return true, applyValue(key, value, &v, func() error { s.claims.released[parts[1]] = true; return nil }, func() {})
 	case parts[0] == kindBeat && len(parts) == 3:
 		var v beatValue
-		return true, take(key, value, &v, func() error { v.Beat.Seen = now; s.beats[key] = v.Beat; return nil }, func() { delete(s.beats, key) })
+		return true, applyValue(key, value, &v, func() error { v.Beat.Seen = now; s.beats[key] = v.Beat; return nil }, func() { delete(s.beats, key) })
 	case parts[0] == kindTerm && len(parts) == 3:
 		var v termValue
-		return true, take(key, value, &v, func() error { s.terms[key] = v.Term; return nil }, func() { delete(s.terms, key) })
+		return true, applyValue(key, value, &v, func() error { s.terms[key] = v.Term; return nil }, func() { delete(s.terms, key) })
 	case parts[0] == kindStop && len(parts) == 2:
 		var v stopValue
-		return true, take(key, value, &v, func() error { s.stops[key] = v.Stop; return nil }, func() { delete(s.stops, key) })
+		return true, applyValue(key, value, &v, func() error { s.stops[key] = v.Stop; return nil }, func() { delete(s.stops, key) })
 	case parts[0] == kindPause && len(parts) == 2:
 		var v pauseValue
-		return true, take(key, value, &v, func() error { s.pauses[key] = v.Pause; return nil }, func() { delete(s.pauses, key) })
-	case (parts[0] == kindStop || parts[0] == kindPause) && len(parts) == 3 && parts[2] == lifted:
+		return true, applyValue(key, value, &v, func() error { s.pauses[key] = v.Pause; return nil }, func() { delete(s.pauses, key) })
+	case (parts[0] == kindStop || parts[0] == kindPause) && len(parts) == 3 && parts[2] == suffixLifted:
 		var v releaseValue
-		return true, take(key, value, &v, func() error { s.lifted[parts[1]] = true; return nil }, func() {})
+		return true, applyValue(key, value, &v, func() error { s.lifted[parts[1]] = true; return nil }, func() {})
 	}
 	return false, nil
 }
 
-// claim takes a claim. One that is removed stays in the chain: its successors name it.
-func (s *linkState) claim(key string, value []byte) error {
+// applyClaim takes a claim. One that is removed stays in the chain: its successors name it.
+func (s *linkState) applyClaim(key string, value []byte) error {
 	var v claimValue
-	return take(key, value, &v, func() error { s.claims.add(v.Claim); return nil }, func() {})
+	return applyValue(key, value, &v, func() error { s.claims.add(v.Claim); return nil }, func() {})
 }
 
-// take decodes a value into v and calls set, or gone for a tombstone.
-func take(key string, value []byte, v any, set func() error, gone func()) error {
+// applyValue decodes a value into v and calls set, or gone for a tombstone.
+func applyValue(key string, value []byte, v any, set func() error, remove func()) error {
 	if value == nil {
-		gone()
+		remove()
 		return nil
 	}
 	if err := DecodeJSON(key, value, v); err != nil {
@@ -210,22 +210,22 @@ func (s *linkState) lastBeat() (Beat, bool) {
 
 // sortedTerms returns all terms, the newest last.
 func (s *linkState) sortedTerms() []model.Term {
-	return sorted(s.terms, func(a, b model.Term) int {
+	return sortedValues(s.terms, func(a, b model.Term) int {
 		return cmp.Or(cmp.Compare(a.N, b.N), cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Owner, b.Owner))
 	})
 }
 
 func (s *linkState) sortedStops() []Stop {
-	out := sorted(s.stops, func(a, b Stop) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
+	out := sortedValues(s.stops, func(a, b Stop) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	for i := range out {
 		out[i].Lifted = s.lifted[out[i].ID]
 	}
 	return out
 }
 
-// held returns the pauses that are in force, the oldest first, and behind them the topics that a failover has ended.
-func (s *linkState) held() []model.Pause {
-	all := sorted(s.pauses, func(a, b model.Pause) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
+// activePauses returns the pauses that are in force, the oldest first, and behind them the topics that a failover has ended.
+func (s *linkState) activePauses() []model.Pause {
+	all := sortedValues(s.pauses, func(a, b model.Pause) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	all = slices.DeleteFunc(all, func(p model.Pause) bool { return s.lifted[p.ID] })
 	for _, st := range s.sortedStops() {
 		for _, t := range st.Topics {
@@ -237,7 +237,7 @@ func (s *linkState) held() []model.Pause {
 	return all
 }
 
-func sorted[K comparable, V any](m map[K]V, less func(a, b V) int) []V {
+func sortedValues[K comparable, V any](m map[K]V, less func(a, b V) int) []V {
 	out := slices.AppendSeq(make([]V, 0, len(m)), maps.Values(m))
 	slices.SortFunc(out, less)
 	return out
@@ -245,7 +245,7 @@ func sorted[K comparable, V any](m map[K]V, less func(a, b V) int) []V {
 
 func claimKey(c Claim) string {
 	if c.Released {
-		return statelog.Key(kindClaim, c.ID, released)
+		return statelog.Key(kindClaim, c.ID, suffixReleased)
 	}
 	return statelog.Key(kindClaim, c.ID)
 }

@@ -157,7 +157,7 @@ func TestMap_CloneIsIndependent(t *testing.T) {
 		b, wantA := a.Clone(), spansOf(a)
 		grow(m, 2, 200)
 		stop, _ := a.End()
-		a.cut(stop-25, 1<<40)
+		a.truncate(stop-25, 1<<40)
 		grow(a, 3, 4)
 		if !slices.Equal(spansOf(b), wantA) {
 			t.Fatalf("%d spans: a clone changed with its original", size)
@@ -184,7 +184,7 @@ func holes(t testing.TB, n int) *Map {
 		if err := m.Append(s); err != nil {
 			t.Fatal(err)
 		}
-		src, dst = end(s)
+		src, dst = spanEnd(s)
 	}
 	return m
 }
@@ -228,7 +228,7 @@ func drawMap(t *rapid.T) *Map {
 		if err := m.Append(s); err != nil {
 			t.Fatal(err)
 		}
-		src, dst = end(s)
+		src, dst = spanEnd(s)
 	}
 	if err := m.SetEnd(src+rapid.Int64Range(0, 3).Draw(t, "read on"), dst+rapid.Int64Range(0, 2).Draw(t, "marker")); err != nil {
 		t.Fatal(err)
@@ -323,7 +323,7 @@ func TestMap_CutRecordsIsTheEndOfTheMap(t *testing.T) {
 		}
 		all := list(spansOf(m))
 		n := rapid.IntRange(0, len(all)).Draw(t, "n")
-		cut := list(m.cutRecords(int64(n)))
+		cut := list(m.removeLastRecords(int64(n)))
 		if !slices.Equal(cut, all[len(all)-n:]) || !slices.Equal(list(spansOf(m)), all[:len(all)-n]) {
 			t.Fatalf("cut %v of %v", cut, all)
 		}

@@ -38,5 +38,5 @@ func (l *lane) mapped() Mapped {
 		return Mapped{}
 	}
 	o := l.newest()
-	return Mapped{Identity: o.Identity, Opening: o.N, Map: l.offsets(), Fault: l.fault}
+	return Mapped{Identity: o.Identity, Opening: o.N, Map: l.mapSnapshot(), Fault: l.fault}
 }

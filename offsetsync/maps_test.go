@@ -17,7 +17,7 @@ func lanesOf(tb testing.TB, n int) *View {
 			tb.Fatal(err)
 		}
 		id := model.Lane{Link: "dr", Topic: fmt.Sprintf("topic-%d", i/10), Partition: int32(i % 10)}
-		v.lanes[id] = &lane{m: m, queue: []*opened{{Opening: Opening{Lane: id, N: 3, Identity: model.Identity{DstTopic: "x-" + id.Topic}}}}}
+		v.lanes[id] = &lane{offsetMap: m, queue: []*queuedOpening{{Opening: Opening{Lane: id, N: 3, Identity: model.Identity{DstTopic: "x-" + id.Topic}}}}}
 	}
 	v.lanes[model.Lane{Link: "dr", Topic: "never-opened"}] = &lane{}
 	return v
@@ -35,7 +35,7 @@ func TestView_MapsOfAllLanes(t *testing.T) {
 	if m.Opening != 3 || m.Identity.DstTopic != "x-topic-1" || m.Fault != nil || m.Map.Translate(18).Offset != 18 {
 		t.Errorf("the lane is %+v", m)
 	}
-	if err := v.lanes[id].m.Append(model.Span{Src: 18, Dst: 18, N: 5}); err != nil {
+	if err := v.lanes[id].offsetMap.Append(model.Span{Src: 18, Dst: 18, N: 5}); err != nil {
 		t.Fatal(err)
 	}
 	if src, _ := m.Map.End(); src != 18 {

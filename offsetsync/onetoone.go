@@ -6,8 +6,8 @@ func (m *Map) OneToOne(src, dst int64) (n int64, all bool) {
 	if _, reordered := m.prior.translate(src); reordered || src < m.start.Src {
 		return 0, false
 	}
-	if run := m.from(src); run.Src == src && run.Dst == dst {
+	if run := m.spanAtOrAfter(src); run.Src == src && run.Dst == dst {
 		n = run.N
 	}
-	return n, src+n == m.stop.Src
+	return n, src+n == m.end.Src
 }

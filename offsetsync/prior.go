@@ -34,15 +34,15 @@ func NewPrior(producers []int64, from int64, spans []model.Span) (*Prior, error)
 // reads again what stands on the target behind it and had come before it on the source. Nothing is left out.
 func (p *Prior) translate(src int64) (Translation, bool) {
 	for ; p != nil; p = p.Earlier {
-		if p.Where.start.Src <= src && src < p.Where.stop.Src {
+		if p.Where.start.Src <= src && src < p.Where.end.Src {
 			return p.Where.Translate(src), true
 		}
 	}
 	return Translation{}, false
 }
 
-// holding returns what tells of the record at a target offset, and where that is on the source; nil when nothing does.
-func (p *Prior) holding(dst int64) (part *Prior, src int64) {
+// findByDst returns what tells of the record at a target offset, and where that is on the source; nil when nothing does.
+func (p *Prior) findByDst(dst int64) (part *Prior, src int64) {
 	for ; p != nil; p = p.Earlier {
 		if src, ok := p.Where.Original(dst); ok {
 			return p, src
@@ -54,20 +54,20 @@ func (p *Prior) holding(dst int64) (part *Prior, src int64) {
 // invert answers for a position in front of such a record. Whoever stands there has not read what came before it on the source
 // and was copied behind it: m says where that begins.
 func (p *Prior) invert(dst int64, m *Map) (Translation, bool) {
-	part, src := p.holding(dst)
+	part, src := p.findByDst(dst)
 	if part == nil {
 		return Translation{}, false
 	}
-	if unread := m.from(part.Where.start.Src).Src; unread < src {
+	if unread := m.spanAtOrAfter(part.Where.start.Src).Src; unread < src {
 		return Translation{Offset: unread, Kind: Hole}, true
 	}
 	return Translation{Offset: src}, true
 }
 
-// after returns p with what was known before, as far as the copy that goes on at source offset from is behind that.
-func (p *Prior) after(earlier *Prior, from int64) *Prior {
+// withEarlier returns p with what was known before, as far as the copy that goes on at source offset from is behind that.
+func (p *Prior) withEarlier(earlier *Prior, from int64) *Prior {
 	switch {
-	case earlier == nil || earlier.Where.stop.Src > from:
+	case earlier == nil || earlier.Where.end.Src > from:
 		return p
 	case p == nil:
 		return earlier

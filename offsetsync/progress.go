@@ -21,23 +21,23 @@ func (s *Store) Plan(ctx context.Context, adds map[model.Lane]PlanAdd) error {
 	}
 	defer s.release(held, planning)
 	var entries []statelog.Entry
-	var tails []*tail
+	var writers []*segmentWriter
 	var errs []error
 	for l, add := range adds {
-		es, err := s.plan(l, held[l], add)
+		es, err := s.preparePlan(l, held[l], add)
 		if err != nil {
 			errs = append(errs, &LaneError{l, err})
 			continue
 		}
-		entries, tails = append(entries, es...), append(tails, &held[l].plan)
+		entries, writers = append(entries, es...), append(writers, &held[l].plan)
 	}
-	errs = append(errs, s.write(ctx, entries, tails))
+	errs = append(errs, s.write(ctx, entries, writers))
 	return errors.Join(errs...)
 }
 
-// plan adds to one lane's plan and returns what is to be written. The lane's gate is held.
-func (s *Store) plan(l model.Lane, w *writing, add PlanAdd) ([]statelog.Entry, error) {
-	if err := w.isOpen(add.Opening); err != nil {
+// preparePlan adds to one lane's plan and returns what is to be written. The lane's gate is held.
+func (s *Store) preparePlan(l model.Lane, w *laneWriter, add PlanAdd) ([]statelog.Entry, error) {
+	if err := w.checkOpen(add.Opening); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
@@ -45,14 +45,14 @@ func (s *Store) plan(l model.Lane, w *writing, add PlanAdd) ([]statelog.Entry, e
 	if err := w.plan.add(jumpPoints(add.Jumps)); err != nil {
 		return nil, fmt.Errorf("store source offsets of lane start %d: %w", add.Opening, err)
 	}
-	out := s.segments(l, kindPlan, w, &w.plan)
+	out := s.unsavedEntries(l, kindPlan, w, &w.plan)
 	if len(add.Epochs) > 0 {
 		out = append(out, s.laneEntry(l, openingKey(l, kindEpochs, w.id), statelog.Marshal(epochsValue{recordVersion, add.Epochs})))
 	}
 	return out, nil
 }
 
-func (w *writing) isOpen(n uint64) error {
+func (w *laneWriter) checkOpen(n uint64) error {
 	switch {
 	case w == nil:
 		return ErrNotOpen
@@ -62,27 +62,27 @@ func (w *writing) isOpen(n uint64) error {
 	return nil
 }
 
-func (s *Store) segments(l model.Lane, kind string, w *writing, t *tail) []statelog.Entry {
+func (s *Store) unsavedEntries(l model.Lane, kind string, w *laneWriter, sw *segmentWriter) []statelog.Entry {
 	var out []statelog.Entry
-	for _, seg := range t.unsaved() {
+	for _, seg := range sw.unsaved() {
 		out = append(out, s.laneEntry(l, segmentKey(l, kind, w.id, seg.n), seg.value))
 	}
 	return out
 }
 
 // write writes entries and notes for the tails that they are from whether they are durable.
-func (s *Store) write(ctx context.Context, entries []statelog.Entry, tails []*tail) error {
+func (s *Store) write(ctx context.Context, entries []statelog.Entry, writers []*segmentWriter) error {
 	if len(entries) == 0 {
 		return nil
 	}
 	err := s.put(ctx, entries...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, t := range tails {
+	for _, sw := range writers {
 		if err != nil {
-			t.unsure()
+			sw.markInDoubt()
 		} else {
-			t.stored()
+			sw.markDurable()
 		}
 	}
 	return err
@@ -102,26 +102,26 @@ func (s *Store) Save(ctx context.Context, progress []Progress) error {
 	}
 	defer s.release(held, saving)
 	var entries []statelog.Entry
-	var tails []*tail
+	var writers []*segmentWriter
 	var errs []error
 	for _, p := range progress {
-		es, err := s.save(held[p.Lane], p)
+		es, err := s.prepareSave(held[p.Lane], p)
 		if err != nil {
 			errs = append(errs, &LaneError{p.Lane, err})
 			continue
 		}
-		entries, tails = append(entries, es...), append(tails, &held[p.Lane].land)
+		entries, writers = append(entries, es...), append(writers, &held[p.Lane].land)
 	}
-	errs = append(errs, s.write(ctx, entries, tails))
+	errs = append(errs, s.write(ctx, entries, writers))
 	return errors.Join(errs...)
 }
 
-// save adds to one lane's landing and returns what is to be written. The lane's gate is held.
-func (s *Store) save(w *writing, p Progress) ([]statelog.Entry, error) {
-	if err := w.isOpen(p.Opening); err != nil {
+// prepareSave adds to one lane's landing and returns what is to be written. The lane's gate is held.
+func (s *Store) prepareSave(w *laneWriter, p Progress) ([]statelog.Entry, error) {
+	if err := w.checkOpen(p.Opening); err != nil {
 		return nil, err
 	}
-	if err := sound("", p.Cursor); err != nil {
+	if err := checkCursorRange("", p.Cursor); err != nil {
 		return nil, fmt.Errorf("save: cursor %+v is invalid", p.Cursor)
 	}
 	s.mu.Lock()
@@ -135,6 +135,6 @@ func (s *Store) save(w *writing, p Progress) ([]statelog.Entry, error) {
 	w.cursor = p.Cursor
 	c := cursorValue{V: recordVersion, Cursor: p.Cursor, PlanN: w.plan.durable, LandN: w.land.total, Clean: p.Clean, Epochs: p.Epochs,
 		CaughtUp: millis(p.CaughtUp)}
-	out := s.segments(p.Lane, kindLand, w, &w.land)
+	out := s.unsavedEntries(p.Lane, kindLand, w, &w.land)
 	return append(out, s.laneEntry(p.Lane, openingKey(p.Lane, kindCursor, w.id), statelog.Marshal(c))), nil
 }

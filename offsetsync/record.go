@@ -151,7 +151,7 @@ func encodeOpening(o Opening) []byte {
 	return statelog.Marshal(v)
 }
 
-func decodeOpening(key string, r laneRecord, b []byte) (Opening, error) {
+func decodeOpening(key string, r parsedKey, b []byte) (Opening, error) {
 	var v openingValue
 	if err := DecodeJSON(key, b, &v); err != nil {
 		return Opening{}, err
@@ -164,38 +164,38 @@ func decodeOpening(key string, r laneRecord, b []byte) (Opening, error) {
 	prior, err := v.Prior.prior()
 	o.Prior = prior
 	if err != nil {
-		return o, named(key, err)
+		return o, errorWithKey(key, err)
 	}
-	if err := sound(key, o.Origin); err != nil || v.Closed == nil {
+	if err := checkCursorRange(key, o.Origin); err != nil || v.Closed == nil {
 		return o, err
 	}
 	o.Closed = &Closed{Cursor: v.Closed.Cursor, PlanN: v.Closed.PlanN, LandN: v.Closed.LandN}
-	if err := sound(key, o.Closed.Cursor); err != nil || len(v.Closed.Landings) == 0 {
+	if err := checkCursorRange(key, o.Closed.Cursor); err != nil || len(v.Closed.Landings) == 0 {
 		return o, err
 	}
 	pts, err := decodePoints(v.Closed.Landings)
 	if err != nil {
-		return o, named(key, err)
+		return o, errorWithKey(key, err)
 	}
 	o.Closed.Landings = landings(pts)
 	return o, nil
 }
 
-// topOffset is above every offset and count that can be; sums of two are still numbers.
-const topOffset = int64(1) << 62
+// maxOffset is above every offset and count that can be; sums of two are still numbers.
+const maxOffset = int64(1) << 62
 
-// sound refuses positions that no log has, so that sums of them are safe.
-func sound(key string, c model.Cursor) error {
+// checkCursorRange refuses positions that no log has, so that sums of them are safe.
+func checkCursorRange(key string, c model.Cursor) error {
 	for _, n := range []int64{c.Src, c.Dst, c.Count} {
-		if n < 0 || n > topOffset {
+		if n < 0 || n > maxOffset {
 			return fmt.Errorf("read state record %s: %w: position %d → %d, count %d", key, ErrMalformed, c.Src, c.Dst, c.Count)
 		}
 	}
 	return nil
 }
 
-// named adds the key to an error about bytes.
-func named(key string, err error) error {
+// errorWithKey adds the key to an error about bytes.
+func errorWithKey(key string, err error) error {
 	if newer, ok := errors.AsType[*NewerFormatError](err); ok {
 		newer.Key = key
 		return newer

@@ -60,10 +60,10 @@ func (v *View) retiredKeys(id model.Lane) []string {
 	if l == nil || l.started() {
 		return nil
 	}
-	t := trimmed{keys: slices.Clone(l.gapKeys)}
+	t := trimSet{keys: slices.Clone(l.gapKeys)}
 	for key, seal := range v.seals[id] {
 		t.keys = append(t.keys, sealKey(seal, key.nonce))
 	}
-	t.openings(id, l, math.MaxInt64)
+	t.addOpenings(id, l, math.MaxInt64)
 	return t.keys
 }

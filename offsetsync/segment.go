@@ -9,12 +9,12 @@ import (
 
 const (
 	segmentVersion = 1
-	// pieceBytes is when a segment that is being filled is full. It is written again with each entry, under the same key,
+	// activeSegmentBytes is when a segment that is being filled is full. It is written again with each entry, under the same key,
 	// so what an entry costs grows with it.
-	pieceBytes = 128
-	// segmentBytes is when segments that are full are joined into one: it takes the place of the first, and the others get
+	activeSegmentBytes = 128
+	// mergedSegmentBytes is when segments that are full are joined into one: it takes the place of the first, and the others get
 	// tombstones. What is read at a failover so stays near three bytes an entry.
-	segmentBytes = 8 << 10
+	mergedSegmentBytes = 8 << 10
 )
 
 // point is one entry of a plan or a landing: from record number Count on, records come from, or stand at, Off, Off+1, ….
@@ -48,8 +48,8 @@ type segmentReader struct {
 	sum   uint32 // of these bytes
 }
 
-// more returns the entries behind those of the calls before.
-func (s *segmentReader) more(value []byte) ([]point, error) {
+// readNew returns the entries behind those of the calls before.
+func (s *segmentReader) readNew(value []byte) ([]point, error) {
 	if len(value) < s.pos || crc32.Checksum(value[:s.pos], castagnoli()) != s.sum {
 		return nil, fmt.Errorf("read segment: %w: it was rewritten with other entries", ErrMalformed)
 	}
@@ -61,7 +61,7 @@ func (s *segmentReader) more(value []byte) ([]point, error) {
 	var out []point
 	for len(r.b) > 0 && r.err == nil {
 		p := nextPoint(&r, next.n > 0, next.last)
-		if p.Count > topOffset || p.Off > topOffset {
+		if p.Count > maxOffset || p.Off > maxOffset {
 			r.fail("a number is too large")
 		}
 		if r.err == nil {
@@ -134,7 +134,7 @@ func encodePoints(pts []point) []byte {
 // decodePoints reads what encodePoints has written.
 func decodePoints(b []byte) ([]point, error) {
 	var r segmentReader
-	return r.more(b)
+	return r.readNew(b)
 }
 
 func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }

@@ -24,7 +24,7 @@ func TestSegment_GrowsWithoutReadingAgain(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		pts := drawPoints(t)
-		w, r := newTail(point{}, segmentSize{1 << 20, 1 << 20}), segmentReader{}
+		w, r := newSegmentWriter(point{}, segmentSize{1 << 20, 1 << 20}), segmentReader{}
 		var got []point
 		for i := 0; i < len(pts); {
 			n := rapid.IntRange(1, len(pts)-i).Draw(t, "more")
@@ -32,7 +32,7 @@ func TestSegment_GrowsWithoutReadingAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 			i += n
-			fresh, err := r.more(w.unsaved()[0].value)
+			fresh, err := r.readNew(w.unsaved()[0].value)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -47,11 +47,11 @@ func TestSegment_GrowsWithoutReadingAgain(t *testing.T) {
 func TestSegment_RewrittenWithOtherEntriesIsRefused(t *testing.T) {
 	t.Parallel()
 	var r segmentReader
-	if _, err := r.more(encodePoints([]point{{1, 10}, {2, 30}})); err != nil {
+	if _, err := r.readNew(encodePoints([]point{{1, 10}, {2, 30}})); err != nil {
 		t.Fatal(err)
 	}
 	for _, b := range [][]byte{encodePoints([]point{{1, 10}}), encodePoints([]point{{1, 10}, {3, 31}, {4, 50}})} {
-		if _, err := r.more(b); !errors.Is(err, ErrMalformed) {
+		if _, err := r.readNew(b); !errors.Is(err, ErrMalformed) {
 			t.Errorf("got %v, want ErrMalformed", err)
 		}
 	}
@@ -67,7 +67,7 @@ func TestSegment_NewerVersionIsRefused(t *testing.T) {
 
 func TestTail_RollsWhenFull(t *testing.T) {
 	t.Parallel()
-	w := newTail(point{}, segmentSize{segmentBytes, segmentBytes})
+	w := newSegmentWriter(point{}, segmentSize{mergedSegmentBytes, mergedSegmentBytes})
 	var pts []point
 	for i := range int64(10_000) {
 		pts = append(pts, point{i * 100, i * 102})
@@ -80,9 +80,9 @@ func TestTail_RollsWhenFull(t *testing.T) {
 	if len(segs) < 3 {
 		t.Fatalf("%d segments", len(segs))
 	}
-	l := newLine(point{})
+	l := newJumpList(point{})
 	for i, s := range segs {
-		if s.n != i || len(s.value) > segmentBytes || i < len(segs)-1 && len(s.value) < segmentBytes-40 {
+		if s.n != i || len(s.value) > mergedSegmentBytes || i < len(segs)-1 && len(s.value) < mergedSegmentBytes-40 {
 			t.Errorf("segment %d has number %d and %d bytes", i, s.n, len(s.value))
 		}
 		if err := l.apply(s.n, s.value); err != nil {
@@ -92,7 +92,7 @@ func TestTail_RollsWhenFull(t *testing.T) {
 	if !slices.Equal(l.pts[1:], pts) {
 		t.Error("the line read back is another one")
 	}
-	w.stored()
+	w.markDurable()
 	if err := w.add([]point{{2_000_000, 9_000_000}}); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestTail_RollsWhenFull(t *testing.T) {
 
 func TestTail_AddRefusesContradictions(t *testing.T) {
 	t.Parallel()
-	w := newTail(point{10, 100}, segmentSize{segmentBytes, segmentBytes})
+	w := newSegmentWriter(point{10, 100}, segmentSize{mergedSegmentBytes, mergedSegmentBytes})
 	if err := w.add([]point{{12, 110}, {14, 112}, {15, 120}}); err != nil { // {14, 112} continues the line
 		t.Fatal(err)
 	}
@@ -119,12 +119,12 @@ func TestTail_AddRefusesContradictions(t *testing.T) {
 
 func TestTail_FailedEntriesMayBeGivenAgain(t *testing.T) {
 	t.Parallel()
-	w := newTail(point{}, segmentSize{segmentBytes, segmentBytes})
+	w := newSegmentWriter(point{}, segmentSize{mergedSegmentBytes, mergedSegmentBytes})
 	first := []point{{1, 10}, {2, 20}}
 	if err := w.add(first); err != nil {
 		t.Fatal(err)
 	}
-	w.unsure()
+	w.markInDoubt()
 	if err := w.add([]point{{2, 21}}); !errors.Is(err, ErrPlanOrder) {
 		t.Fatalf("another entry for the same record: %v", err)
 	}
@@ -143,14 +143,14 @@ func TestTail_FailedEntriesMayBeGivenAgain(t *testing.T) {
 func TestTail_EntriesOfTheCallBeforeMayBeGivenAgain(t *testing.T) {
 	t.Parallel()
 	// The caller hears of a failure that concerns another lane, so it gives all again, with more each time.
-	w := newTail(point{}, segmentSize{segmentBytes, segmentBytes})
+	w := newSegmentWriter(point{}, segmentSize{mergedSegmentBytes, mergedSegmentBytes})
 	var all []point
 	for n := int64(1); n < 6; n++ {
 		all = append(all, point{2 * n, 10 * n})
 		if err := w.add(all); err != nil {
 			t.Fatal(err)
 		}
-		w.stored()
+		w.markDurable()
 		if w.total != n {
 			t.Fatalf("%d entries, want %d", w.total, n)
 		}
@@ -159,7 +159,7 @@ func TestTail_EntriesOfTheCallBeforeMayBeGivenAgain(t *testing.T) {
 	if err := w.add([]point{{20, 100}}); err != nil {
 		t.Fatal(err)
 	}
-	w.stored()
+	w.markDurable()
 	if err := w.add(all); !errors.Is(err, ErrPlanOrder) {
 		t.Errorf("entries of long ago: %v", err)
 	}
@@ -167,12 +167,12 @@ func TestTail_EntriesOfTheCallBeforeMayBeGivenAgain(t *testing.T) {
 
 func TestLine_WaitsForTheSegmentBetween(t *testing.T) {
 	t.Parallel()
-	w := newTail(point{}, segmentSize{1, 1})
+	w := newSegmentWriter(point{}, segmentSize{1, 1})
 	if err := w.add([]point{{1, 10}, {2, 20}, {3, 30}}); err != nil {
 		t.Fatal(err)
 	}
 	segs := w.unsaved()
-	l := newLine(point{})
+	l := newJumpList(point{})
 	for _, i := range []int{0, 2} {
 		if err := l.apply(i, segs[i].value); err != nil {
 			t.Fatal(err)
@@ -203,7 +203,7 @@ func FuzzSegment(f *testing.F) {
 				t.Fatalf("entries go back: %v", pts)
 			}
 		}
-		l := newLine(point{})
+		l := newJumpList(point{})
 		_ = l.apply(cut&7, b)
 		_ = l.apply(0, b)
 	})

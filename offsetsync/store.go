@@ -70,27 +70,27 @@ type sink interface {
 // but for a claim's release. Its methods may be called by many goroutines at once; calls that concern the same lane wait
 // for each other.
 type Store struct {
-	log     sink
-	view    *View
-	nonce   string
-	segment segmentSize
-	attempt atomic.Uint64
+	log         sink
+	view        *View
+	nonce       string
+	segmentSize segmentSize
+	attempt     atomic.Uint64
 
-	mu      sync.Mutex // guards the fields below, never held across I/O
-	lanes   map[model.Lane]*writing
-	changed chan struct{} // closed when a lane is no longer busy
+	mu           sync.Mutex // guards the fields below, never held across I/O
+	lanes        map[model.Lane]*laneWriter
+	gateReleased chan struct{} // closed when a lane is no longer busy
 }
 
 // NewStore returns a store. The nonce must be drawn at random when the process starts.
 func NewStore(log Log, view *View, nonce string) *Store { return newStore(log, view, nonce) }
 
 func newStore(log sink, view *View, nonce string) *Store {
-	return &Store{log: log, view: view, nonce: nonce, segment: segmentSize{pieceBytes, segmentBytes}, lanes: map[model.Lane]*writing{}, changed: make(chan struct{})}
+	return &Store{log: log, view: view, nonce: nonce, segmentSize: segmentSize{activeSegmentBytes, mergedSegmentBytes}, lanes: map[model.Lane]*laneWriter{}, gateReleased: make(chan struct{})}
 }
 
-// fresh returns a nonce that no record has: an opening that is tried again must not be written over the first attempt,
+// nextNonce returns a nonce that no record has: an opening that is tried again must not be written over the first attempt,
 // because compaction would keep the later copy, whose place in the log may lose against a rival's.
-func (s *Store) fresh() string {
+func (s *Store) nextNonce() string {
 	return s.nonce + "." + strconv.FormatUint(s.attempt.Add(1), 36)
 }
 
@@ -114,7 +114,7 @@ func (s *Store) Open(ctx context.Context, openings []Opening) (won []bool, err e
 	entries := make([]statelog.Entry, len(openings))
 	for i := range openings {
 		o := &openings[i]
-		if err := s.complete(o); err != nil {
+		if err := s.prepareOpening(o); err != nil {
 			return nil, &LaneError{o.Lane, err}
 		}
 		entries[i] = s.laneEntry(o.Lane, openingKey(o.Lane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(*o))
@@ -127,25 +127,25 @@ func (s *Store) Open(ctx context.Context, openings []Opening) (won []bool, err e
 	}
 	won = make([]bool, len(openings))
 	for i, o := range openings {
-		if st, ok := s.view.stored(o.Lane); ok && st.Opening.N == o.N && st.Opening.Nonce == o.Nonce {
+		if st, ok := s.view.storedLane(o.Lane); ok && st.Opening.N == o.N && st.Opening.Nonce == o.Nonce {
 			won[i] = true
-			s.begin(o)
+			s.addWriter(o)
 		}
 	}
 	return won, nil
 }
 
-// complete sets an opening's nonce and says how many of its predecessor's entries count.
-func (s *Store) complete(o *Opening) error {
-	o.Nonce = s.fresh()
-	if err := sound("", o.Origin); err != nil {
+// prepareOpening sets an opening's nonce and says how many of its predecessor's entries count.
+func (s *Store) prepareOpening(o *Opening) error {
+	o.Nonce = s.nextNonce()
+	if err := checkCursorRange("", o.Origin); err != nil {
 		return fmt.Errorf("open: origin %+v is invalid", o.Origin)
 	}
 	if o.Closed == nil {
 		return nil
 	}
 	c := *o.Closed
-	if st, ok := s.view.stored(o.Lane); ok && st.Opening.N+1 == o.N && st.Opening.Nonce == o.Prev {
+	if st, ok := s.view.storedLane(o.Lane); ok && st.Opening.N+1 == o.N && st.Opening.Nonce == o.Prev {
 		if c.PlanN == 0 {
 			c.PlanN = st.planN
 		}
@@ -158,13 +158,13 @@ func (s *Store) complete(o *Opening) error {
 	return nil
 }
 
-// begin makes a lane writable under an opening.
-func (s *Store) begin(o Opening) {
+// addWriter makes a lane writable under an opening.
+func (s *Store) addWriter(o Opening) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lanes[o.Lane] = &writing{
+	s.lanes[o.Lane] = &laneWriter{
 		id: openingID{o.N, o.Nonce}, cursor: o.Origin,
-		plan: newTail(point{o.Origin.Count, o.Origin.Src}, s.segment), land: newTail(point{o.Origin.Count, o.Origin.Dst}, s.segment),
+		plan: newSegmentWriter(point{o.Origin.Count, o.Origin.Src}, s.segmentSize), land: newSegmentWriter(point{o.Origin.Count, o.Origin.Dst}, s.segmentSize),
 	}
 }
 
@@ -182,12 +182,12 @@ func (s *Store) Gap(ctx context.Context, g model.Gap) error {
 		return &LaneError{g.Lane, fmt.Errorf("store gap: [%d, %d) is not a valid range", g.From, g.To)}
 	}
 	v := gapValue{V: recordVersion, To: g.To, Reason: g.Reason, At: g.At, DstFrom: g.DstFrom, DstTo: g.DstTo, Records: g.Records, Restored: g.Restored,
-		Opening: s.openNumber(g.Lane)}
-	return s.put(ctx, s.laneEntry(g.Lane, gapKey(g, s.fresh()), statelog.Marshal(v)))
+		Opening: s.openingNumber(g.Lane)}
+	return s.put(ctx, s.laneEntry(g.Lane, gapKey(g, s.nextNonce()), statelog.Marshal(v)))
 }
 
-// openNumber returns the number under which this store has opened a lane, 0 if it has not.
-func (s *Store) openNumber(l model.Lane) uint64 {
+// openingNumber returns the number under which this store has opened a lane, 0 if it has not.
+func (s *Store) openingNumber(l model.Lane) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if w := s.lanes[l]; w != nil {
@@ -225,7 +225,7 @@ func (s *Store) PutStop(ctx context.Context, st Stop) error {
 		return errors.New("store stop: it has no id")
 	}
 	if st.Lifted {
-		return s.putLink(ctx, statelog.Key(kindStop, st.ID, lifted), releaseValue{recordVersion, st.At})
+		return s.putLink(ctx, statelog.Key(kindStop, st.ID, suffixLifted), releaseValue{recordVersion, st.At})
 	}
 	return s.putLink(ctx, statelog.Key(kindStop, st.ID), stopValue{recordVersion, st})
 }
@@ -236,7 +236,7 @@ func (s *Store) PutPause(ctx context.Context, p model.Pause) error {
 		return errors.New("store pause: it has no id")
 	}
 	if p.Lifted {
-		return s.putLink(ctx, statelog.Key(kindPause, p.ID, lifted), releaseValue{recordVersion, p.At})
+		return s.putLink(ctx, statelog.Key(kindPause, p.ID, suffixLifted), releaseValue{recordVersion, p.At})
 	}
 	return s.putLink(ctx, statelog.Key(kindPause, p.ID), pauseValue{recordVersion, p})
 }

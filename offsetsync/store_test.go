@@ -218,7 +218,7 @@ func TestStore_EachAttemptToOpenHasItsOwnKey(t *testing.T) {
 func TestStore_TrimLeavesWhatIsNeeded(t *testing.T) {
 	t.Parallel()
 	for _, size := range []segmentSize{{40, 40}, {40, 160}} { // without and with segments that take the place of others
-		t.Run(fmt.Sprint(size.whole), func(t *testing.T) { trimLeavesWhatIsNeeded(t, size) })
+		t.Run(fmt.Sprint(size.merged), func(t *testing.T) { trimLeavesWhatIsNeeded(t, size) })
 	}
 }
 
@@ -226,7 +226,7 @@ func trimLeavesWhatIsNeeded(t *testing.T, size segmentSize) {
 	log := &memLog{}
 	p := log.process("a")
 	openFirst(t, p)
-	p.store.segment = size
+	p.store.segmentSize = size
 	reopen := func(c model.Cursor) {
 		st, _ := p.view.Lane(theLane)
 		o := Opening{Lane: theLane, N: st.Opening.N + 1, Prev: st.Opening.Nonce, Identity: theIdentity, Origin: c, Closed: &Closed{Cursor: st.Cursor}}

@@ -47,20 +47,20 @@ func Tail(headers iter.Seq2[batch.Header, error], pid int64, epoch int16, st Lan
 		if err != nil {
 			return t.result(), err
 		}
-		if h.Next() <= t.next { // before the cursor
+		if h.Next() <= t.dstNext { // before the cursor
 			if h.Control() && stop != nil && stop(h) {
 				return t.result(), fmt.Errorf("%w: the target's log ends at offset %d, where the marker is; records were stored up to offset %d", ErrDiverged, h.Next(), st.Cursor.Dst)
 			}
 			continue
 		}
 		if h.Control() {
-			if t.pass(h); stop != nil && stop(h) {
+			if t.skipBatch(h); stop != nil && stop(h) {
 				t.stopped = true
 				break
 			}
 			continue
 		}
-		if err := t.take(h); err != nil {
+		if err := t.addDataBatch(h); err != nil {
 			return t.result(), err
 		}
 	}
@@ -73,106 +73,106 @@ type tailer struct {
 	epoch int16
 	st    LaneState
 
-	count    int64       // records of the lane so far
-	next     int64       // offset behind what was read
-	unknown  []model.Run // target offsets since the lane's last record that no header tells about
-	ownEnd   int64       // offset behind the lane's last record, or the stored cursor's
-	landings []model.Landing
-	base     []model.Landing // the stored entries that count
-	restate  bool            // stored entries lie at or behind the cursor: what is found replaces them
-	foreign  model.Foreign
-	stopped  bool
+	count          int64       // records of the lane so far
+	dstNext        int64       // offset behind what was read
+	holes          []model.Run // target offsets since the lane's last record that no header tells about
+	ownEnd         int64       // offset behind the lane's last record, or the stored cursor's
+	landings       []model.Landing
+	storedLandings []model.Landing // the stored entries that count
+	replaceStored  bool            // stored entries lie at or behind the cursor: what is found replaces them
+	foreign        model.Foreign
+	stopped        bool
 }
 
 func newTailer(pid int64, epoch int16, st LaneState) *tailer {
-	t := &tailer{pid: pid, epoch: epoch, st: st, count: st.Cursor.Count, next: st.Cursor.Dst, ownEnd: st.Cursor.Dst}
+	t := &tailer{pid: pid, epoch: epoch, st: st, count: st.Cursor.Count, dstNext: st.Cursor.Dst, ownEnd: st.Cursor.Dst}
 	i := lastAtOrBelow(st.Landings, t.count-1, func(l model.Landing) int64 { return l.Count })
-	t.base, t.restate = st.Landings[:i+1], i+1 < len(st.Landings)
+	t.storedLandings, t.replaceStored = st.Landings[:i+1], i+1 < len(st.Landings)
 	return t
 }
 
-// pass moves behind a batch that is not the lane's.
-func (t *tailer) pass(h batch.Header) {
-	t.missing(h.BaseOffset)
-	t.next = h.Next()
+// skipBatch moves behind a batch that is not the lane's.
+func (t *tailer) skipBatch(h batch.Header) {
+	t.recordHole(h.BaseOffset)
+	t.dstNext = h.Next()
 }
 
-// missing notes that no header tells about the offsets up to base.
-func (t *tailer) missing(base int64) {
-	if base > t.next {
-		t.unknown = append(t.unknown, model.Run{Src: t.next, N: base - t.next})
+// recordHole notes that no header tells about the offsets up to base.
+func (t *tailer) recordHole(base int64) {
+	if base > t.dstNext {
+		t.holes = append(t.holes, model.Run{Src: t.dstNext, N: base - t.dstNext})
 	}
 }
 
-func (t *tailer) take(h batch.Header) error {
+func (t *tailer) addDataBatch(h batch.Header) error {
 	if h.PID != t.pid {
-		t.pass(h)
+		t.skipBatch(h)
 		t.foreign = t.foreign.Join(model.Foreign{From: h.BaseOffset, To: h.Next(), Records: max(int64(h.Count), 0)})
 		return nil
 	}
 	if h.Epoch != t.epoch {
 		return fmt.Errorf("%w: offset %d holds a batch of epoch %d of this link's producer %d, lane start %d writes in epoch %d", ErrDiverged, h.BaseOffset, h.Epoch, h.PID, t.st.Opening.N, t.epoch)
 	}
-	return t.own(h)
+	return t.addOwnBatch(h)
 }
 
-// own takes a batch of the lane. After compaction it may hold fewer records than it takes offsets and sequences.
-func (t *tailer) own(h batch.Header) error {
+// addOwnBatch takes a batch of the lane. After compaction it may hold fewer records than it takes offsets and sequences.
+func (t *tailer) addOwnBatch(h batch.Header) error {
 	first, base, n := model.Unwrap(h.BaseSeq, t.count), h.BaseOffset, int64(h.LastOffsetDelta)+1
-	if d := t.next - base; d > 0 { // it begins before the cursor
+	if d := t.dstNext - base; d > 0 { // it begins before the cursor
 		first, base, n = first+d, base+d, n-d
 	}
-	t.missing(base)
-	if !t.place(first - t.count) {
+	t.recordHole(base)
+	if !t.placeRemoved(first - t.count) {
 		return fmt.Errorf("%w: the batch at target offset %d is record %d of lane start %d, expected record %d at offset %d or later", ErrDiverged, h.BaseOffset, first, t.st.Opening.N, t.count, t.ownEnd)
 	}
-	t.land(first, base)
-	t.count, t.next, t.ownEnd, t.unknown = first+n, h.Next(), h.Next(), nil
+	t.recordLanding(first, base)
+	t.count, t.dstNext, t.ownEnd, t.holes = first+n, h.Next(), h.Next(), nil
 	return nil
 }
 
-// place says where the next records of the lane stood whose headers compaction or retention removed: in the last offsets that
+// placeRemoved says where the next records of the lane stood whose headers compaction or retention removed: in the last offsets that
 // no header tells about. Where strangers' records were removed too there are more such offsets than records, and which is
 // which cannot be told. It reports false when there are too few.
-func (t *tailer) place(lost int64) bool {
-	spare := -lost
-	for _, r := range t.unknown {
+func (t *tailer) placeRemoved(removed int64) bool {
+	spare := -removed
+	for _, r := range t.holes {
 		spare += r.N
 	}
-	if lost < 0 || spare < 0 {
+	if removed < 0 || spare < 0 {
 		return false
 	}
-	for _, r := range t.unknown {
+	for _, r := range t.holes {
 		skip := min(spare, r.N)
 		spare -= skip
 		if r.N > skip {
-			t.land(t.count, r.Src+skip)
+			t.recordLanding(t.count, r.Src+skip)
 			t.count += r.N - skip
 		}
 	}
 	return true
 }
 
-// land notes where a record stands, unless the line so far says the same.
-func (t *tailer) land(count, dst int64) {
-	line := t.base
+// recordLanding notes where a record stands, unless the line so far says the same.
+func (t *tailer) recordLanding(count, dst int64) {
+	known := t.storedLandings
 	if len(t.landings) > 0 {
-		line = t.landings
+		known = t.landings
 	}
-	if LandDst(line, t.st.Opening.Origin, count) == dst && !t.restate {
+	if LandDst(known, t.st.Opening.Origin, count) == dst && !t.replaceStored {
 		return
 	}
-	t.restate = false
+	t.replaceStored = false
 	t.landings = append(t.landings, model.Landing{Count: count, Dst: dst})
 }
 
 func (t *tailer) result() Tailed {
 	dst := t.ownEnd
 	if t.stopped {
-		dst = t.next
+		dst = t.dstNext
 	}
 	return Tailed{
 		Cursor: t.st.At(t.count, dst), Landings: t.landings, Foreign: t.foreign.Records, ForeignAt: t.foreign,
-		Records: t.count - t.st.Cursor.Count, End: t.next, Stopped: t.stopped,
+		Records: t.count - t.st.Cursor.Count, End: t.dstNext, Stopped: t.stopped,
 	}
 }

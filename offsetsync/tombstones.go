@@ -17,10 +17,10 @@ func (s LaneState) CurrentGaps() []model.Gap {
 	return slices.DeleteFunc(slices.Clone(s.Gaps), func(g model.Gap) bool { return slices.Contains(s.repaired, g) })
 }
 
-// repaired returns the gaps that no longer apply.
-func (l *lane) repaired() (gaps []model.Gap) {
+// repairedGaps returns the gaps that no longer apply.
+func (l *lane) repairedGaps() (gaps []model.Gap) {
 	for i, g := range l.gaps {
-		if g.Reason == model.GapTombstones && l.foundIn[i] < l.oldest || g.Reason == model.GapMissing && !l.adopted() {
+		if g.Reason == model.GapTombstones && l.gapOpenings[i] < l.oldestOpening || g.Reason == model.GapMissing && !l.adopted() {
 			gaps = append(gaps, g)
 		}
 	}
@@ -34,7 +34,7 @@ func (v *View) CurrentGaps() []model.Gap {
 	defer v.mu.RUnlock()
 	return slices.DeleteFunc(gaps, func(g model.Gap) bool {
 		l := v.lanes[g.Lane]
-		return l != nil && (g.Reason == model.GapTombstones || g.Reason == model.GapMissing) && slices.Contains(l.repaired(), g)
+		return l != nil && (g.Reason == model.GapTombstones || g.Reason == model.GapMissing) && slices.Contains(l.repairedGaps(), g)
 	})
 }
 

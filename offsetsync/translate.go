@@ -66,43 +66,43 @@ func (m *Map) Translate(src int64) Translation {
 		return t
 	}
 	switch {
-	case src > m.stop.Src:
-		return Translation{Offset: m.stop.Dst, Kind: Ahead, Off: src - m.stop.Src}
-	case src == m.stop.Src:
-		return Translation{Offset: m.stop.Dst}
+	case src > m.end.Src:
+		return Translation{Offset: m.end.Dst, Kind: Ahead, Off: src - m.end.Src}
+	case src == m.end.Src:
+		return Translation{Offset: m.end.Dst}
 	case src < m.start.Src && m.unmapped != nil:
 		return Translation{Offset: m.unmapped.DstFrom, Kind: BeforeStart, Off: m.start.Src - src}
 	case src < m.start.Src:
 		return Translation{Offset: m.Translate(m.start.Src).Offset, Kind: BeforeStart, Off: m.start.Src - src}
 	}
-	next := m.from(src)
+	next := m.spanAtOrAfter(src)
 	if next.Src == src {
 		return Translation{Offset: next.Dst}
 	}
 	return Translation{Offset: next.Dst, Kind: Hole, Off: next.Src - src}
 }
 
-// from returns what was copied from source offset src on, as far as it stands together, or the cursor.
-func (m *Map) from(src int64) model.Span {
+// spanAtOrAfter returns what was copied from source offset src on, as far as it stands together, or the cursor.
+func (m *Map) spanAtOrAfter(src int64) model.Span {
 	at, next := m.find(src, bySrc)
 	if d := src - at.Src; d < at.N {
 		return model.Span{Src: src, Dst: at.Dst + d, N: at.N - d}
 	}
-	return m.copied(next)
+	return m.skipMarks(next)
 }
 
-// copied returns the first span with records from next on, or the cursor. Where only an opening begins nothing can be
+// skipMarks returns the first span with records from next on, or the cursor. Where only an opening begins nothing can be
 // read but what is not of this source: markers, others' records, those of a branch that the source has lost.
-func (m *Map) copied(next model.Span) model.Span {
-	for next.N == 0 && next.Src < m.stop.Src {
-		at, behind := m.find(next.Src, bySrc)
+func (m *Map) skipMarks(next model.Span) model.Span {
+	for next.N == 0 && next.Src < m.end.Src {
+		at, following := m.find(next.Src, bySrc)
 		if at.N > 0 {
 			return at
 		}
-		next = behind
+		next = following
 	}
 	if next.N == 0 {
-		return model.Span{Src: m.stop.Src, Dst: m.stop.Dst}
+		return model.Span{Src: m.end.Src, Dst: m.end.Dst}
 	}
 	return next
 }
@@ -114,10 +114,10 @@ func (m *Map) Invert(dst int64) Translation {
 		return t
 	}
 	switch {
-	case dst > m.stop.Dst:
-		return Translation{Offset: m.stop.Src, Kind: Ahead, Off: dst - m.stop.Dst}
-	case dst == m.stop.Dst:
-		return Translation{Offset: m.stop.Src}
+	case dst > m.end.Dst:
+		return Translation{Offset: m.end.Src, Kind: Ahead, Off: dst - m.end.Dst}
+	case dst == m.end.Dst:
+		return Translation{Offset: m.end.Src}
 	case dst < m.start.Dst && m.unmapped != nil:
 		return Translation{Offset: min(m.unmapped.SrcFrom, m.start.Src), Kind: BeforeStart, Off: m.start.Dst - dst}
 	case dst < m.start.Dst:

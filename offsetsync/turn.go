@@ -27,9 +27,9 @@ type Turned struct {
 }
 
 const (
-	// turnLanes is how many lanes are turned together, and turnSpans how many spans of each are written at a time.
-	turnLanes = 500
-	turnSpans = 2000
+	// lanesPerChunk is how many lanes are turned together, and spansPerWrite how many spans of each are written at a time.
+	lanesPerChunk = 500
+	spansPerWrite = 2000
 )
 
 // FailbackOwner is the prefix of the owner of a term in which a failback turns lanes.
@@ -42,21 +42,21 @@ var ErrForestalled = errors.New("another start of the lane was stored first")
 // term t; whoever opens a lane next takes a newer one. Lanes that had copied before keep what they know, and only what lies
 // behind is added. Turn may be repeated after an error or a death, with the same lanes: what is stored is not stored again.
 func (s *Store) Turn(ctx context.Context, t model.Term, lanes []Turned) error {
-	for some := range slices.Chunk(lanes, turnLanes) {
-		if err := s.turn(ctx, t, some); err != nil {
+	for chunk := range slices.Chunk(lanes, lanesPerChunk) {
+		if err := s.reverseLanes(ctx, t, chunk); err != nil {
 			return fmt.Errorf("reverse lanes: %w", err)
 		}
 	}
 	return nil
 }
 
-func (s *Store) turn(ctx context.Context, t model.Term, lanes []Turned) error {
-	var maps, ends []Opening
+func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) error {
+	var mapOpenings, resumeOpenings []Opening
 	var todo []Turned
-	writing := make(map[model.Lane]*spanWalk)
+	walks := make(map[model.Lane]*spanWalk)
 	defer func() {
-		for _, b := range writing {
-			b.stop()
+		for _, walk := range walks {
+			walk.stop()
 		}
 	}()
 	for _, l := range lanes {
@@ -65,34 +65,34 @@ func (s *Store) turn(ctx context.Context, t model.Term, lanes []Turned) error {
 			continue
 		}
 		todo = append(todo, l)
-		if b, ok := newBackwards(l, st, found); ok {
-			writing[l.Lane] = b
-			maps = append(maps, s.following(l, t, b.at))
+		if walk, ok := newInverseWalk(l, st, found); ok {
+			walks[l.Lane] = walk
+			mapOpenings = append(mapOpenings, s.nextOpening(l, t, walk.cursor))
 		}
 	}
-	if err := s.openAll(ctx, maps); err != nil {
+	if err := s.openAll(ctx, mapOpenings); err != nil {
 		return err
 	}
-	if err := s.writeSpans(ctx, writing); err != nil {
+	if err := s.writeSpans(ctx, walks); err != nil {
 		return err
 	}
 	for _, l := range todo {
 		// Its records are counted anew: no batch bears a number of the map's opening, and none ever will.
-		end := s.following(l, t, model.Cursor{Src: l.At.Src, Dst: l.At.Dst, SrcEpoch: -1})
-		end.Prior, end.Anew = l.Prior.after(end.Prior, l.At.Src), l.Anew
+		resume := s.nextOpening(l, t, model.Cursor{Src: l.At.Src, Dst: l.At.Dst, SrcEpoch: -1})
+		resume.Prior, resume.Anew = l.Prior.withEarlier(resume.Prior, l.At.Src), l.Anew
 		if !l.Anew {
-			end.Unmapped = l.Forth.inverseUnmapped()
+			resume.Unmapped = l.Forth.inverseUnmapped()
 		}
 		if f := l.Forth; f != nil && !l.Anew && (f.rules != 0 || f.rulesFrom > 0) { // the other direction changed its copies
-			end.RulesFrom = l.At.Src
+			resume.RulesFrom = l.At.Src
 		}
-		if b := writing[l.Lane]; b != nil {
-			end.Recreated = false // the opening with the map says it
-			end.Closed.Cursor = model.Cursor{Src: l.At.Src, Dst: l.At.Dst, Count: b.at.Count, SrcEpoch: -1}
+		if walk := walks[l.Lane]; walk != nil {
+			resume.Recreated = false // the opening with the map says it
+			resume.Closed.Cursor = model.Cursor{Src: l.At.Src, Dst: l.At.Dst, Count: walk.cursor.Count, SrcEpoch: -1}
 		}
-		ends = append(ends, end)
+		resumeOpenings = append(resumeOpenings, resume)
 	}
-	if err := s.openAll(ctx, ends); err != nil {
+	if err := s.openAll(ctx, resumeOpenings); err != nil {
 		return err
 	}
 	for _, l := range todo {
@@ -107,14 +107,14 @@ func (l Turned) isDone(st LaneState, t model.Term) bool {
 	return o.Term.Owner == t.Owner && o.Origin.Src == l.At.Src && o.Origin.Dst == l.At.Dst && o.Origin.Count == 0 && o.Anew == l.Anew && st.Fault == nil
 }
 
-// following is the next opening of a lane, as the view shows it.
-func (s *Store) following(l Turned, t model.Term, at model.Cursor) Opening {
+// nextOpening is the next opening of a lane, as the view shows it.
+func (s *Store) nextOpening(l Turned, t model.Term, at model.Cursor) Opening {
 	o := s.view.First(Opening{Lane: l.Lane, Term: t, Identity: l.Identity, Origin: at, Recreated: l.Recreated})
 	if st, ok := s.view.Lane(l.Lane); ok {
 		o.N = st.Opening.N + 1
 		o.Prev = st.Opening.Nonce
 		o.Closed = &Closed{Cursor: st.Cursor}
-		if _, same := merge(st.Opening.Identity, l.Identity); same && !l.Anew && !l.Recreated {
+		if _, same := mergeIdentity(st.Opening.Identity, l.Identity); same && !l.Anew && !l.Recreated {
 			o.Prior = st.Opening.Prior
 		}
 	}
@@ -140,11 +140,11 @@ func (s *Store) writeSpans(ctx context.Context, lanes map[model.Lane]*spanWalk) 
 	for {
 		adds := make(map[model.Lane]PlanAdd)
 		var progress []Progress
-		for l, b := range lanes {
-			if jumps, landings := b.more(turnSpans); len(jumps) > 0 {
-				n := s.openNumber(l)
+		for l, walk := range lanes {
+			if jumps, landings := walk.nextEntries(spansPerWrite); len(jumps) > 0 {
+				n := s.openingNumber(l)
 				adds[l] = PlanAdd{Opening: n, Jumps: jumps}
-				progress = append(progress, Progress{Lane: l, Opening: n, Cursor: b.at, Landings: landings})
+				progress = append(progress, Progress{Lane: l, Opening: n, Cursor: walk.cursor, Landings: landings})
 			}
 		}
 		if len(adds) == 0 {
@@ -161,60 +161,60 @@ func (s *Store) writeSpans(ctx context.Context, lanes map[model.Lane]*spanWalk) 
 
 // spanWalk goes through the spans of a map that is being stored.
 type spanWalk struct {
-	first *model.Span // taken from next already, and not walked through yet
-	next  func() (model.Span, bool)
-	stop  func()
-	at    model.Cursor // behind what was walked through
+	peeked *model.Span // taken from next already, and not walked through yet
+	next   func() (model.Span, bool)
+	stop   func()
+	cursor model.Cursor // behind what was walked through
 }
 
-// newBackwards begins where the other lane's map tells more than is known already. It reports false when it tells nothing.
-func newBackwards(l Turned, st LaneState, found bool) (*spanWalk, bool) {
+// newInverseWalk begins where the other lane's map tells more than is known already. It reports false when it tells nothing.
+func newInverseWalk(l Turned, st LaneState, found bool) (*spanWalk, bool) {
 	if l.Forth == nil || l.Anew {
 		return nil, false
 	}
-	var have *Map
-	if _, same := merge(st.Opening.Identity, l.Identity); found && same && !st.Opening.Anew && !l.Recreated {
-		have = st.Map
+	var known *Map
+	if _, same := mergeIdentity(st.Opening.Identity, l.Identity); found && same && !st.Opening.Anew && !l.Recreated {
+		known = st.Map
 	}
-	next, stop := iter.Pull(l.Forth.backwards(l.Forth.behindKnown(have), l.At.Src))
+	next, stop := iter.Pull(l.Forth.inverseSpans(l.Forth.firstUnknownSrc(known), l.At.Src))
 	first, ok := next()
 	if !ok {
 		stop()
 		return nil, false
 	}
-	return &spanWalk{first: &first, next: next, stop: stop, at: model.Cursor{Src: first.Src, Dst: first.Dst, SrcEpoch: -1}}, true
+	return &spanWalk{peeked: &first, next: next, stop: stop, cursor: model.Cursor{Src: first.Src, Dst: first.Dst, SrcEpoch: -1}}, true
 }
 
-// more returns up to n spans as entries of a plan and of landings.
-func (b *spanWalk) more(n int) (jumps []model.Jump, landings []model.Landing) {
+// nextEntries returns up to n spans as entries of a plan and of landings.
+func (w *spanWalk) nextEntries(n int) (jumps []model.Jump, landings []model.Landing) {
 	for len(jumps) < n {
-		s, ok := b.take()
+		s, ok := w.nextSpan()
 		if !ok {
 			break
 		}
-		jumps = append(jumps, model.Jump{Count: b.at.Count, Src: s.Src})
-		landings = append(landings, model.Landing{Count: b.at.Count, Dst: s.Dst})
-		b.at.Src, b.at.Dst = end(s)
-		b.at.Count += s.N
+		jumps = append(jumps, model.Jump{Count: w.cursor.Count, Src: s.Src})
+		landings = append(landings, model.Landing{Count: w.cursor.Count, Dst: s.Dst})
+		w.cursor.Src, w.cursor.Dst = spanEnd(s)
+		w.cursor.Count += s.N
 	}
 	return jumps, landings
 }
 
-func (b *spanWalk) take() (model.Span, bool) {
-	if s := b.first; s != nil {
-		b.first = nil
+func (w *spanWalk) nextSpan() (model.Span, bool) {
+	if s := w.peeked; s != nil {
+		w.peeked = nil
 		return *s, true
 	}
-	return b.next()
+	return w.next()
 }
 
-// behindKnown returns the source offset of m from on which it tells more than have, which goes the other way: behind the last
+// firstUnknownSrc returns the source offset of m from on which it tells more than have, which goes the other way: behind the last
 // record of have, if that is the same in both, and else all of it.
-func (m *Map) behindKnown(have *Map) int64 {
-	if have == nil {
+func (m *Map) firstUnknownSrc(known *Map) int64 {
+	if known == nil {
 		return 0
 	}
-	last, ok := have.Newest(have.stop.Src - 1)
+	last, ok := known.Newest(known.end.Src - 1)
 	if !ok {
 		return 0
 	}
@@ -225,9 +225,9 @@ func (m *Map) behindKnown(have *Map) int64 {
 	return 0
 }
 
-// backwards yields the records from source offset from on, up to but not including target offset to, as seen from the target:
+// inverseSpans yields the records from source offset from on, up to but not including target offset to, as seen from the target:
 // each span's source is the map's target, and the other way round.
-func (m *Map) backwards(from, to int64) iter.Seq[model.Span] {
+func (m *Map) inverseSpans(from, to int64) iter.Seq[model.Span] {
 	return func(yield func(model.Span) bool) {
 		for s := range m.Spans() {
 			if d := from - s.Src; d > 0 {

@@ -21,7 +21,7 @@ type side struct {
 func (s *side) begin() {
 	s.procs++
 	s.p = s.log.process(string(rune('a' + s.procs)))
-	s.p.store.segment = segmentSize{30, 90} // a few entries, and a few of those
+	s.p.store.segmentSize = segmentSize{30, 90} // a few entries, and a few of those
 }
 
 // copies lets the link open the lane as a worker does, behind a marker, copy records with holes on both sides, and end. Logs

@@ -16,11 +16,11 @@ import (
 // offset map, and the link's claims, terms, seals and gaps. Its methods may be called by many goroutines at once and
 // answer from memory; before the first Barrier has returned they may not know everything yet.
 type View struct {
-	log     source
-	link    string
-	now     func() time.Time
-	others  map[string]func(statelog.Entry) error
-	stopRun context.CancelCauseFunc // of the present Run; guarded by mu
+	log      source
+	link     string
+	now      func() time.Time
+	handlers map[string]func(statelog.Entry) error
+	stopRun  context.CancelCauseFunc // of the present Run; guarded by mu
 
 	mu      sync.RWMutex // guards the fields below
 	lanes   map[model.Lane]*lane
@@ -42,7 +42,7 @@ type source interface {
 func NewView(log Log) *View { return newView(log, log.Link()) }
 
 func newView(log source, link string) *View {
-	v := &View{log: log, link: link, now: time.Now, others: map[string]func(statelog.Entry) error{}, changed: make(chan struct{})}
+	v := &View{log: log, link: link, now: time.Now, handlers: map[string]func(statelog.Entry) error{}, changed: make(chan struct{})}
 	v.resetLocked()
 	return v
 }
@@ -56,7 +56,7 @@ func (v *View) resetLocked() {
 // Handle gives entries whose key begins with kind to fn, in the order of the log and before Barrier counts them as read.
 // It is for other packages that keep state in the same topic, and has to be called before Run. An error of fn ends Run,
 // like that of any other record that cannot be read.
-func (v *View) Handle(kind string, fn func(statelog.Entry) error) { v.others[kind] = fn }
+func (v *View) Handle(kind string, fn func(statelog.Entry) error) { v.handlers[kind] = fn }
 
 // Run follows the state topic, from its start, until ctx ends. It returns why ctx ended, what ended the following, or
 // what is wrong with a record: a [*NewerFormatError] or one that wraps [ErrMalformed]. A record that cannot be read is
@@ -71,10 +71,10 @@ func (v *View) Start(ctx context.Context) (wait func() error) {
 	v.resetLocked()
 	v.stopRun = cancel
 	v.mu.Unlock()
-	followed := v.log.Start(ctx, v.apply)
+	waitForLog := v.log.Start(ctx, v.apply)
 	return func() error {
 		defer cancel(nil)
-		return followed()
+		return waitForLog()
 	}
 }
 
@@ -138,7 +138,7 @@ func (v *View) applyOne(e statelog.Entry, now time.Time) error {
 			return v.applySeal(e, r)
 		}
 	default:
-		if fn, ok := v.others[parts[0]]; ok {
+		if fn, ok := v.handlers[parts[0]]; ok {
 			return fn(e)
 		}
 		if ok, err := v.state.apply(e.Key, parts, e.Value, now); ok {
@@ -149,7 +149,7 @@ func (v *View) applyOne(e statelog.Entry, now time.Time) error {
 	return nil
 }
 
-func (v *View) applyLane(e statelog.Entry, r laneRecord) error {
+func (v *View) applyLane(e statelog.Entry, r parsedKey) error {
 	l := v.lanes[r.lane]
 	if l == nil {
 		if e.Value == nil {
@@ -165,7 +165,7 @@ func (v *View) applyLane(e statelog.Entry, r laneRecord) error {
 	return err
 }
 
-func (v *View) applySeal(e statelog.Entry, r laneRecord) error {
+func (v *View) applySeal(e statelog.Entry, r parsedKey) error {
 	var s sealValue
 	seals := v.seals[r.lane]
 	if seals == nil {
@@ -173,34 +173,34 @@ func (v *View) applySeal(e statelog.Entry, r laneRecord) error {
 		v.seals[r.lane] = seals
 	}
 	set := func() error { s.Seal.Lane = r.lane; seals[r.id] = s.Seal; return nil }
-	return take(e.Key, e.Value, &s, set, func() { delete(seals, r.id) })
+	return applyValue(e.Key, e.Value, &s, set, func() { delete(seals, r.id) })
 }
 
 // apply takes a record of the lane; a nil value means that it was removed. It reports false for a kind it does not know.
-func (l *lane) apply(key string, r laneRecord, value []byte, written time.Time) (known bool, err error) {
+func (l *lane) apply(key string, r parsedKey, value []byte, written time.Time) (known bool, err error) {
 	switch {
 	case r.kind == kindOpening && value == nil:
-		l.drop(r.id)
+		l.applyOpeningTombstone(r.id)
 	case r.kind == kindOpening:
 		o, err := decodeOpening(key, r, value)
 		if err != nil {
 			return true, err
 		}
-		if l.open(o); l.oldest == o.N && l.newest().id() == r.id {
+		if l.applyOpening(o); l.oldestOpening == o.N && l.newest().id() == r.id {
 			l.caughtUp = written
 		}
 	case (r.kind == kindPlan || r.kind == kindLand) && value == nil:
-		l.forget(r)
+		l.applySegmentTombstone(r)
 	case r.kind == kindPlan, r.kind == kindLand:
-		if err := l.segment(r.kind, r.id, r.seg, value); err != nil {
-			return true, named(key, err)
+		if err := l.applySegment(r.kind, r.id, r.seg, value); err != nil {
+			return true, errorWithKey(key, err)
 		}
 	case r.kind == kindCursor:
 		c := cursorValue{CaughtUp: millis(written)}
-		return true, take(key, value, &c, func() error { return l.cursorSound(key, r.id, c) }, func() {})
+		return true, applyValue(key, value, &c, func() error { return l.checkAndApplyCursor(key, r.id, c) }, func() {})
 	case r.kind == kindEpochs:
 		var e epochsValue
-		return true, take(key, value, &e, func() error {
+		return true, applyValue(key, value, &e, func() error {
 			if o := l.find(r.id); o != nil {
 				o.sentEpochs = e.Epochs
 			}
@@ -208,9 +208,9 @@ func (l *lane) apply(key string, r laneRecord, value []byte, written time.Time) 
 		}, func() {})
 	case r.kind == kindTrim:
 		var t trimValue
-		return true, take(key, value, &t, func() error { return l.trim(r.id, t) }, func() {})
+		return true, applyValue(key, value, &t, func() error { return l.applyTrim(r.id, t) }, func() {})
 	case r.kind == kindGap:
-		return true, l.gap(key, r, value)
+		return true, l.applyGap(key, r, value)
 	default:
 		return false, nil
 	}
@@ -219,21 +219,21 @@ func (l *lane) apply(key string, r laneRecord, value []byte, written time.Time) 
 
 // Lane returns the picture of a lane. It reports false for one that never was opened.
 func (v *View) Lane(l model.Lane) (LaneState, bool) {
-	if st, ok := v.stored(l); ok && !st.Opening.Provisional {
+	if st, ok := v.storedLane(l); ok && !st.Opening.Provisional {
 		return st, true
 	}
 	return LaneState{}, false
 }
 
-// stored is Lane, also for a provisional opening.
-func (v *View) stored(l model.Lane) (LaneState, bool) {
+// storedLane is Lane, also for a provisional opening.
+func (v *View) storedLane(l model.Lane) (LaneState, bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	s := v.lanes[l]
 	if s == nil || len(s.queue) == 0 {
 		return LaneState{}, false
 	}
-	return s.state(), true
+	return s.snapshot(), true
 }
 
 // Holds reports whether a lane's mirror may still hold records of opening n or an earlier one. It is false after a rebuild, after
@@ -242,7 +242,7 @@ func (v *View) Holds(l model.Lane, n uint64) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	s := v.lanes[l]
-	return s != nil && len(s.queue) > 0 && s.oldest <= n
+	return s != nil && len(s.queue) > 0 && s.oldestOpening <= n
 }
 
 // Lanes returns all lanes that have been opened, in order.
@@ -275,7 +275,7 @@ func (v *View) SealedLanes() []model.Lane {
 
 // Translate translates a source offset of a lane by the newest picture. It reports false for an unknown lane.
 func (v *View) Translate(l model.Lane, src int64) (Translation, bool) {
-	m := v.offsets(l)
+	m := v.mapSnapshot(l)
 	if m == nil {
 		return Translation{}, false
 	}
@@ -284,18 +284,18 @@ func (v *View) Translate(l model.Lane, src int64) (Translation, bool) {
 
 // Invert translates a target offset of a lane by the newest picture. It reports false for an unknown lane.
 func (v *View) Invert(l model.Lane, dst int64) (Translation, bool) {
-	m := v.offsets(l)
+	m := v.mapSnapshot(l)
 	if m == nil {
 		return Translation{}, false
 	}
 	return m.Invert(dst), true
 }
 
-func (v *View) offsets(l model.Lane) *Map {
+func (v *View) mapSnapshot(l model.Lane) *Map {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	if s := v.lanes[l]; s.started() {
-		return s.offsets()
+		return s.mapSnapshot()
 	}
 	return nil
 }
@@ -305,11 +305,11 @@ func (v *View) DropBefore(l model.Lane, dst int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if s := v.lanes[l]; s.started() {
-		if dst > s.dropped {
+		if dst > s.dstLogStart {
 			v.version++
 		}
-		s.m.DropBefore(dst)
-		s.dropped = max(s.dropped, dst)
+		s.offsetMap.DropBefore(dst)
+		s.dstLogStart = max(s.dstLogStart, dst)
 	}
 }
 
@@ -360,14 +360,14 @@ func (v *View) Stops() []Stop {
 func (v *View) Pauses() []model.Pause {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return v.state.held()
+	return v.state.activePauses()
 }
 
 // Seals returns a lane's seals, the newest term last; those of one term with a confirmed one last.
 func (v *View) Seals(l model.Lane) []Seal {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return sorted(v.seals[l], func(a, b Seal) int {
+	return sortedValues(v.seals[l], func(a, b Seal) int {
 		return cmp.Or(cmp.Compare(a.Term.N, b.Term.N), compareBool(a.Confirmed, b.Confirmed), a.At.Compare(b.At))
 	})
 }

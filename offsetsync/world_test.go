@@ -125,7 +125,7 @@ type worker struct {
 func (w *world) process() process {
 	w.procs++
 	p := w.log.process(fmt.Sprintf("p%d", w.procs))
-	p.store.segment = segmentSize{30, 90} // a few entries, and a few of those
+	p.store.segmentSize = segmentSize{30, 90} // a few entries, and a few of those
 	return p
 }
 
@@ -420,7 +420,7 @@ func (n naive) first() element {
 }
 
 func (w *world) dump(m *Map) string {
-	s := fmt.Sprintf("map from %v to %v:", m.start, m.stop)
+	s := fmt.Sprintf("map from %v to %v:", m.start, m.end)
 	for sp := range m.Spans() {
 		s += fmt.Sprintf(" %d→%d×%d", sp.Src, sp.Dst, sp.N)
 	}

@@ -19,12 +19,12 @@ func BenchmarkTake_NothingChanged(b *testing.B) {
 		}
 	}
 	p := checkpoint.Pass{Lanes: map[checkpoint.Key]checkpoint.Lane{}}
-	cps, syncs := &checkpoints{board: &board{}, stand: map[subject]written{}}, &offsetSyncs{board: &board{}, stand: map[checkpoint.Key]OffsetSync{}, taken: map[checkpoint.Key]progress{}}
+	cps, syncs := &checkpointSyncer{topicClient: &topicClient{}, latest: map[groupPartition]storedCheckpoint{}}, &offsetSyncer{topicClient: &topicClient{}, latest: map[checkpoint.Key]OffsetSync{}, synced: map[checkpoint.Key]progress{}}
 	for i := range 10_000 {
 		k := checkpoint.Key{Topic: fmt.Sprintf("a-topic-of-a-team.%d", i/10), Partition: int32(i % 10)}
 		p.Lanes[k] = checkpoint.Lane{DstTopic: k.Topic, Map: m.Clone(), Opening: 1}
 		newest, _ := m.Newest(1 << 40)
-		syncs.stand[k] = OffsetSync{k, newest.Src, newest.Dst}
+		syncs.latest[k] = OffsetSync{k, newest.Src, newest.Dst}
 		for g := range 5 {
 			r := checkpoint.Row{DstGroup: fmt.Sprintf("a-service-of-a-team.%d", i/2+g), Key: k, DstTopic: k.Topic, Source: 500, Translated: 450, State: checkpoint.StateSynced}
 			p.Rows = append(p.Rows, r)
@@ -32,14 +32,14 @@ func BenchmarkTake_NothingChanged(b *testing.B) {
 			if !ok {
 				b.Fatal("the row says nothing")
 			}
-			cps.stand[subject{w.Group, w.Key}] = w
+			cps.latest[groupPartition{w.Group, w.Key}] = w
 		}
 	}
 	for b.Loop() {
-		if faults, err := cps.take(b.Context(), p); faults != nil || err != nil {
+		if faults, err := cps.writePass(b.Context(), p); faults != nil || err != nil {
 			b.Fatal(err)
 		}
-		if faults, err := syncs.take(b.Context(), p); faults != nil || err != nil {
+		if faults, err := syncs.writePass(b.Context(), p); faults != nil || err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -24,8 +24,8 @@ func appendString(b []byte, s string) []byte {
 func appendInt64(b []byte, v int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(v)) }
 func appendInt32(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
 
-// fits refuses texts that the format has no room for.
-func fits(texts ...string) error {
+// checkLengths refuses texts that the format has no room for.
+func checkLengths(texts ...string) error {
 	for _, s := range texts {
 		if len(s) > maxString {
 			return fmt.Errorf("a string of %d bytes is longer than the format's limit of %d", len(s), maxString)
@@ -41,8 +41,8 @@ type parser struct {
 	err  error
 }
 
-// parse starts a parser of a key or value. Nil is refused: it is a tombstone, or a record without key.
-func parse(what string, b []byte) *parser {
+// newParser starts a parser of a key or value. Nil is refused: it is a tombstone, or a record without key.
+func newParser(what string, b []byte) *parser {
 	p := &parser{rest: b}
 	if b == nil {
 		p.fail("%s is null", what)
@@ -84,8 +84,8 @@ func (p *parser) string(what string) string {
 	return string(p.take(what, int(n)))
 }
 
-// version takes the version off and refuses all but ours: what follows another one is not known.
-func (p *parser) version() {
+// checkVersion takes the version off and refuses all but ours: what follows another one is not known.
+func (p *parser) checkVersion() {
 	if v := p.int16("version"); p.err == nil && v != version {
 		p.fail("version is %d, only %d is known", v, version)
 	}

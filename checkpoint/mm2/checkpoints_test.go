@@ -6,17 +6,17 @@ import (
 	"lockstep/checkpoint"
 )
 
-func at(up, down int64, opening uint64) written {
-	return written{Checkpoint{Group: "g", Key: orders3, Upstream: up, Downstream: down}, opening}
+func at(up, down int64, opening uint64) storedCheckpoint {
+	return storedCheckpoint{Checkpoint{Group: "g", Key: orders3, Upstream: up, Downstream: down}, opening}
 }
 
 func TestDue(t *testing.T) {
 	t.Parallel()
-	stands := func(w written) *written { return &w }
+	stands := func(w storedCheckpoint) *storedCheckpoint { return &w }
 	for _, c := range []struct {
 		name string
-		last *written
-		now  written
+		last *storedCheckpoint
+		now  storedCheckpoint
 		end  int64
 		want bool
 	}{
@@ -33,7 +33,7 @@ func TestDue(t *testing.T) {
 		{"MirrorMaker was ahead of us, the end is not known", stands(at(5, 5, 0)), at(6, 4, 2), -1, false},
 		{"MirrorMaker wrote of another log", stands(at(5, 50, 0)), at(6, 4, 2), 10, true},
 	} {
-		if got := due(c.last, c.now, c.end); got != c.want {
+		if got := shouldWrite(c.last, c.now, c.end); got != c.want {
 			t.Errorf("%s: due = %t, want %t", c.name, got, c.want)
 		}
 	}
@@ -55,7 +55,7 @@ func TestCheckpointOf_OnlyWhatHolds(t *testing.T) {
 		if ok != want[s] {
 			t.Errorf("%s: written %t, want %t", s, ok, want[s])
 		}
-		is := written{Checkpoint{"dr.g", checkpoint.Key{Topic: "A.orders", Partition: 3}, 5, 4, "m"}, 7}
+		is := storedCheckpoint{Checkpoint{"dr.g", checkpoint.Key{Topic: "A.orders", Partition: 3}, 5, 4, "m"}, 7}
 		if ok && (c != is || end != 99) {
 			t.Errorf("%s: got %+v, end %d; want %+v, end 99", s, c, end, is)
 		}

@@ -8,31 +8,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// beat keeps one heartbeats topic.
-type beat struct {
-	*board
-	names  Names
-	copied func() bool // nil: nobody else writes the topic
-	made   bool        // the topic is known to exist
+// heartbeater keeps one heartbeats topic.
+type heartbeater struct {
+	*topicClient
+	names       Names
+	copied      func() bool // nil: nobody else writes the topic
+	topicExists bool        // the topic is known to exist
 }
 
-// once makes sure of the topic, unless it is made, and writes a heartbeat.
-func (b *beat) once(ctx context.Context) error {
+// emit makes sure of the topic, unless it is made, and writes a heartbeat.
+func (b *heartbeater) emit(ctx context.Context) error {
 	if b.copied != nil && b.copied() {
 		return nil
 	}
-	if !b.made {
-		if err := b.ensure(ctx); err != nil {
+	if !b.topicExists {
+		if err := b.ensureExists(ctx); err != nil {
 			return err
 		}
 	}
-	err := b.at(ctx, time.Now())
-	b.made = err == nil
+	err := b.writeHeartbeat(ctx, time.Now())
+	b.topicExists = err == nil
 	return err
 }
 
-// at writes the heartbeat of a time.
-func (b *beat) at(ctx context.Context, now time.Time) error {
+// writeHeartbeat writes the heartbeat of a time.
+func (b *heartbeater) writeHeartbeat(ctx context.Context, now time.Time) error {
 	h := Heartbeat{Source: b.names.Source, Target: b.names.Target, Milliseconds: now.UnixMilli()}
 	key, value, err := h.Encode()
 	if err != nil {
@@ -43,12 +43,12 @@ func (b *beat) at(ctx context.Context, now time.Time) error {
 }
 
 // repeat calls once at every beat until ctx ends, and notes the result as the board's status.
-func (w *Writer) repeat(ctx context.Context, b *board, once func(context.Context) error) {
+func (w *Writer) repeat(ctx context.Context, tc *topicClient, once func(context.Context) error) {
 	tick := time.NewTicker(w.opts.Beat)
 	defer tick.Stop()
 	for {
 		if err := once(ctx); !errors.Is(err, context.Canceled) {
-			w.note(b, err)
+			w.recordStatus(tc, err)
 		}
 		select {
 		case <-tick.C:

@@ -46,7 +46,7 @@ func TestPairs(t *testing.T) {
 		{"the target was made anew", mapOf(t, 40, 0, model.Span{Src: 40, Dst: 0, N: 2}), last(pair(30, 30)), []OffsetSync{pair(-1, -1), pair(40, 0), pair(41, 1)}},
 		{"the target was made anew and is empty", mapOf(t, 40, 0), last(pair(30, 30)), []OffsetSync{pair(-1, -1)}},
 	} {
-		got := pairs(c.m, orders3, c.last)
+		got := syncsToWrite(c.m, orders3, c.last)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: %s", c.name, diff)
 		}
@@ -86,7 +86,7 @@ func TestPairs_NeverLeadBehindTheExactTranslation(t *testing.T) {
 		var stands *OffsetSync
 		for range rapid.IntRange(1, 12).Draw(t, "steps") {
 			m = evolve(t, m)
-			for _, p := range pairs(m, orders3, stands) {
+			for _, p := range syncsToWrite(m, orders3, stands) {
 				all.sync(p)
 				if len(some) == 0 || p.Upstream < some[len(some)-1].Upstream || rapid.Bool().Draw(t, "kept") {
 					some.sync(p)

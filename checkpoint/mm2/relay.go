@@ -24,24 +24,24 @@ const (
 // topic's last record, and appends to whatever the target's topic holds.
 type relay struct {
 	src    *kafka.Cluster
-	dst    *board // the model of the copies' boards
+	dst    *topicClient // the model of the copies' boards
 	copies func(topic string) (dst string, ok bool)
 
-	listed time.Time
-	topics map[string]*relayed // by the name on the source
+	listedAt time.Time
+	topics   map[string]*relayedTopic // by the name on the source
 }
 
-// relayed is one heartbeats topic and its copy.
-type relayed struct {
-	from, to *board
-	next     int64 // on the source; -1 before the first read
-	exists   bool  // the copy is known to
+// relayedTopic is one heartbeats topic and its copy.
+type relayedTopic struct {
+	src, dst  *topicClient
+	srcNext   int64 // on the source; -1 before the first read
+	dstExists bool  // the copy is known to
 }
 
-// once copies the heartbeats that are new.
-func (r *relay) once(ctx context.Context) error {
-	if time.Since(r.listed) >= listEvery {
-		if err := r.list(ctx); err != nil {
+// copyAll copies the heartbeats that are new.
+func (r *relay) copyAll(ctx context.Context) error {
+	if time.Since(r.listedAt) >= listEvery {
+		if err := r.refreshTopics(ctx); err != nil {
 			return err
 		}
 	}
@@ -52,38 +52,38 @@ func (r *relay) once(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (r *relay) list(ctx context.Context) error {
+func (r *relay) refreshTopics(ctx context.Context) error {
 	meta, err := r.src.Metadata(ctx)
 	if err != nil {
 		return fmt.Errorf("list the source's topics: %w", err)
 	}
-	topics := make(map[string]*relayed, len(r.topics))
+	topics := make(map[string]*relayedTopic, len(r.topics))
 	for name := range meta.Topics {
 		dst, ok := r.copies(name)
 		if !ok {
 			continue
 		}
 		if topics[name] = r.topics[name]; topics[name] == nil {
-			to := &board{topic: dst, cluster: r.dst.cluster, writer: r.dst.writer, log: r.dst.log.With("copy", dst)}
-			topics[name] = &relayed{from: &board{topic: name, cluster: r.src}, to: to, next: -1}
+			to := &topicClient{topic: dst, cluster: r.dst.cluster, producer: r.dst.producer, log: r.dst.log.With("copy", dst)}
+			topics[name] = &relayedTopic{src: &topicClient{topic: name, cluster: r.src}, dst: to, srcNext: -1}
 		}
 	}
-	r.topics, r.listed = topics, time.Now()
+	r.topics, r.listedAt = topics, time.Now()
 	return nil
 }
 
 // copyNew appends the new heartbeats to the copy. Other records are skipped, so an application's topic that is only named
 // like a heartbeats topic gets no copy.
-func (t *relayed) copyNew(ctx context.Context) error {
-	start, end, err := t.from.bounds(ctx)
+func (t *relayedTopic) copyNew(ctx context.Context) error {
+	start, end, err := t.src.bounds(ctx)
 	if err != nil {
 		return err
 	}
-	if t.next < 0 || t.next > end { // the second: the topic was recreated
-		t.next = max(end-1, 0)
+	if t.srcNext < 0 || t.srcNext > end { // the second: the topic was recreated
+		t.srcNext = max(end-1, 0)
 	}
 	var beats []*kgo.Record
-	next, err := t.from.readRange(ctx, max(t.next, start, end-maxBacklog), end, func(r *kgo.Record) {
+	next, err := t.src.readRange(ctx, max(t.srcNext, start, end-maxBacklog), end, func(r *kgo.Record) {
 		if _, err := DecodeHeartbeat(r.Key, r.Value); err == nil {
 			beats = append(beats, &kgo.Record{Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp})
 		}
@@ -92,18 +92,18 @@ func (t *relayed) copyNew(ctx context.Context) error {
 		err = t.write(ctx, beats)
 	}
 	if err == nil {
-		t.next = next
+		t.srcNext = next
 	}
 	return err
 }
 
-func (t *relayed) write(ctx context.Context, beats []*kgo.Record) error {
-	if !t.exists {
-		if err := t.to.ensure(ctx); err != nil {
+func (t *relayedTopic) write(ctx context.Context, beats []*kgo.Record) error {
+	if !t.dstExists {
+		if err := t.dst.ensureExists(ctx); err != nil {
 			return err
 		}
 	}
-	_, err := t.to.write(ctx, beats)
-	t.exists = err == nil
+	_, err := t.dst.write(ctx, beats)
+	t.dstExists = err == nil
 	return err
 }

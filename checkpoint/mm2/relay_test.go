@@ -90,7 +90,7 @@ func TestWriter_WritesOnlyWhatIsNotSkipped(t *testing.T) {
 		m := config.MirrorMaker{Topics: true, Policy: config.PolicyDefault, Skip: &[]string{part}, OffsetSyncsTopic: "mm2-offset-syncs.A.internal"}
 		w := New(Options{Names: NamesOf(config.Link{Source: "A", Target: "B", MirrorMaker: m}), Src: linktest.Dial(t, "A", src), Dst: linktest.Dial(t, "B", dst), Writes: m.Writes})
 		var got []string
-		for _, b := range w.boards {
+		for _, b := range w.topics {
 			got = append(got, b.cluster.Name()+" "+b.topic)
 		}
 		if diff := cmp.Diff(slices.Delete(slices.Clone(all), i, i+1), got); diff != "" {

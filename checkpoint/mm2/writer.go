@@ -46,14 +46,14 @@ type Status struct {
 
 // Writer keeps MirrorMaker 2's topics of one link. It implements checkpoint.Listener.
 type Writer struct {
-	opts   Options
-	boards []*board
-	jobs   []func(context.Context) // one for each board
-	passes []inbox                 // one for each keeper
+	opts    Options
+	topics  []*topicClient
+	jobs    []func(context.Context) // one for each board
+	inboxes []inbox                 // one for each keeper
 
-	mu       sync.Mutex        // guards status and failures
-	status   map[*board]Status // one that was not tried yet is missing
-	failures map[*board]grace.Failure
+	mu       sync.Mutex              // guards status and failures
+	status   map[*topicClient]Status // one that was not tried yet is missing
+	failures map[*topicClient]grace.Failure
 }
 
 // New prepares a writer. It asks no broker.
@@ -63,61 +63,61 @@ func New(o Options) *Writer {
 	if o.Writes == nil {
 		o.Writes = config.MirrorMaker{Topics: true}.Writes
 	}
-	w := &Writer{opts: o, status: map[*board]Status{}, failures: map[*board]grace.Failure{}}
+	w := &Writer{opts: o, status: map[*topicClient]Status{}, failures: map[*topicClient]grace.Failure{}}
 	if o.Writes(config.Checkpoints) {
-		b := w.board(o.Names.Checkpoints(), o.Dst)
-		w.addKeeper(b, &checkpoints{board: b})
+		tc := w.addTopic(o.Names.Checkpoints(), o.Dst)
+		w.addSyncer(tc, &checkpointSyncer{topicClient: tc})
 	}
 	if o.Writes(config.OffsetSyncs) {
 		on := o.Dst
 		if o.SyncsOnSource {
 			on = o.Src
 		}
-		b := w.board(o.Names.OffsetSyncs(o.SyncsOnSource), on)
-		w.addKeeper(b, &offsetSyncs{board: b})
+		tc := w.addTopic(o.Names.OffsetSyncs(o.SyncsOnSource), on)
+		w.addSyncer(tc, &offsetSyncer{topicClient: tc})
 	}
 	w.addHeartbeats(o)
 	return w
 }
 
-func (w *Writer) board(topic string, c *kafka.Cluster) *board {
-	b := &board{topic: topic, cluster: c, log: w.opts.Logger.With("topic", topic)}
-	w.boards = append(w.boards, b)
-	return b
+func (w *Writer) addTopic(topic string, c *kafka.Cluster) *topicClient {
+	tc := &topicClient{topic: topic, cluster: c, log: w.opts.Logger.With("topic", topic)}
+	w.topics = append(w.topics, tc)
+	return tc
 }
 
-func (w *Writer) addKeeper(b *board, k keeper) {
+func (w *Writer) addSyncer(tc *topicClient, s syncer) {
 	in := newInbox()
-	w.passes = append(w.passes, in)
-	w.jobs = append(w.jobs, func(ctx context.Context) { w.keep(ctx, k, b, in) })
+	w.inboxes = append(w.inboxes, in)
+	w.jobs = append(w.jobs, func(ctx context.Context) { w.runSyncer(ctx, s, tc, in) })
 }
 
 func (w *Writer) addHeartbeats(o Options) {
-	add := func(b *board, once func(context.Context) error) {
-		w.jobs = append(w.jobs, func(ctx context.Context) { w.repeat(ctx, b, once) })
+	add := func(tc *topicClient, once func(context.Context) error) {
+		w.jobs = append(w.jobs, func(ctx context.Context) { w.repeat(ctx, tc, once) })
 	}
 	if o.Writes(config.Heartbeats) {
-		b := w.board(o.Names.Heartbeats(), o.Dst)
-		add(b, (&beat{board: b, names: o.Names}).once)
+		tc := w.addTopic(o.Names.Heartbeats(), o.Dst)
+		add(tc, (&heartbeater{topicClient: tc, names: o.Names}).emit)
 	}
 	if o.Writes(config.SourceHeartbeats) { // MirrorMaker 2 writes these even if the opposite flow is not enabled
-		b := w.board(o.Names.Heartbeats(), o.Src)
-		add(b, (&beat{board: b, names: Names{Source: o.Names.Target, Target: o.Names.Source}}).once)
+		tc := w.addTopic(o.Names.Heartbeats(), o.Src)
+		add(tc, (&heartbeater{topicClient: tc, names: Names{Source: o.Names.Target, Target: o.Names.Source}}).emit)
 	}
 	if !o.Writes(config.HeartbeatCopies) {
 		return
 	}
-	if b := w.board(o.Names.RemoteHeartbeats(), o.Dst); o.Copies != nil {
-		add(b, (&relay{src: o.Src, dst: b, copies: o.Copies}).once)
+	if tc := w.addTopic(o.Names.RemoteHeartbeats(), o.Dst); o.Copies != nil {
+		add(tc, (&relay{src: o.Src, dst: tc, copies: o.Copies}).copyAll)
 	} else {
-		add(b, (&beat{board: b, names: o.Names, copied: o.HeartbeatsCopied}).once)
+		add(tc, (&heartbeater{topicClient: tc, names: o.Names, copied: o.HeartbeatsCopied}).emit)
 	}
 }
 
 // Passed implements checkpoint.Listener: it hands the pass over and returns. A pass that nobody has looked at yet gives way
 // to the newer one.
 func (w *Writer) Passed(p checkpoint.Pass) {
-	for _, in := range w.passes {
+	for _, in := range w.inboxes {
 		in.put(p)
 	}
 }
@@ -126,10 +126,10 @@ func (w *Writer) Passed(p checkpoint.Pass) {
 func (w *Writer) Status() []Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out := make([]Status, len(w.boards))
-	for i, b := range w.boards {
-		out[i] = w.status[b]
-		out[i].Topic = b.topic
+	out := make([]Status, len(w.topics))
+	for i, tc := range w.topics {
+		out[i] = w.status[tc]
+		out[i].Topic = tc.topic
 	}
 	return out
 }
@@ -137,15 +137,15 @@ func (w *Writer) Status() []Status {
 // Run keeps the topics until ctx ends; what fails is repeated. It fails only when it cannot make a client.
 func (w *Writer) Run(ctx context.Context) error {
 	for _, c := range []*kafka.Cluster{w.opts.Dst, w.opts.Src} {
-		if !slices.ContainsFunc(w.boards, func(b *board) bool { return b.cluster == c }) {
+		if !slices.ContainsFunc(w.topics, func(tc *topicClient) bool { return tc.cluster == c }) {
 			continue
 		}
-		cl, err := newWriter(c)
+		cl, err := newProducer(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		w.use(cl, c)
+		w.setProducer(cl, c)
 	}
 	var wg sync.WaitGroup
 	for _, job := range w.jobs {
@@ -155,86 +155,86 @@ func (w *Writer) Run(ctx context.Context) error {
 	return nil
 }
 
-// use gives the client to all boards of its cluster.
-func (w *Writer) use(cl *kgo.Client, c *kafka.Cluster) {
-	for _, b := range w.boards {
-		if b.cluster == c {
-			b.writer = cl
+// setProducer gives the client to all boards of its cluster.
+func (w *Writer) setProducer(cl *kgo.Client, c *kafka.Cluster) {
+	for _, tc := range w.topics {
+		if tc.cluster == c {
+			tc.producer = cl
 		}
 	}
 }
 
-// keeper is a topic that follows the passes.
-type keeper interface {
-	ensure(context.Context) error
+// syncer is a topic that follows the passes.
+type syncer interface {
+	ensureExists(context.Context) error
 	load(context.Context) error // what stands in the topic; nothing is taken before
-	// take writes what is new. faults are about what MirrorMaker's formats cannot hold; err is that the topic may not be as
+	// writePass writes what is new. faults are about what MirrorMaker's formats cannot hold; err is that the topic may not be as
 	// it was loaded.
-	take(context.Context, checkpoint.Pass) (faults, err error)
+	writePass(context.Context, checkpoint.Pass) (faults, err error)
 }
 
-// keep loads what stands in a topic and then lets it follow the newest pass. After a failure it begins anew: somebody may
+// runSyncer loads what stands in a topic and then lets it follow the newest pass. After a failure it begins anew: somebody may
 // have deleted the topic.
-func (w *Writer) keep(ctx context.Context, k keeper, b *board, in inbox) {
+func (w *Writer) runSyncer(ctx context.Context, s syncer, tc *topicClient, in inbox) {
 	var pass *checkpoint.Pass
 	loaded := false
 	for ctx.Err() == nil {
-		faults, err := w.turn(ctx, k, loaded, pass)
+		encodeErr, err := w.syncOnce(ctx, s, loaded, pass)
 		loaded = err == nil
-		var again <-chan time.Time
+		var retry <-chan time.Time
 		if err != nil {
-			again = time.After(retryEvery)
+			retry = time.After(retryEvery)
 		} else {
 			pass = nil
 		}
 		if ctx.Err() == nil {
-			w.note(b, errors.Join(faults, err))
+			w.recordStatus(tc, errors.Join(encodeErr, err))
 		}
 		select {
 		case p := <-in:
 			pass = &p
-		case <-again:
+		case <-retry:
 		case <-ctx.Done():
 		}
 	}
 }
 
-func (w *Writer) turn(ctx context.Context, k keeper, loaded bool, pass *checkpoint.Pass) (faults, err error) {
+func (w *Writer) syncOnce(ctx context.Context, s syncer, loaded bool, pass *checkpoint.Pass) (encodeErr, err error) {
 	if !loaded {
-		if err := k.ensure(ctx); err != nil {
+		if err := s.ensureExists(ctx); err != nil {
 			return nil, err
 		}
-		if err := k.load(ctx); err != nil {
+		if err := s.load(ctx); err != nil {
 			return nil, err
 		}
 	}
 	if pass == nil {
 		return nil, nil
 	}
-	return k.take(ctx, *pass)
+	return s.writePass(ctx, *pass)
 }
 
-// note remembers what became of a topic, and logs when that changes.
-func (w *Writer) note(b *board, err error) {
+// recordStatus remembers what became of a topic, and logs when that changes.
+func (w *Writer) recordStatus(tc *topicClient, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	was := w.status[b]
-	now := Status{Topic: b.topic, Err: err, Since: was.Since}
+	prev := w.status[tc]
+	next := Status{Topic: tc.topic, Err: err, Since: prev.Since}
 	switch {
 	case err == nil:
-		now.Since = time.Time{}
-	case was.Err == nil:
-		now.Since = time.Now()
+		next.Since = time.Time{}
+	case prev.Err == nil:
+		next.Since = time.Now()
 	}
-	w.status[b] = now
-	failure := w.failures[b]
+	w.status[tc] = next
+	failure := w.failures[tc]
 	switch _, reason := kafka.Classify(err); {
 	case err != nil && failure.Failed(time.Now(), string(reason), kafka.Transient(err)):
-		b.log.Warn("topic for readers of MirrorMaker 2 is not in sync", "error", err)
+		tc.log.Warn("topic for readers of MirrorMaker 2 is not in sync", "error", err)
 	case err == nil && failure.Ended(time.Now()) > 0:
-		b.log.Info("topic for readers of MirrorMaker 2 is in sync again")
+		tc.log.Info("topic for readers of MirrorMaker 2 is in sync again")
 	}
-	w.failures[b] = failure
+	w.failures[tc] = failure
 }
 
 // inbox holds the newest pass until somebody takes it.

@@ -453,7 +453,7 @@ func awaitInSync(t *testing.T, w *Writer) {
 		tried := len(w.status)
 		w.mu.Unlock()
 		bad := slices.ContainsFunc(w.Status(), func(s Status) bool { return s.Err != nil })
-		return tried == len(w.boards) && !bad, fmt.Sprintf("%d of %d tried: %+v", tried, len(w.boards), w.Status())
+		return tried == len(w.topics) && !bad, fmt.Sprintf("%d of %d tried: %+v", tried, len(w.topics), w.Status())
 	})
 }
 
@@ -462,7 +462,7 @@ func awaitIdle(t *testing.T, w *Writer) {
 	t.Helper()
 	awaitInSync(t, w)
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		return len(w.passes[0]) == 0 && len(w.passes[1]) == 0, "a pass waits"
+		return len(w.inboxes[0]) == 0 && len(w.inboxes[1]) == 0, "a pass waits"
 	})
 }
 

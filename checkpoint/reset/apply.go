@@ -32,11 +32,11 @@ const commitsAtOnce = 16
 // what was written. The returned moves say how each ended.
 func Apply(ctx context.Context, o Offsets, cluster string, moves []Move, keep func([]Move) error) ([]Move, Counts, error) {
 	out := append([]Move(nil), moves...)
-	look(ctx, o, cluster, out)
-	together(out)
+	refuseChanged(ctx, o, cluster, out)
+	refuseWholeGroups(out)
 	todo := make([]Move, 0, len(out))
 	for _, m := range out {
-		if m.open() {
+		if m.viable() {
 			todo = append(todo, m)
 		}
 	}
@@ -46,19 +46,19 @@ func Apply(ctx context.Context, o Offsets, cluster string, moves []Move, keep fu
 	if err := keep(todo); err != nil {
 		return nil, Counts{}, fmt.Errorf("store the old offsets: %w", err)
 	}
-	write(ctx, o, out)
+	writeMoves(ctx, o, out)
 	return out, verify(ctx, o, out), nil
 }
 
-// open says that a move is still to be done.
-func (m Move) open() bool { return m.Refused == "" && m.Error == "" }
+// viable says that a move is still to be done.
+func (m Move) viable() bool { return m.Refused == "" && m.Error == "" }
 
-// look leaves out what is not as it was planned.
-func look(ctx context.Context, o Offsets, cluster string, moves []Move) {
-	now := Input{Cluster: cluster, Groups: o.Reread(ctx, groupsOf(moves))}
+// refuseChanged leaves out what is not as it was planned.
+func refuseChanged(ctx context.Context, o Offsets, cluster string, moves []Move) {
+	now := Input{Cluster: cluster, Groups: o.Reread(ctx, viableGroups(moves))}
 	for i := range moves {
 		m := &moves[i]
-		if !m.open() {
+		if !m.viable() {
 			continue
 		}
 		m.Refused = now.refusal(m.Group)
@@ -68,23 +68,23 @@ func look(ctx context.Context, o Offsets, cluster string, moves []Move) {
 		g := now.Groups.Groups[m.Group]
 		if err := g.Unstable[m.Key]; err != nil {
 			m.Refused = fmt.Sprintf("an open transaction is about to change the offset: %v", err)
-		} else if is := offsetIn(g, m.Key); is != m.Old {
-			m.Refused = fmt.Sprintf("the committed offset changed to %s since the plan was made: %s", offsetText(is), memberlessCommits)
+		} else if current := committedOffset(g, m.Key); current != m.Old {
+			m.Refused = fmt.Sprintf("the committed offset changed to %s since the plan was made: %s", offsetText(current), memberlessCommits)
 		}
 	}
 }
 
-func groupsOf(moves []Move) []string {
+func viableGroups(moves []Move) []string {
 	names := make(map[string]bool)
 	for _, m := range moves {
-		if m.open() {
+		if m.viable() {
 			names[m.Group] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(names))
 }
 
-func offsetIn(g checkpoint.Group, k checkpoint.Key) int64 {
+func committedOffset(g checkpoint.Group, k checkpoint.Key) int64 {
 	if c, ok := g.Offsets[k]; ok {
 		return c.Offset
 	}
@@ -98,22 +98,22 @@ func offsetText(off int64) string {
 	return fmt.Sprint(off)
 }
 
-// write writes the open moves, group by group. What failed has its Error.
-func write(ctx context.Context, o Offsets, moves []Move) {
+// writeMoves writes the open moves, group by group. What failed has its Error.
+func writeMoves(ctx context.Context, o Offsets, moves []Move) {
 	byGroup := make(map[string][]*Move)
 	for i := range moves {
-		if moves[i].open() {
+		if moves[i].viable() {
 			byGroup[moves[i].Group] = append(byGroup[moves[i].Group], &moves[i])
 		}
 	}
 	groups := slices.Collect(maps.Keys(byGroup))
 	parallel.For(len(groups), commitsAtOnce, func(i int) {
-		commit(ctx, o, groups[i], byGroup[groups[i]])
-		remove(ctx, o, groups[i], byGroup[groups[i]])
+		commitOffsets(ctx, o, groups[i], byGroup[groups[i]])
+		deleteOffsets(ctx, o, groups[i], byGroup[groups[i]])
 	})
 }
 
-func commit(ctx context.Context, o Offsets, group string, ms []*Move) {
+func commitOffsets(ctx context.Context, o Offsets, group string, ms []*Move) {
 	offsets := make(map[checkpoint.Key]checkpoint.Committed)
 	for _, m := range ms {
 		if m.New >= 0 {
@@ -138,7 +138,7 @@ func commit(ctx context.Context, o Offsets, group string, ms []*Move) {
 	}
 }
 
-func remove(ctx context.Context, o Offsets, group string, ms []*Move) {
+func deleteOffsets(ctx context.Context, o Offsets, group string, ms []*Move) {
 	var keys []checkpoint.Key
 	for _, m := range ms {
 		if m.New < 0 && m.Old >= 0 {
@@ -159,22 +159,22 @@ func remove(ctx context.Context, o Offsets, group string, ms []*Move) {
 
 // verify reads back what was written: an acknowledgement is no proof for somebody who goes by it in a failover.
 func verify(ctx context.Context, o Offsets, moves []Move) (c Counts) {
-	p := o.Reread(ctx, groupsOf(moves))
+	observed := o.Reread(ctx, viableGroups(moves))
 	for i := range moves {
 		m := &moves[i]
-		if !m.open() {
+		if !m.viable() {
 			continue
 		}
 		c.Written++
-		g, ok := p.Groups[m.Group]
-		is := offsetIn(g, m.Key)
+		g, ok := observed.Groups[m.Group]
+		current := committedOffset(g, m.Key)
 		switch {
-		case p.Failed[m.Group] != nil:
-			m.Error = fmt.Sprintf("written, but not read back: %v", p.Failed[m.Group])
-		case !ok && p.Partial != nil:
-			m.Error = fmt.Sprintf("written, but not read back: %v", p.Partial)
-		case is != m.New:
-			m.Error = fmt.Sprintf("written, but read back as %s; probably %s", offsetText(is), memberlessCommits)
+		case observed.Failed[m.Group] != nil:
+			m.Error = fmt.Sprintf("written, but not read back: %v", observed.Failed[m.Group])
+		case !ok && observed.Partial != nil:
+			m.Error = fmt.Sprintf("written, but not read back: %v", observed.Partial)
+		case current != m.New:
+			m.Error = fmt.Sprintf("written, but read back as %s; probably %s", offsetText(current), memberlessCommits)
 		default:
 			m.Done = true
 			c.Verified++

@@ -82,7 +82,9 @@ func (s *store) Delete(_ context.Context, name string, keys []checkpoint.Key) er
 	return nil
 }
 
-func (s *store) at(name string, p int32) int64 { return offsetIn(s.groups[name], key("orders", p)) }
+func (s *store) at(name string, p int32) int64 {
+	return committedOffset(s.groups[name], key("orders", p))
+}
 
 // moves are of group g in orders/0 and 1 from where it stands, and of a new group h.
 func moves() []Move {

@@ -23,7 +23,7 @@ const (
 // had a group the question itself makes the first one.
 func (c Cluster) Reread(ctx context.Context, groups []string) (p checkpoint.Picture) {
 	for try := range rereads {
-		if p = checkpoint.Reread(ctx, c.C, groups); !onTheirWay(p) {
+		if p = checkpoint.Reread(ctx, c.C, groups); !coordinatorPending(p) {
 			break
 		}
 		if try == 0 {
@@ -36,7 +36,7 @@ func (c Cluster) Reread(ctx context.Context, groups []string) (p checkpoint.Pict
 	return p
 }
 
-func onTheirWay(p checkpoint.Picture) bool {
+func coordinatorPending(p checkpoint.Picture) bool {
 	for _, err := range p.Failed {
 		if checkpoint.IsMoving(err) {
 			return true

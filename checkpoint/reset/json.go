@@ -48,7 +48,7 @@ func WriteJSON(w io.Writer, ps []Position) error { return Export(w, Origin{}, ps
 func Export(w io.Writer, origin Origin, ps []Position) error {
 	f := jsonFile{Schema: jsonSchema, Origin: origin, Positions: make([]jsonPosition, len(ps))}
 	for i, p := range ps {
-		f.Positions[i] = jsonPosition{p.Group, p.Topic, p.Partition, p.Offset, text(p.Metadata)}
+		f.Positions[i] = jsonPosition{p.Group, p.Topic, p.Partition, p.Offset, stringOrEmpty(p.Metadata)}
 	}
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
@@ -65,18 +65,18 @@ type jsonReader struct {
 	line, counted int // the line of text[counted]
 }
 
-// json reads an export that starts in the given line.
-func (p *parser) json(text string, first int) error {
+// parseJSON reads an export that starts in the given line.
+func (p *parser) parseJSON(text string, first int) error {
 	text = plainBlanksInJSON(text)
 	r := &jsonReader{parser: p, dec: json.NewDecoder(strings.NewReader(text)), text: text, line: first}
 	r.dec.DisallowUnknownFields()
-	err := r.document()
+	err := r.readDocument()
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return at(first-1+input.LineAt(text, len(strings.TrimSpace(text))), "the JSON ends early: the file is cut off")
+		return lineErrorf(first-1+input.LineAt(text, len(strings.TrimSpace(text))), "the JSON ends early: the file is cut off")
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		errors.As(json.Unmarshal([]byte(text), &struct{}{}), &syntax) // a decoder that reads tokens miscounts the offset
-		return at(first-1+input.LineAt(text, max(0, int(syntax.Offset)-1)), "%w", syntax)
+		return lineErrorf(first-1+input.LineAt(text, max(0, int(syntax.Offset)-1)), "%w", syntax)
 	}
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (p *parser) json(text string, first int) error {
 	n := r.lineAt(end)
 	for line := range strings.Lines(text[end:]) {
 		if trimmed := input.Trim(line); !isFiller(trimmed) && !promptOrNotice.MatchString(trimmed) {
-			return at(n, "something follows the JSON value")
+			return lineErrorf(n, "something follows the JSON value")
 		}
 		n++
 	}
@@ -99,7 +99,7 @@ func (r *jsonReader) lineAt(index int) int {
 	return r.line
 }
 
-func (r *jsonReader) document() error {
+func (r *jsonReader) readDocument() error {
 	if _, err := r.dec.Token(); err != nil { // the opening brace
 		return err
 	}
@@ -115,22 +115,22 @@ func (r *jsonReader) document() error {
 		case "schema":
 			want = fmt.Sprintf("the number %d, without quotes or a decimal point", jsonSchema)
 			if err = r.dec.Decode(&schema); err == nil && schema != jsonSchema {
-				return at(line, "%w", errOtherJSON)
+				return lineErrorf(line, "%w", errOtherJSON)
 			}
 		case "cluster":
 			err = r.dec.Decode(&r.file.Origin.Cluster)
 		case "cluster_id":
 			err = r.dec.Decode(&r.file.Origin.ClusterID)
 		case "positions":
-			hasOffsets, err = true, r.positions()
+			hasOffsets, err = true, r.readPositions()
 		default: // a snapshot has more
 			err = r.dec.Decode(&ignored{})
 		}
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 			if wrong.Value == "object" || wrong.Value == "array" {
-				return at(line, "%w", errOtherJSON)
+				return lineErrorf(line, "%w", errOtherJSON)
 			}
-			return at(line, "%q must be %s", name, want)
+			return lineErrorf(line, "%q must be %s", name, want)
 		}
 		if err != nil {
 			return err
@@ -151,7 +151,7 @@ type ignored struct{}
 // UnmarshalJSON implements json.Unmarshaler.
 func (*ignored) UnmarshalJSON([]byte) error { return nil }
 
-func (r *jsonReader) positions() error {
+func (r *jsonReader) readPositions() error {
 	open, err := r.dec.Token()
 	if err != nil {
 		return err
@@ -162,21 +162,21 @@ func (r *jsonReader) positions() error {
 	for i := 0; r.dec.More(); i++ {
 		start := int(r.dec.InputOffset())
 		line := r.lineAt(len(r.text) - len(strings.TrimLeft(r.text[start:], ", \t\n")))
-		p, err := r.position()
+		p, err := r.readPosition()
 		if err == nil {
 			p.Line = line
 			err = r.add(p)
 		}
 		if err != nil {
-			return at(line, "positions[%d]: %w", i, err)
+			return lineErrorf(line, "positions[%d]: %w", i, err)
 		}
 	}
 	_, err = r.dec.Token()
 	return err
 }
 
-// position reads one offset. What is left out is an error, not 0: offset 0 is the whole topic again.
-func (r *jsonReader) position() (Position, error) {
+// readPosition reads one offset. What is left out is an error, not 0: offset 0 is the whole topic again.
+func (r *jsonReader) readPosition() (Position, error) {
 	var p struct {
 		Group     *string `json:"group"`
 		Topic     string  `json:"topic"`

@@ -30,7 +30,7 @@ type Kept struct {
 	// change was not made.
 	Whole bool
 
-	stored []int // the parts that stand in the log
+	storedParts []int // the parts that stand in the log
 }
 
 // KeptPosition is one position before and after a change. Offsets are -1 where there was none.
@@ -109,7 +109,7 @@ func Keep(ctx context.Context, log writer, k Kept, before []Kept) error {
 	}
 	var old []statelog.Entry
 	for _, o := range before[:max(0, len(before)+1-KeepNewest)] {
-		for _, part := range o.stored {
+		for _, part := range o.storedParts {
 			old = append(old, statelog.Entry{Partition: partitionOf(o.ID), Key: keptKey(o.ID, part)})
 		}
 	}
@@ -119,8 +119,8 @@ func Keep(ctx context.Context, log writer, k Kept, before []Kept) error {
 	return log.Put(ctx, old...)
 }
 
-// split cuts positions into those of one entry each.
-func split(ps []KeptPosition) (out [][]KeptPosition) {
+// splitIntoParts cuts positions into those of one entry each.
+func splitIntoParts(ps []KeptPosition) (out [][]KeptPosition) {
 	from, size := 0, 0
 	for i, p := range ps {
 		n := 100 + 6*(len(p.Group)+len(p.Topic)+len(p.Metadata)) // JSON writes some characters as six
@@ -133,7 +133,7 @@ func split(ps []KeptPosition) (out [][]KeptPosition) {
 
 func (k Kept) entries() ([]statelog.Entry, error) {
 	var out []statelog.Entry
-	parts := split(k.Positions)
+	parts := splitIntoParts(k.Positions)
 	for part, ps := range parts {
 		v := keptValue{V: keptFormat, At: k.At.UTC(), By: k.By, Reason: k.Reason, Does: k.Does, Cluster: k.Cluster, Parts: len(parts)}
 		for _, p := range ps {
@@ -159,7 +159,7 @@ func ReadKept(ctx context.Context, log follower) ([]Kept, error) {
 	r := keptReader{values: make(map[string]map[int]keptValue)}
 	ended, read := make(chan error, 1), make(chan error, 1)
 	var wg sync.WaitGroup
-	wg.Go(func() { ended <- log.Follow(following, r.take) })
+	wg.Go(func() { ended <- log.Follow(following, r.apply) })
 	wg.Go(func() { read <- log.Barrier(following) })
 	var err error
 	select {
@@ -180,7 +180,7 @@ type keptReader struct {
 	err    error
 }
 
-func (r *keptReader) take(entries []statelog.Entry) {
+func (r *keptReader) apply(entries []statelog.Entry) {
 	for _, e := range entries {
 		parts, ok := statelog.SplitKey(e.Key)
 		if !ok || len(parts) != 3 || parts[0] != kindUndo {
@@ -223,7 +223,7 @@ func (r *keptReader) all() []Kept {
 				k.Whole = false
 				continue
 			}
-			k.stored = append(k.stored, part)
+			k.storedParts = append(k.storedParts, part)
 			k.At = v.At
 			k.By = v.By
 			k.Reason = v.Reason

@@ -66,7 +66,7 @@ func large(n, positions int) Kept {
 func readAll(t *testing.T, l *memoryLog) []Kept {
 	t.Helper()
 	r := keptReader{values: map[string]map[int]keptValue{}}
-	r.take(l.entries)
+	r.apply(l.entries)
 	if r.err != nil {
 		t.Fatal(r.err)
 	}
@@ -109,7 +109,7 @@ func TestKeep_NewestTwenty(t *testing.T) {
 			live++
 		}
 	}
-	if want := KeepNewest * len(split(large(0, 12).Positions)); live != want {
+	if want := KeepNewest * len(splitIntoParts(large(0, 12).Positions)); live != want {
 		t.Errorf("%d entries are left, want %d", live, want)
 	}
 }
@@ -122,7 +122,7 @@ func TestKeep_CutShort(t *testing.T) {
 		if err := Keep(t.Context(), l, large(1, 33), nil); err == nil {
 			t.Fatal("no error")
 		}
-		if n := len(split(large(1, 33).Positions)); n < 3 {
+		if n := len(splitIntoParts(large(1, 33).Positions)); n < 3 {
 			t.Fatalf("%d entries", n)
 		}
 		for _, k := range readAll(t, l) {
@@ -170,7 +170,7 @@ func TestKept_GoldenFormat(t *testing.T) {
 	}
 	name, value, _ := strings.Cut(string(want), "\n")
 	r := keptReader{values: map[string]map[int]keptValue{}}
-	r.take([]statelog.Entry{{Key: name, Value: []byte(strings.TrimSpace(value))}})
+	r.apply([]statelog.Entry{{Key: name, Value: []byte(strings.TrimSpace(value))}})
 	if d := cmp.Diff([]Kept{k}, r.all(), cmpopts.IgnoreUnexported(Kept{})); r.err != nil || d != "" {
 		t.Errorf("%v %s", r.err, d)
 	}
@@ -181,7 +181,7 @@ func TestKept_WhatItCannotReadIsAnError(t *testing.T) {
 	for value, says := range map[string]string{`{"v":2,"parts":1}`: "newer lockstep", `{}`: "not what lockstep writes", `x`: "not what lockstep writes"} {
 		l := &memoryLog{entries: []statelog.Entry{{Key: "undo/a/0", Value: []byte(value)}}}
 		r := keptReader{values: map[string]map[int]keptValue{}}
-		r.take(l.entries)
+		r.apply(l.entries)
 		if r.err == nil || !strings.Contains(r.err.Error(), says) {
 			t.Errorf("%s: %v, want %q", value, r.err, says)
 		}
@@ -201,7 +201,7 @@ func FuzzKept(f *testing.F) {
 	f.Add("undo/a%2Fb/1", []byte(`{"v":9}`))
 	f.Fuzz(func(t *testing.T, name string, value []byte) {
 		r := keptReader{values: map[string]map[int]keptValue{}}
-		r.take([]statelog.Entry{{Key: name, Value: value}})
+		r.apply([]statelog.Entry{{Key: name, Value: value}})
 		for _, k := range r.all() {
 			if k.Targets(); k.ID == "" && !strings.Contains(name, "//") {
 				t.Errorf("%q", name)

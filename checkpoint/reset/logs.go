@@ -73,7 +73,7 @@ func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.T
 	wg.Go(func() { end = c.ListOffsets(ctx, parts, kafka.AtEnd, false) })
 	wg.Go(func() { stable = c.ListOffsets(ctx, parts, kafka.AtEnd, true) })
 	if !t.IsZero() {
-		wg.Go(func() { byTime = c.ListOffsets(ctx, parts, millis(t), false) })
+		wg.Go(func() { byTime = c.ListOffsets(ctx, parts, ceilMillis(t), false) })
 	}
 	wg.Wait()
 	for i, p := range parts {
@@ -90,8 +90,8 @@ func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.T
 	return out
 }
 
-// millis returns the first millisecond at or after a time. Before 1970 it is 0: negative numbers mean other things to a
+// ceilMillis returns the first millisecond at or after a time. Before 1970 it is 0: negative numbers mean other things to a
 // broker, and there all records are behind it.
-func millis(t time.Time) int64 {
+func ceilMillis(t time.Time) int64 {
 	return max(0, t.Add(time.Millisecond-1).UnixMilli())
 }

@@ -48,14 +48,14 @@ func Watchable(moves []Move) []Move {
 // Watch reads the offsets that moves wrote until ctx ends, and returns an error as soon as one is overwritten while its group has
 // no members. A broker does not list clients that commit without joining the group, so their next commit is the only sign of them.
 func Watch(ctx context.Context, o Offsets, moves []Move) error {
-	groups := groupsOf(moves)
+	groups := viableGroups(moves)
 	for pause.For(ctx, watchEvery) {
 		now := o.Reread(ctx, groups)
 		for _, m := range moves {
 			g := now.Groups[m.Group]
-			if is := offsetIn(g, m.Key); g.Idle() && is >= 0 && is != m.New {
+			if current := committedOffset(g, m.Key); g.Idle() && current >= 0 && current != m.New {
 				return fmt.Errorf("%s of group %q was overwritten with %d: %s. Stop that client, then repeat the command",
-					m.Key, m.Group, is, memberlessCommits)
+					m.Key, m.Group, current, memberlessCommits)
 			}
 		}
 	}

@@ -50,7 +50,7 @@ func ParseFile(text []byte, group string) (File, error) {
 	p := &parser{group: group, needsGroup: true}
 	f, err := p.parse(text)
 	if err == nil {
-		err = p.settleEmptyGroups(&f)
+		err = p.resolveEmptyGroups(&f)
 	}
 	if err != nil {
 		return File{}, err
@@ -65,9 +65,9 @@ func ParseFile(text []byte, group string) (File, error) {
 	return f, err
 }
 
-// settleEmptyGroups decides what empty cells in the group column mean. Old exports, which have no header, write the group
+// resolveEmptyGroups decides what empty cells in the group column mean. Old exports, which have no header, write the group
 // without a name that way.
-func (p *parser) settleEmptyGroups(f *File) error {
+func (p *parser) resolveEmptyGroups(f *File) error {
 	switch all := p.emptyGroups == len(f.Positions); {
 	case p.emptyGroups == 0:
 	case all && p.group != "":
@@ -75,7 +75,7 @@ func (p *parser) settleEmptyGroups(f *File) error {
 			f.Positions[i].Group = p.group
 		}
 	case all && p.table.hasHeader:
-		return at(p.firstEmpty, `the group column is empty: fill it in, or name the group with --group; "" is the group without a name`)
+		return lineErrorf(p.firstEmpty, `the group column is empty: fill it in, or name the group with --group; "" is the group without a name`)
 	case all:
 		f.Warnings = append(f.Warnings, fmt.Sprintf("line %d has an empty group, which is read as the group without a name; --group names another", p.firstEmpty))
 	default:
@@ -96,11 +96,11 @@ func distinct(ps []Position) ([]Position, error) {
 		if !ok {
 			seen[groupKey{p.Group, p.Key}] = len(out)
 			out = append(out, p)
-		} else if was := out[i]; was.Offset != p.Offset || text(was.Metadata) != text(p.Metadata) {
+		} else if was := out[i]; was.Offset != p.Offset || stringOrEmpty(was.Metadata) != stringOrEmpty(p.Metadata) {
 			if p.Group == "" {
-				return nil, at(p.Line, "the group is empty here and in line %d, and both lines have %s: fill in the groups", was.Line, p.Key)
+				return nil, lineErrorf(p.Line, "the group is empty here and in line %d, and both lines have %s: fill in the groups", was.Line, p.Key)
 			}
-			return nil, at(p.Line, "%s of group %q is there twice, at %d and at %d (line %d)", p.Key, p.Group, p.Offset, was.Offset, was.Line)
+			return nil, lineErrorf(p.Line, "%s of group %q is there twice, at %d and at %d (line %d)", p.Key, p.Group, p.Offset, was.Offset, was.Line)
 		}
 	}
 	return out, nil
@@ -127,7 +127,7 @@ func (p *parser) parse(data []byte) (File, error) {
 		return File{}, err
 	}
 	p.file.LogEnds, p.names = map[checkpoint.Key]int64{}, map[string]string{}
-	if err := p.lines(text); err != nil {
+	if err := p.parseLines(text); err != nil {
 		return File{}, err
 	}
 	if len(p.file.Positions) == 0 {
@@ -136,18 +136,18 @@ func (p *parser) parse(data []byte) (File, error) {
 	return p.file, nil
 }
 
-func (p *parser) lines(text string) error {
+func (p *parser) parseLines(text string) error {
 	n, start := 0, 0
 	for line := range strings.Lines(text) {
 		if n++; n > maxLines {
 			return fmt.Errorf("it has more than the limit of %d lines: split it", maxLines)
 		}
 		if p.table == nil && startsJSON(line) {
-			return p.json(text[start:], n)
+			return p.parseJSON(text[start:], n)
 		}
 		start += len(line)
-		if err := p.line(n, line); err != nil {
-			return at(n, "%w", err)
+		if err := p.parseLine(n, line); err != nil {
+			return lineErrorf(n, "%w", err)
 		}
 	}
 	return nil
@@ -160,8 +160,8 @@ func startsJSON(line string) bool {
 	return len(line) > maxLine || tableOfRow(line) == nil
 }
 
-// line reads one line, which still has its line end if it had one.
-func (p *parser) line(n int, raw string) error {
+// parseLine reads one line, which still has its line end if it had one.
+func (p *parser) parseLine(n int, raw string) error {
 	if len(raw) > maxLine {
 		return fmt.Errorf("it is longer than the limit of %d KiB", maxLine>>10)
 	}
@@ -183,7 +183,7 @@ func (p *parser) line(n int, raw string) error {
 	var rowErr error
 	if p.table != nil {
 		var r row
-		if r, rowErr = p.table.row(line, complete); rowErr == nil {
+		if r, rowErr = p.table.parseRow(line, complete); rowErr == nil {
 			return p.addRow(r, n)
 		}
 	}
@@ -207,7 +207,7 @@ func (p *parser) isRow(line string) bool {
 	if p.table == nil {
 		return tableOfRow(line) != nil
 	}
-	_, err := p.table.row(line, true)
+	_, err := p.table.parseRow(line, true)
 	return err == nil
 }
 
@@ -221,7 +221,7 @@ func (p *parser) warn(format string, args ...any) {
 }
 
 func (p *parser) addRow(r row, line int) error {
-	if r.none {
+	if r.noOffset {
 		return nil
 	}
 	group, before := r.group.text, p.file.Positions

@@ -244,7 +244,7 @@ func FuzzParse(f *testing.F) {
 		same, valid := true, true
 		for _, p := range ps {
 			same = same && p.Group == ps[0].Group
-			valid = valid && utf8.ValidString(p.Group+text(p.Metadata))
+			valid = valid && utf8.ValidString(p.Group+stringOrEmpty(p.Metadata))
 		}
 		only := ""
 		if same = same && ps[0].Group != ""; same {
@@ -255,7 +255,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatal(err)
 		}
 		for i := range ps {
-			m := text(ps[i].Metadata)
+			m := stringOrEmpty(ps[i].Metadata)
 			ps[i].Metadata = &m
 		}
 		if valid { // JSON holds nothing else; neither do names in Kafka

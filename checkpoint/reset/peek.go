@@ -28,16 +28,16 @@ type Record struct {
 }
 
 const (
-	peekBytes    = 64 << 10 // of one fetch; a first batch may be larger
-	peekFetches  = 3        // for one place: behind markers and holes the next batch is looked at
-	peeksAtOnce  = 8
-	peekPatience = 10 * time.Second // for all places together
+	peekBytes   = 64 << 10 // of one fetch; a first batch may be larger
+	peekFetches = 3        // for one place: behind markers and holes the next batch is looked at
+	peeksAtOnce = 8
+	peekTimeout = 10 * time.Second // for all places together
 )
 
 // Peek reads the records at places, each by one fetch or a few, and all of them within ten seconds. Places that it had no
 // time for have an Err.
 func Peek(ctx context.Context, c *kafka.Cluster, places []Place) map[Place]Record {
-	ctx, cancel := context.WithTimeout(ctx, peekPatience)
+	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	out := make(map[Place]Record, len(places))

@@ -57,9 +57,9 @@ func Make(in Input) Plan {
 			wanted[t.Group] = make(map[checkpoint.Key]bool)
 		}
 		wanted[t.Group][t.Key] = true
-		m := in.move(t)
+		m := in.planMove(t)
 		if _, ok := in.Logs[t.Key]; !ok && t.Line > 0 && t.Kind != Delete {
-			p.Missing = append(p.Missing, at(t.Line, "%s", m.Refused))
+			p.Missing = append(p.Missing, lineErrorf(t.Line, "%s", m.Refused))
 		}
 		p.Moves = append(p.Moves, m)
 	}
@@ -71,19 +71,19 @@ func Make(in Input) Plan {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is a %s and is skipped", name, typeName(g.Type)))
 		}
 	}
-	if text := in.fresh(slices.Sorted(maps.Keys(wanted))); text != "" {
+	if text := in.newGroupsWarning(slices.Sorted(maps.Keys(wanted))); text != "" {
 		p.Warnings = append(p.Warnings, text)
 	}
 	if in.Some {
 		return p
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		p.Warnings = append(p.Warnings, partly(in.Groups.Groups[name], name, wanted[name])...)
+		p.Warnings = append(p.Warnings, partialTopicWarnings(in.Groups.Groups[name], name, wanted[name])...)
 	}
 	return p
 }
 
-func (in Input) move(t Target) Move {
+func (in Input) planMove(t Target) Move {
 	g := in.Groups.Groups[t.Group]
 	m := Move{Group: t.Group, Key: t.Key, Old: -1, New: -1, Line: t.Line}
 	if c, ok := g.Offsets[t.Key]; ok {
@@ -108,7 +108,7 @@ func (in Input) move(t Target) Move {
 		return m
 	}
 	var err error
-	m.New, m.Note, err = t.place(m.Old, l)
+	m.New, m.Note, err = t.resolve(m.Old, l)
 	if err != nil {
 		m.New, m.Refused = -1, err.Error()
 		return m
@@ -128,11 +128,11 @@ func (p *Plan) Whole() {
 	for i := range p.Moves {
 		p.Moves[i].Together = true
 	}
-	together(p.Moves)
+	refuseWholeGroups(p.Moves)
 }
 
-// together refuses the other moves of groups of which one is refused, where they belong together.
-func together(moves []Move) {
+// refuseWholeGroups refuses the other moves of groups of which one is refused, where they belong together.
+func refuseWholeGroups(moves []Move) {
 	refused := make(map[string]bool)
 	for _, m := range moves {
 		refused[m.Group] = refused[m.Group] || m.Refused != ""
@@ -192,12 +192,12 @@ func activity(g checkpoint.Group) string {
 	return out
 }
 
-// fresh warns of groups that are not there yet: a name may be misspelt.
-func (in Input) fresh(names []string) string {
+// newGroupsWarning warns of groups that are not there yet: a name may be misspelt.
+func (in Input) newGroupsWarning(names []string) string {
 	const most = 5
 	names = slices.DeleteFunc(names, func(name string) bool {
-		_, there := in.Groups.Groups[name]
-		return there || in.refusal(name) != ""
+		_, exists := in.Groups.Groups[name]
+		return exists || in.refusal(name) != ""
 	})
 	if len(names) == 0 {
 		return ""
@@ -209,8 +209,8 @@ func (in Input) fresh(names []string) string {
 	return fmt.Sprintf("this creates groups that cluster %s does not have: %q%s", in.Cluster, names, more)
 }
 
-// partly warns of topics in which only some of the group's positions move: mostly a partition was forgotten.
-func partly(g checkpoint.Group, name string, moving map[checkpoint.Key]bool) []string {
+// partialTopicWarnings warns of topics in which only some of the group's positions move: mostly a partition was forgotten.
+func partialTopicWarnings(g checkpoint.Group, name string, moving map[checkpoint.Key]bool) []string {
 	stay := make(map[string][]int32)
 	for k := range g.Offsets {
 		if !moving[k] {

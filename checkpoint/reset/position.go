@@ -51,15 +51,15 @@ type groupKey struct {
 	key   checkpoint.Key
 }
 
-func text(s *string) string {
+func stringOrEmpty(s *string) string {
 	if s == nil {
 		return ""
 	}
 	return *s
 }
 
-// at is an error that names a line.
-func at(line int, format string, args ...any) error {
+// lineErrorf is an error that names a line.
+func lineErrorf(line int, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
 	if line == 0 {
 		return err
@@ -67,8 +67,8 @@ func at(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %w", line, err)
 }
 
-// shown quotes a text of a file for a message, cut when it is long.
-func shown(text string) string {
+// quoteShort quotes a text of a file for a message, cut when it is long.
+func quoteShort(text string) string {
 	const longest = 80
 	if len(text) > longest {
 		text = strings.ToValidUTF8(text[:longest], "") + "…"
@@ -79,7 +79,7 @@ func shown(text string) string {
 func parsePartition(text string) (int32, error) {
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("partition %s is not a whole number from 0 to %d", shown(text), math.MaxInt32)
+		return 0, fmt.Errorf("partition %s is not a whole number from 0 to %d", quoteShort(text), math.MaxInt32)
 	}
 	return int32(n), nil
 }
@@ -87,7 +87,7 @@ func parsePartition(text string) (int32, error) {
 func parseOffset(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("offset %s is not a whole number of 0 or more: write digits only, without separators or an exponent", shown(text))
+		return 0, fmt.Errorf("offset %s is not a whole number of 0 or more: write digits only, without separators or an exponent", quoteShort(text))
 	}
 	return n, nil
 }
@@ -99,7 +99,7 @@ func isTopicRune(r rune) bool {
 // parseTopic rejects what Kafka never accepts as a topic's name, so that a file of another kind is not taken for CSV.
 func parseTopic(text string) (string, error) {
 	if text == "" || len(text) > 249 || strings.TrimFunc(text, isTopicRune) != "" {
-		return "", fmt.Errorf("%s is not a valid topic name", shown(text))
+		return "", fmt.Errorf("%s is not a valid topic name", quoteShort(text))
 	}
 	return text, nil
 }

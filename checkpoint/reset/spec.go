@@ -53,9 +53,9 @@ type Target struct {
 	Note     string // comes before what the plan has to say itself
 }
 
-// place returns the offset that the spec means. Old is -1 where the group has no position. Offsets outside of the log
+// resolve returns the offset that the spec means. Old is -1 where the group has no position. Offsets outside of the log
 // become its start or end, and the note says so.
-func (s Spec) place(old int64, l Log) (offset int64, note string, err error) {
+func (s Spec) resolve(old int64, l Log) (offset int64, note string, err error) {
 	switch s.Kind {
 	case Delete:
 		return -1, "", nil

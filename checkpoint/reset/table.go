@@ -41,14 +41,14 @@ type row struct {
 	group          cell
 	key            checkpoint.Key
 	offset, logEnd int64
-	none           bool // the tool shows "-": there is no committed offset
+	noOffset       bool // the tool shows "-": there is no committed offset
 }
 
 // tableOfRow returns the table without a header of which line is a valid row; nil if there is none.
 func tableOfRow(line string) *table {
 	for _, separator := range []byte(separators + string(blanks)) {
 		t := headerless(line, separator)
-		if _, err := t.row(line, true); err == nil {
+		if _, err := t.parseRow(line, true); err == nil {
 			return t
 		}
 	}
@@ -70,10 +70,10 @@ func firstRowError(line string) error {
 	})
 	if !strings.Contains(line, string(separator)) {
 		if separator = blanks; len(strings.Fields(line)) > 4 {
-			return fmt.Errorf("%s is a row without a header above it: the start of the table is cut off", shown(input.Trim(line)))
+			return fmt.Errorf("%s is a row without a header above it: the start of the table is cut off", quoteShort(input.Trim(line)))
 		}
 	}
-	_, err := headerless(line, separator).row(line, true)
+	_, err := headerless(line, separator).parseRow(line, true)
 	return err
 }
 
@@ -149,8 +149,8 @@ func newTable(header string, separator byte, names []string) (*table, error) {
 	return t, nil
 }
 
-// row reads one line. complete is false for a last line without a line end.
-func (t *table) row(line string, complete bool) (row, error) {
+// parseRow reads one line. complete is false for a last line without a line end.
+func (t *table) parseRow(line string, complete bool) (row, error) {
 	cells, err := splitCells(line, t.separator)
 	if err != nil {
 		return row{}, err
@@ -159,12 +159,12 @@ func (t *table) row(line string, complete bool) (row, error) {
 		if byWidth := t.cellsByWidth(line); byWidth != nil {
 			cells = byWidth
 		}
-		return t.parse(cells, complete)
+		return t.parseCells(cells, complete)
 	}
-	r, err := t.parse(cells, complete)
+	r, err := t.parseCells(cells, complete)
 	if err != nil {
 		if byWidth := t.cellsByWidth(line); byWidth != nil {
-			return t.parse(byWidth, complete)
+			return t.parseCells(byWidth, complete)
 		}
 	}
 	return r, err
@@ -186,13 +186,13 @@ func (t *table) cellsByWidth(line string) []cell {
 	return nil
 }
 
-func (t *table) parse(cells []cell, complete bool) (r row, err error) {
+func (t *table) parseCells(cells []cell, complete bool) (r row, err error) {
 	if err := t.checkColumns(cells, complete); err != nil {
 		return row{}, err
 	}
 	topic, partition, offset := input.Trim(cells[t.topic].text), input.Trim(cells[t.partition].text), input.Trim(cells[t.offset].text)
 	if t.hasHeader && offset == "-" && (isDigits(partition) || partition == "-") {
-		return row{none: true}, nil
+		return row{noOffset: true}, nil
 	}
 	r.key.Topic, err = parseTopic(topic)
 	if err != nil {
@@ -246,7 +246,7 @@ func (t *table) checkColumns(cells []cell, complete bool) error {
 func checkGroup(c cell) error {
 	for _, r := range c.text {
 		if !c.quoted && (!strconv.IsPrint(r) || strings.ContainsRune("“”‘’", r)) {
-			return fmt.Errorf("group %s has the character %U: remove it, or put the name in double quotes if it belongs to it", shown(c.text), r)
+			return fmt.Errorf("group %s has the character %U: remove it, or put the name in double quotes if it belongs to it", quoteShort(c.text), r)
 		}
 	}
 	return nil

@@ -18,13 +18,13 @@ type Topic struct {
 func ParseTopics(texts []string) ([]Topic, error) {
 	var out []Topic
 	for _, text := range texts {
-		name, list, some := strings.Cut(text, ":")
+		name, list, hasPartitions := strings.Cut(text, ":")
 		name, err := parseTopic(name)
 		if err != nil {
 			return nil, fmt.Errorf("topic %q: want TOPIC, or TOPIC:0,1 for some of its partitions", text)
 		}
 		t := Topic{Name: name}
-		if some {
+		if hasPartitions {
 			for field := range strings.SplitSeq(list, ",") {
 				p, err := parsePartition(field)
 				if err != nil {
