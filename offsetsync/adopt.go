@@ -10,7 +10,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Adoption says that a lane resumed after what another program had copied.
+// Adoption records that a lane resumed after another program's copy.
 type Adoption struct {
 	// To is the target offset below which the other program wrote.
 	To int64 `json:"to"`
@@ -18,7 +18,7 @@ type Adoption struct {
 	Groups *AdoptedGroups `json:"groups,omitempty"`
 }
 
-// AdoptedGroups says whose committed offsets the target had at an adoption, by the groups' names there.
+// AdoptedGroups lists groups that had committed offsets on the target at an adoption, by their names on the target.
 type AdoptedGroups struct {
 	// Rewound has the offsets that were ahead of the source's, and among MirrorMaker 2's checkpoints. They may be moved back.
 	Rewound map[string]int64 `json:"rewound,omitempty"`
@@ -36,8 +36,8 @@ func (m *Map) AdoptedGroups() AdoptedGroups {
 
 func (l *lane) adopted() bool { return l.started() && l.newest().Adoption != nil }
 
-// Holes returns the gaps of an adopted copy that the source can still fill, given its log start offset. Those whose place the
-// mirror has deleted are left to [LaneState.Head].
+// Holes returns the gaps of an adopted copy that the source can still fill, given its log start offset. Gaps in the range that
+// the mirror has deleted are left to [LaneState.Head].
 func (s LaneState) Holes(srcStart int64) []model.Gap {
 	if s.Opening.Adoption == nil || s.Map == nil {
 		return nil
@@ -47,8 +47,8 @@ func (s LaneState) Holes(srcStart int64) []model.Gap {
 	})
 }
 
-// Unmapped describes copies that the target holds before the map's start: those of source offsets [SrcFrom, SrcTo), from target
-// offset DstFrom on. Which record is where is not known.
+// Unmapped describes copies that the target holds before the map's start: those of source offsets [SrcFrom, SrcTo), from
+// target offset DstFrom on. Their individual offsets are unknown.
 type Unmapped struct {
 	SrcFrom int64 `json:"src_from"`
 	SrcTo   int64 `json:"src_to"`
@@ -66,11 +66,11 @@ func (m *Map) AdoptedTo() (int64, bool) {
 // HasUnmapped reports whether the target holds copies before the map's start.
 func (m *Map) HasUnmapped() bool { return m.unmapped != nil }
 
-// Unmapped reports whether a translation of m is for an offset before such copies end. Its result is then the first of them, so
-// that a consumer reads records again and skips none.
+// Unmapped reports whether t is for an offset before the map's start while the target holds unmapped copies. t then points to
+// the first of those copies, so that a consumer reads records again and skips none.
 func (m *Map) Unmapped(t Translation) bool { return t.Kind == BeforeStart && m.unmapped != nil }
 
-// remaining returns what is left when the target's log starts at dst, of copies that end at target offset end.
+// remaining returns the copies that are left when the target's log start offset is dst, or nil. The copies end at target offset end.
 func (u *Unmapped) remaining(dst, end int64) *Unmapped {
 	switch {
 	case u == nil || dst >= end:
@@ -81,7 +81,7 @@ func (u *Unmapped) remaining(dst, end int64) *Unmapped {
 	return &Unmapped{u.SrcFrom, u.SrcTo, dst}
 }
 
-// inverseUnmapped returns the unmapped copies for a map that goes the other way.
+// inverseUnmapped returns the unmapped copies with source and target swapped, or nil if there are none.
 func (m *Map) inverseUnmapped() *Unmapped {
 	if m == nil || m.unmapped == nil || m.unmapped.SrcFrom >= m.start.Src {
 		return nil
@@ -89,7 +89,8 @@ func (m *Map) inverseUnmapped() *Unmapped {
 	return &Unmapped{SrcFrom: m.unmapped.DstFrom, SrcTo: m.Translate(m.start.Src).Offset, DstFrom: m.unmapped.SrcFrom}
 }
 
-// inherit carries on what the opening before knew of an adoption and of rules. A rebuild or another topic ends it.
+// inherit carries RulesFrom, Adoption, Unmapped and TurnedStart over from the previous opening. Nothing is inherited after a
+// rebuild, or if either topic was recreated.
 func (o *Opening) inherit(prev Opening) {
 	if _, same := mergeIdentity(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
 		return
@@ -147,7 +148,7 @@ func (s *Store) Adopt(ctx context.Context, l model.Lane, ident model.Identity, m
 	if err := s.writeSpans(ctx, map[model.Lane]*spanWalk{l: w}); err != nil {
 		return Opening{}, fmt.Errorf("store the offset map: %w", err)
 	}
-	if err := s.view.Barrier(ctx); err != nil { // Open counts the entries that the view shows
+	if err := s.view.Barrier(ctx); err != nil { // Open counts the entries that the view has read
 		return Opening{}, fmt.Errorf("read the offset map back: %w", err)
 	}
 	end := model.Cursor{Src: m.end.Src, Dst: m.end.Dst, SrcEpoch: -1}
@@ -157,7 +158,7 @@ func (s *Store) Adopt(ctx context.Context, l model.Lane, ident model.Identity, m
 		Adoption: &Adoption{To: end.Dst}, Unmapped: unmapped}, nil
 }
 
-// recordSpans yields the spans that hold records.
+// recordSpans yields the spans without the marks.
 func (m *Map) recordSpans() iter.Seq[model.Span] {
 	return func(yield func(model.Span) bool) {
 		for s := range m.Spans() {

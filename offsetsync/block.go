@@ -9,18 +9,18 @@ import (
 // blockLen is how many spans are encoded together: a look-up decodes at most this many.
 const blockLen = 128
 
-// block is blockLen spans in a few bytes each: for every span the distance to the end of the one before on both sides,
-// then its length. The first begins at (src, dst).
+// block holds blockLen spans of a Map as varints. Each span is its distance from the end of the previous span on the source
+// and on the target, then its length. The first span starts at (src, dst).
 type block struct {
 	src, dst       int64
-	recordsThrough int64 // records up to its end, as the map that made it counted them
+	recordsThrough int64 // running total of records, up to the end of this block
 	data           []byte
 }
 
-// spanEnd returns the offsets behind a span.
+// spanEnd returns the offsets after a span's last record.
 func spanEnd(s model.Span) (src, dst int64) { return s.Src + s.N, s.Dst + s.N }
 
-// encodeBlock encodes spans that follow each other on both sides; before is the number of records in front of them.
+// encodeBlock encodes ascending spans. before is the number of records that precede them.
 func encodeBlock(spans []model.Span, before int64) block {
 	b := block{src: spans[0].Src, dst: spans[0].Dst, recordsThrough: before + countRecords(spans)}
 	data := appendSpans(make([]byte, 0, 4*len(spans)), b.src, b.dst, spans)
@@ -28,7 +28,7 @@ func encodeBlock(spans []model.Span, before int64) block {
 	return b
 }
 
-// appendSpans appends the encoding of spans, the first one as seen from (src, dst).
+// appendSpans appends the encoding of spans, the first one relative to (src, dst).
 func appendSpans(out []byte, src, dst int64, spans []model.Span) []byte {
 	for _, s := range spans {
 		out = binary.AppendUvarint(out, uint64(s.Src-src))
@@ -39,7 +39,7 @@ func appendSpans(out []byte, src, dst int64, spans []model.Span) []byte {
 	return out
 }
 
-// decode decodes the block onto the end of buf.
+// decode appends the block's spans to buf.
 func (b block) decode(buf []model.Span) []model.Span {
 	src, dst, data := b.src, b.dst, b.data
 	for len(data) > 0 {
@@ -51,7 +51,7 @@ func (b block) decode(buf []model.Span) []model.Span {
 	return buf
 }
 
-// nextSpan decodes one span. The data comes from encodeBlock and is whole.
+// nextSpan decodes one span. It checks nothing, because data comes from encodeBlock.
 func nextSpan(src, dst int64, data []byte) (model.Span, []byte) {
 	ds, i := binary.Uvarint(data)
 	dd, j := binary.Uvarint(data[i:])
@@ -59,7 +59,6 @@ func nextSpan(src, dst int64, data []byte) (model.Span, []byte) {
 	return model.Span{Src: src + int64(ds), Dst: dst + int64(dd), N: int64(n)}, data[i+j+k:]
 }
 
-// first returns the block's first span.
 func (b block) first() model.Span {
 	s, _ := nextSpan(b.src, b.dst, b.data)
 	return s

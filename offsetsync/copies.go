@@ -10,7 +10,7 @@ func (m *Map) Newest(src int64) (model.Span, bool) {
 		if at.N < 0 {
 			return model.Span{}, false
 		}
-		if at.N == 0 { // a mark: what is before it ends there
+		if at.N == 0 { // a mark: search before it
 			src = at.Src - 1
 			continue
 		}
@@ -20,8 +20,8 @@ func (m *Map) Newest(src int64) (model.Span, bool) {
 	}
 }
 
-// Copy returns where the copy of the record at source offset src stands, which is not always where Translate lets a group go
-// on: see Prior. It reports false when the map knows of no copy.
+// Copy returns the target offset of the record at source offset src, or false if the map has no copy of it. Translate may
+// return an earlier offset: see Prior.
 func (m *Map) Copy(src int64) (dst int64, ok bool) {
 	if t, ok := m.prior.translate(src); ok && t.Kind == Exact {
 		return t.Offset, true
@@ -30,8 +30,7 @@ func (m *Map) Copy(src int64) (dst int64, ok bool) {
 	return s.Dst, ok && s.Src == src
 }
 
-// Original returns which record of the source the one at target offset dst is the copy of. It reports false when the map does
-// not know it as one.
+// Original returns the source offset of the record at target offset dst, or false if the map has no copied record there.
 func (m *Map) Original(dst int64) (src int64, ok bool) {
 	if part, src := m.prior.findByDst(dst); part != nil {
 		return src, true
@@ -41,8 +40,8 @@ func (m *Map) Original(dst int64) (src int64, ok bool) {
 	return at.Src + d, d < at.N && dst >= m.start.Dst
 }
 
-// SpanFrom returns the first copied records at or after source offset src, as far as they are consecutive on both sides. If there
-// are none, it returns the map's end as a span of no records. Records in a Prior are not covered.
+// SpanFrom returns the first run of copied records at or after source offset src. If there is none, it returns the map's end
+// as a span of no records. Records in a Prior are not covered.
 func (m *Map) SpanFrom(src int64) model.Span { return m.spanAtOrAfter(max(src, m.start.Src)) }
 
 // SpanFromTarget is SpanFrom for a target offset.

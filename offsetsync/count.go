@@ -6,8 +6,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Records returns how many copied records stand at target offsets [dstFrom, dstTo), of those that the map covers. It
-// decodes at most two blocks.
+// Records returns how many copied records the map has at target offsets [dstFrom, dstTo). It decodes at most two blocks.
 func (m *Map) Records(dstFrom, dstTo int64) int64 {
 	dstFrom, dstTo = max(dstFrom, m.start.Dst), min(dstTo, m.end.Dst)
 	if dstFrom >= dstTo {
@@ -16,7 +15,8 @@ func (m *Map) Records(dstFrom, dstTo int64) int64 {
 	return m.recordsBelow(dstTo) - m.recordsBelow(dstFrom)
 }
 
-// recordsBelow counts the records at target offsets below dst, from a beginning that all counts of one map share.
+// recordsBelow counts the records below target offset dst. The count may include dropped records, so only the difference
+// between two counts is meaningful.
 func (m *Map) recordsBelow(dst int64) int64 {
 	if m.hasLast && m.last.Dst < dst {
 		return m.recordsThroughBlocks() + countRecords(m.tail) + min(m.last.N, dst-m.last.Dst)
@@ -33,7 +33,7 @@ func (m *Map) recordsBelow(dst int64) int64 {
 	return m.blocks[i-1].recordsThrough - countRecords(spans) + countBelow(spans, dst)
 }
 
-// recordsThroughBlocks returns the number of records up to the end of the blocks.
+// recordsThroughBlocks returns the running total of records at the end of the last block.
 func (m *Map) recordsThroughBlocks() int64 {
 	if len(m.blocks) == 0 {
 		return 0
@@ -41,7 +41,7 @@ func (m *Map) recordsThroughBlocks() int64 {
 	return m.blocks[len(m.blocks)-1].recordsThrough
 }
 
-// recordsBeforeBlocks returns the number of records in front of the blocks: those that DropBefore took away.
+// recordsBeforeBlocks returns the number of records in the blocks that DropBefore removed.
 func (m *Map) recordsBeforeBlocks() int64 {
 	if len(m.blocks) == 0 {
 		return 0
@@ -57,7 +57,7 @@ func countRecords(spans []model.Span) (n int64) {
 	return n
 }
 
-// countBelow counts the records of spans that stand below a target offset.
+// countBelow counts the records of spans below target offset dst.
 func countBelow(spans []model.Span, dst int64) (n int64) {
 	for _, s := range spans {
 		if s.Dst >= dst {

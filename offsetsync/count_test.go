@@ -37,7 +37,7 @@ func TestMap_RecordsBehindTheLogStart(t *testing.T) {
 	}
 }
 
-// Whatever happened to a map, it counts as one does who looks at every span.
+// After any sequence of changes, Records equals a count over every span.
 func TestMap_RecordsEqualsANaiveCount(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -56,7 +56,7 @@ func TestMap_RecordsEqualsANaiveCount(t *testing.T) {
 	})
 }
 
-// change does to a map what a view does: it drops its front, cuts its end, or goes on.
+// change modifies a map as a view does: it drops the start, truncates the end, or appends.
 func change(t *rapid.T, m *Map) {
 	src, dst := m.End()
 	switch rapid.IntRange(0, 3).Draw(t, "change") {

@@ -15,8 +15,8 @@ const mapVersion = 1
 // ErrMalformed is wrapped by the errors for bytes that this package cannot have written.
 var ErrMalformed = errors.New("malformed bytes")
 
-// Encode appends the map to out, in a form that DecodeMap reads: a version byte, start, end, number of spans, and each
-// span as three small numbers.
+// Encode appends the map to out, in the format that DecodeMap reads: a version byte, start, end, number of spans, and three
+// varints for each span.
 func (m *Map) Encode(out []byte) []byte {
 	out = append(out, mapVersion)
 	out = binary.AppendUvarint(out, uint64(m.start.Src))
@@ -36,7 +36,7 @@ func (m *Map) Encode(out []byte) []byte {
 	return out
 }
 
-// DecodeMap reads what Encode has written. Errors wrap [ErrMalformed], or are a [*NewerFormatError].
+// DecodeMap decodes the output of Encode. Errors wrap [ErrMalformed], or are a [*NewerFormatError].
 func DecodeMap(b []byte) (*Map, error) {
 	r := reader{b: b}
 	if v := r.byte(); r.err == nil && v != mapVersion {
@@ -67,7 +67,7 @@ func DecodeMap(b []byte) (*Map, error) {
 	return m, nil
 }
 
-// reader takes numbers off the front of bytes that anybody may have written. After the first error it returns zeros.
+// reader decodes varints from untrusted bytes. It keeps the first error, after which number returns 0.
 type reader struct {
 	b   []byte
 	err error
@@ -83,7 +83,7 @@ func (r *reader) byte() byte {
 	return v
 }
 
-// number returns base plus the next varint, refusing sums that are no offset.
+// number returns base plus the next varint. It fails if the sum overflows.
 func (r *reader) number(base int64) int64 {
 	if r.err != nil {
 		return 0

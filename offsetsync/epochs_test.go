@@ -44,8 +44,8 @@ func TestStore_EpochsGoWithTheCursor(t *testing.T) {
 	}
 }
 
-// A source that was truncated at 140 and grew again: below that the map answers as before, from there on with the records of
-// the new branch; those of the old one are a hole on the target.
+// The source was truncated at 140 and grew again. Lower offsets translate as before, and higher ones to the new records. The
+// copies of the lost records are a hole on the target.
 func TestView_TruncatedSource(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")
@@ -150,7 +150,7 @@ func TestGolden_Epochs(t *testing.T) {
 	}
 }
 
-// What an operator accepted holds under later claims too, whoever makes them.
+// Later claims inherit the accepted term, even if they do not state it.
 func TestView_AcceptedTermIsKept(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")

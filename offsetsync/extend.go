@@ -6,8 +6,8 @@ import (
 	"lockstep/internal/model"
 )
 
-// Extend returns the picture moved on by what Tail read behind its cursor: the map then covers every record that the
-// target's log holds. The picture itself stays as it is. An error wraps ErrDiverged.
+// Extend returns a copy of s that also covers the records that Tail found after the stored cursor. s is not modified. The
+// error is s.Fault, or wraps ErrDiverged.
 func (s LaneState) Extend(t Tailed) (LaneState, error) {
 	if s.Fault != nil {
 		return s, s.Fault
@@ -37,7 +37,7 @@ func (s LaneState) Extend(t Tailed) (LaneState, error) {
 	return s, nil
 }
 
-// nextJumpCount and nextLandingCount return the count at which the next entry behind count begins.
+// nextJumpCount and nextLandingCount return the count of the first entry after count, or unreachableCount if there is none.
 func nextJumpCount(plan []model.Jump, count int64) int64 {
 	return nextEntryCount(plan, count, func(j model.Jump) int64 { return j.Count })
 }
@@ -53,5 +53,5 @@ func nextEntryCount[T any](entries []T, count int64, of func(T) int64) int64 {
 	return unreachableCount
 }
 
-// unreachableCount is a count that no lane reaches.
+// unreachableCount is higher than any lane's count.
 const unreachableCount = int64(1) << 62

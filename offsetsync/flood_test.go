@@ -112,7 +112,7 @@ func floodOpen(ctx context.Context, t *testing.T, s *Store) []model.Lane {
 	return lanes
 }
 
-// floodSources returns, for each source, how many records its first n transactions hold. Behind each stands a marker.
+// floodSources returns, for each source, how many records its first n transactions hold. A marker follows each transaction.
 func floodSources(t *testing.T) [][]int64 {
 	t.Helper()
 	seed := rand.Uint64()

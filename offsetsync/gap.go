@@ -6,9 +6,10 @@ import (
 	"lockstep/internal/model"
 )
 
-// applyGap takes a record of the gap ledger. A gap leaves it only with its lane, not by a tombstone. A writer that was not sure
-// whether its record arrived writes it again, with another nonce. A worker that had been replaced when it wrote is not
-// believed: its successor may still have read what the source lost since.
+// applyGap applies a gap record. A tombstone only forgets the key: the gap stays listed until its lane is retired.
+//
+// Duplicates are merged, because a retried write has a new nonce. A gap from a worker that had already been replaced is
+// ignored: its successor may have copied those records before the source deleted them.
 func (l *lane) applyGap(key string, r parsedKey, value []byte) error {
 	if value == nil {
 		l.gapKeys = slices.DeleteFunc(l.gapKeys, func(k string) bool { return k == key })
@@ -38,7 +39,6 @@ func gapKey(g model.Gap, nonce string) string {
 	return laneKey(g.Lane, kindGap, itoa(g.From), nonce)
 }
 
-// checkAndApplyCursor takes a cursor whose numbers can be.
 func (l *lane) checkAndApplyCursor(key string, id openingID, c cursorValue) error {
 	if err := checkCursorRange(key, c.Cursor); err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Inverse returns the map from m's target to its source. earlier is nil, or the inverse of an earlier picture of the same
+// Inverse returns the map from m's target to its source. earlier is nil, or the inverse of an earlier snapshot of the same
 // opening: then only the spans that were added since are read. Records in a Prior are not covered.
 func (m *Map) Inverse(earlier *Map) (*Map, error) {
 	inv := NewMap(m.start.Dst, m.start.Src)

@@ -78,7 +78,7 @@ func TestLine_ReadsJoinedSegmentsWhileTheLogIsCompacted(t *testing.T) {
 		for _, r := range log {
 			stored[r.n] = r.value != nil
 		}
-		fresh := newJumpList(point{}) // whoever reads what is left finds the same, wherever writing ended
+		fresh := newJumpList(point{}) // a new reader of the compacted log finds the same entries, wherever writing stopped
 		left := rapid.IntRange(0, len(log)).Draw(t, "written")
 		for _, r := range compacted(log[:left], left) {
 			if err := fresh.apply(r.n, r.value); r.value != nil && err != nil {

@@ -7,7 +7,7 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// Kinds of keys. Everything of a lane begins with kindLane, but for seals, which are looked for by themselves.
+// The parts of keys in the state topic. All keys of a lane start with kindLane, except those of its seals.
 const (
 	kindLane  = "lane"
 	kindSeal  = "seal"
@@ -29,7 +29,7 @@ const (
 	suffixLifted   = "lifted"
 )
 
-// openingID is what plan, landing and cursor belong to.
+// openingID identifies an opening within its lane. The nonce distinguishes competing openings with the same number.
 type openingID struct {
 	n     uint64
 	nonce string
@@ -47,15 +47,15 @@ func segmentKey(l model.Lane, kind string, id openingID, seg int) string {
 	return laneKey(l, kind, strconv.FormatUint(id.n, 10), id.nonce, itoa(int64(seg)))
 }
 
-// parsedKey is a taken-apart key of a lane: lane/TOPIC/PARTITION/KIND/NUMBER/NONCE[/SEGMENT].
+// parsedKey is a key of the form lane/TOPIC/PARTITION/KIND/NUMBER/NONCE[/SEGMENT].
 type parsedKey struct {
 	lane model.Lane
 	kind string
-	id   openingID // of a gap: its first offset, and a nonce
+	id   openingID // the number is the first offset for a gap, and the term for a seal
 	seg  int
 }
 
-// parseLaneKey reads the parts behind the first of a lane's key.
+// parseLaneKey parses a lane's key. The caller has checked parts[0].
 func parseLaneKey(link string, parts []string) (r parsedKey, ok bool) {
 	if len(parts) != 6 && len(parts) != 7 {
 		return r, false

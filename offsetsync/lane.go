@@ -10,26 +10,26 @@ import (
 	"lockstep/internal/model"
 )
 
-// lane is what the state topic says of one lane, in the order of the log. It is passive and without a lock.
+// lane builds one lane's offset map from its records in the state topic, applied in log order. View.mu guards it.
 //
-// Openings form a chain: the first one in the log that names the newest valid one as its predecessor is valid, all others
-// are void. An opening is joined into the map as its cursor moves; once its successor has said how it ended, the rest of
-// it is joined and it is forgotten. If compaction left an older opening's entries behind a newer opening, the newer one
-// waits in the queue.
+// Openings form a chain: the first one in the log that names the newest valid one as its predecessor is valid, and all others
+// are void. An opening's plan and landing are joined into the map as its cursor advances. Once its successor gives its final
+// cursor, the rest is joined and the opening moves to past. Compaction can leave an older opening's entries after a newer
+// opening, which then waits in the queue.
 type lane struct {
 	offsetMap     *Map
-	ident         model.Identity   // of the openings that answer; ids that a newer one does not know are kept from older ones
-	queue         []*queuedOpening // valid openings that are not joined to their end; the last is the newest
+	ident         model.Identity   // the mapped topics; a topic id that a newer opening lacks is kept from older ones
+	queue         []*queuedOpening // valid openings that are not fully joined; the last is the newest
 	joinedCount   int64            // the count, in the term of queue[0], of the next record to join
 	gaps          []model.Gap
-	trimmedSrcEnd *int64        // see trimValue; nil: nothing was trimmed
+	trimmedSrcEnd *int64        // see trimValue.Behind; nil: nothing was trimmed
 	void          []openingID   // void openings that are still in the log
-	past          []pastOpening // valid ones that are joined to their end and still in the log, oldest first
+	past          []pastOpening // fully joined openings that are still in the log, oldest first
 	fault         error
-	// dstLogStart is the target's log start, as far as the map was told to forget what is below.
+	// dstLogStart is the highest target log start offset that View.DropBefore was given.
 	dstLogStart int64
-	// oldestOpening is the number of the oldest opening whose records the mirror may still hold. gapOpenings has, for each of gaps, the
-	// number of the opening that found it.
+	// oldestOpening is the number of the oldest opening whose records the mirror may still hold. gapOpenings[i] is the number of
+	// the opening that found gaps[i].
 	oldestOpening  uint64
 	gapOpenings    []uint64
 	gapKeys        []string     // of the gaps that are still in the log
@@ -37,20 +37,20 @@ type lane struct {
 	failbackOrigin model.Cursor // see LaneState.Turned
 }
 
-// pastOpening is an opening that is joined to its end.
+// pastOpening is a fully joined opening, remembered so that Trim can delete its records.
 type pastOpening struct {
 	openingID
-	dstEnd                   int64 // target offset where its successor begins
+	dstEnd                   int64 // target offset at which its successor starts
 	lastPlanSeg, lastLandSeg int   // its last segments' numbers
 }
 
-// queuedOpening is a valid opening.
+// queuedOpening is a valid opening with the entries and cursors that were read for it.
 type queuedOpening struct {
 	Opening
 	chained    bool // its predecessor was read
 	plan, land jumpList
 	sentEpochs []model.EpochStart
-	// latestCursor is the newest stored cursor, good the newest one whose entries have been read.
+	// latestCursor is the newest stored cursor. usableCursor is the newest one whose entries have all been read.
 	latestCursor, usableCursor *cursorValue
 }
 
@@ -67,7 +67,7 @@ func (l *lane) newest() *queuedOpening {
 // started reports whether the lane has state: an opening that is not provisional.
 func (l *lane) started() bool { return l != nil && len(l.queue) > 0 && !l.newest().Provisional }
 
-// find returns a valid opening that is not joined to its end.
+// find returns the queued opening with that id, or nil.
 func (l *lane) find(id openingID) *queuedOpening {
 	for _, o := range l.queue {
 		if o.id() == id {
@@ -77,7 +77,7 @@ func (l *lane) find(id openingID) *queuedOpening {
 	return nil
 }
 
-// applyOpening takes an opening record.
+// applyOpening queues a valid opening, or records it as void.
 func (l *lane) applyOpening(o Opening) {
 	last := l.newest()
 	if last != nil && !last.followedBy(o) {
@@ -96,7 +96,7 @@ func (l *lane) applyOpening(o Opening) {
 	known, same := mergeIdentity(l.ident, o.Identity)
 	l.ident = known
 	if last == nil || !same || o.Anew || o.Recreated || last.Provisional && o.Closed == nil {
-		l.markAllTrimmable() // another topic, or copied anew: what was copied before never answers again
+		l.markAllTrimmable() // earlier copies must never be used for a translation again
 		l.queue = []*queuedOpening{queued}
 		l.offsetMap = nil
 		l.trimmedSrcEnd = nil
@@ -114,7 +114,7 @@ func (l *lane) applyOpening(o Opening) {
 	l.updateMap()
 }
 
-// markAllTrimmable lets everything that is stored of the openings so far be removed by the next Trim.
+// markAllTrimmable lets the next Trim delete the records of all openings so far.
 func (l *lane) markAllTrimmable() {
 	for _, o := range l.queue {
 		l.past = append(l.past, pastOpening{openingID: o.id(), lastPlanSeg: o.plan.seg, lastLandSeg: o.land.seg})
@@ -124,8 +124,8 @@ func (l *lane) markAllTrimmable() {
 	}
 }
 
-// mergeIdentity reports whether two identities can be of the same two topics, and returns all that is known of them. A cluster
-// without topic ids shows zeros.
+// mergeIdentity reports whether two identities can refer to the same source and target topics. If so, known is now with its
+// missing topic ids taken from old. A cluster without topic ids reports zeros.
 func mergeIdentity(old, now model.Identity) (known model.Identity, same bool) {
 	known = now
 	for _, id := range []struct{ known, old *model.TopicID }{{&known.Src, &old.Src}, {&known.Dst, &old.Dst}} {
@@ -139,12 +139,11 @@ func mergeIdentity(old, now model.Identity) (known model.Identity, same bool) {
 	return known, old.DstTopic == now.DstTopic
 }
 
-// followedBy reports whether n is the valid successor of o, or takes its place.
+// followedBy reports whether n is the valid successor of o, or replaces it.
 //
-// Who writes an opening has read to the end of the log that its predecessor is valid. So a number that leaves some out
-// proves that those in between were valid and were removed, because what they concern is below the target's log start. And
-// where the first opening that is left of a lane is not the one that its successor names, it is a void one that outlived
-// the valid one of its number: compaction removes what has been trimmed bit by bit.
+// A process writes an opening only after it has read the log to its end and found the predecessor valid. So skipped numbers
+// belong to valid openings that were trimmed. And if a lane's first remaining opening is not the one that its successor names,
+// it is a void opening that outlived the valid one: compaction removes trimmed records gradually.
 func (o *queuedOpening) followedBy(n Opening) bool {
 	switch {
 	case n.N > o.N+1:
@@ -155,7 +154,7 @@ func (o *queuedOpening) followedBy(n Opening) bool {
 	return false
 }
 
-// applyOpeningTombstone takes an opening's tombstone. Without its newest opening a lane has no state.
+// applyOpeningTombstone removes an opening. If that is the newest opening, the lane has no state afterwards.
 func (l *lane) applyOpeningTombstone(id openingID) {
 	l.void = slices.DeleteFunc(l.void, func(v openingID) bool { return v == id })
 	if i := slices.IndexFunc(l.past, func(p pastOpening) bool { return p.openingID == id }); i >= 0 {
@@ -174,10 +173,10 @@ func (l *lane) applyOpeningTombstone(id openingID) {
 	}
 }
 
-// applySegment takes a version of a plan or landing segment.
+// applySegment applies a new or longer segment of a plan or landing.
 func (l *lane) applySegment(kind string, id openingID, seg int, value []byte) error {
 	o := l.find(id)
-	if o == nil { // of a void opening, or of one that has been joined to its end
+	if o == nil { // the opening is void or fully joined
 		l.recordLateSegment(kind, id, seg)
 		return nil
 	}
@@ -192,7 +191,7 @@ func (l *lane) applySegment(kind string, id openingID, seg int, value []byte) er
 	return nil
 }
 
-// applySegmentTombstone takes a segment's tombstone. What was read of it has been joined, or is kept.
+// applySegmentTombstone records that a segment is no longer stored. Entries that were read from it stay valid.
 func (l *lane) applySegmentTombstone(r parsedKey) {
 	if o := l.find(r.id); o != nil {
 		o.plan.forgetIf(r.kind == kindPlan, r.seg)
@@ -200,7 +199,7 @@ func (l *lane) applySegmentTombstone(r parsedKey) {
 	}
 }
 
-// recordLateSegment remembers that a segment of a past opening is in the log: its own worker did not know that it had ended.
+// recordLateSegment records a segment that a stale worker wrote for a past opening, so that Trim deletes it too.
 func (l *lane) recordLateSegment(kind string, id openingID, seg int) {
 	for i := range l.past {
 		p := &l.past[i]
@@ -214,7 +213,7 @@ func (l *lane) recordLateSegment(kind string, id openingID, seg int) {
 	}
 }
 
-// applyTrim takes the news that old entries of an opening were removed.
+// applyTrim applies a trim record, which announces that an opening's oldest entries are deleted.
 func (l *lane) applyTrim(id openingID, t trimValue) error {
 	o := l.find(id)
 	if o == nil {
@@ -231,7 +230,7 @@ func (l *lane) applyTrim(id openingID, t trimValue) error {
 	return nil
 }
 
-// applyCursor takes a stored cursor.
+// applyCursor applies a stored cursor, unless one with a higher count was read before.
 func (l *lane) applyCursor(id openingID, c cursorValue) {
 	o := l.find(id)
 	if o == nil || o.latestCursor != nil && c.Count < o.latestCursor.Count {
@@ -244,7 +243,7 @@ func (l *lane) applyCursor(id openingID, c cursorValue) {
 	l.updateMap()
 }
 
-// updateMap joins what can be joined.
+// updateMap joins the queued openings into the map, oldest first. If it cannot reach the newest cursor, l.fault says why.
 func (l *lane) updateMap() {
 	for _, o := range l.queue {
 		o.promoteCursor()
@@ -263,15 +262,15 @@ func (l *lane) updateMap() {
 	l.fault = l.joinToCursor(l.queue[0])
 }
 
-// promoteCursor makes the newest cursor count once all entries that it builds upon have been read: a cursor that compaction left
-// in front of its plan would be joined with an older one.
+// promoteCursor makes the latest cursor usable once all entries that it depends on have been read. Compaction can leave a
+// cursor before its plan's last segment, and joining it with the shorter plan would give wrong offsets.
 func (o *queuedOpening) promoteCursor() {
 	if c := o.latestCursor; c != nil && c != o.usableCursor && o.plan.total >= c.PlanN && o.land.total >= c.LandN {
 		o.usableCursor = c
 	}
 }
 
-// startJoin makes an opening the one that is joined. From its origin on it answers instead of all before it.
+// startJoin prepares the map for joining o. From its origin on, o overrides all earlier openings.
 func (l *lane) startJoin(o *queuedOpening) {
 	origin := o.Origin
 	l.joinedCount = origin.Count
@@ -282,7 +281,7 @@ func (l *lane) startJoin(o *queuedOpening) {
 	if origin.Src > l.offsetMap.start.Src && origin.Dst >= l.offsetMap.start.Dst {
 		l.offsetMap.truncate(origin.Src, origin.Dst)
 		if c := o.Closed; c != nil && l.offsetMap.end.Dst > c.Cursor.Dst {
-			l.offsetMap.truncate(origin.Src, c.Cursor.Dst) // the target lost its log's end: a marker stands where records stood
+			l.offsetMap.truncate(origin.Src, c.Cursor.Dst) // the target's log was truncated: a marker is now at an offset that held a record
 		}
 		l.appendMark(origin)
 		return
@@ -290,14 +289,14 @@ func (l *lane) startJoin(o *queuedOpening) {
 	l.offsetMap = NewMap(origin.Src, origin.Dst)
 }
 
-// appendMark notes in the map that an opening begins.
+// appendMark adds the mark for an opening's origin to the map.
 func (l *lane) appendMark(origin model.Cursor) {
 	if err := l.offsetMap.Append(model.Span{Src: origin.Src, Dst: origin.Dst}); err != nil {
-		l.offsetMap = NewMap(origin.Src, origin.Dst) // cannot be: all behind the origin was cut away
+		l.offsetMap = NewMap(origin.Src, origin.Dst) // unreachable: the map was truncated at the origin
 	}
 }
 
-// joinToCursor joins the newest opening up to its cursor.
+// joinToCursor joins an opening up to its usable cursor. It returns an error while entries for a later cursor are missing.
 func (l *lane) joinToCursor(o *queuedOpening) error {
 	if o.usableCursor == nil {
 		if o.latestCursor != nil {
@@ -320,7 +319,7 @@ func (l *lane) joinToCursor(o *queuedOpening) error {
 	return nil
 }
 
-// checkCursor refuses a cursor that lies before the record in front of it, by plan or by landing.
+// checkCursor rejects a cursor that is not after its last record, according to the plan or the landing.
 func (o *queuedOpening) checkCursor(c model.Cursor) error {
 	src, _, hasSrc := o.plan.offsetOf(c.Count - 1)
 	dst, _, hasDst := o.land.offsetOf(c.Count - 1)
@@ -334,8 +333,8 @@ func missingEntriesError(o *queuedOpening, planN, landN int64) error {
 	return fmt.Errorf("lane start %d: %d of %d source offset entries and %d of %d target offset entries have been read", o.N, min(o.plan.total, planN), planN, min(o.land.total, landN), landN)
 }
 
-// joinToEnd joins an opening to the end that its successor found. An error leaves it where it is: nothing behind it is
-// joined, and the map ends at what is certain.
+// joinToEnd joins an opening up to the final cursor that its successor recorded in c. After an error no later opening is
+// joined, so the map ends at the last certain record.
 func (l *lane) joinToEnd(o *queuedOpening, c *Closed) error {
 	if c == nil {
 		return l.joinToCursor(o)
@@ -357,7 +356,8 @@ func (l *lane) joinToEnd(o *queuedOpening, c *Closed) error {
 	return l.join(o, c.Cursor.Count)
 }
 
-// rewind takes records from number to on out of the map again, and puts back the plan entries they were joined by.
+// rewind removes the records with counts in [to, l.joinedCount) from the map, and restores their plan entries so that they can
+// be joined again.
 func (l *lane) rewind(o *queuedOpening, to int64) {
 	if to = max(to, o.Origin.Count); to >= l.joinedCount {
 		return
@@ -378,7 +378,7 @@ func (l *lane) rewind(o *queuedOpening, to int64) {
 	}
 }
 
-// join appends the records up to number to, exclusively.
+// join appends the records with counts in [l.joinedCount, to) to the map.
 func (l *lane) join(o *queuedOpening, to int64) error {
 	if err := l.skipTrimmed(o, to); err != nil {
 		return err
@@ -400,7 +400,7 @@ func (l *lane) join(o *queuedOpening, to int64) error {
 	return nil
 }
 
-// skipTrimmed moves over records whose entries were removed because they are below the target's log start.
+// skipTrimmed skips records whose entries were trimmed because they are below the target's log start offset.
 func (l *lane) skipTrimmed(o *queuedOpening, to int64) error {
 	planFrom, hasPlan := o.plan.firstCount()
 	landFrom, hasLand := o.land.firstCount()
@@ -418,13 +418,13 @@ func (l *lane) skipTrimmed(o *queuedOpening, to int64) error {
 	return nil
 }
 
-// startMap begins a map of which everything before is trimmed.
+// startMap starts an empty map at the given offsets, or at l.trimmedSrcEnd if that source offset is lower.
 func (l *lane) startMap(src, dst int64) {
 	l.offsetMap = NewMap(src, dst)
 	l.offsetMap.lowerSrcStart(l.trimmedSrcEnd)
 }
 
-// mapSnapshot returns a picture of the map, which knows what is elsewhere as long as the target's log holds any of it.
+// mapSnapshot returns a clone of the map. It includes prior and unmapped copies as long as the target holds any of them.
 func (l *lane) mapSnapshot() *Map {
 	m := l.offsetMap.Clone()
 	o := l.newest()
@@ -440,7 +440,7 @@ func (l *lane) mapSnapshot() *Map {
 	return m
 }
 
-// snapshot returns a picture. It shares memory with the lane, but nothing that changes.
+// snapshot returns the lane's state. The result shares only memory that the lane never modifies.
 func (l *lane) snapshot() LaneState {
 	o := l.newest()
 	s := LaneState{

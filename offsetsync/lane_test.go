@@ -189,8 +189,8 @@ func TestLane_EndBeforeTheStoredCursorCutsTheMap(t *testing.T) {
 	}
 }
 
-// The target lost more than the newest opening, and the next one goes on further on: the marker stands where a record of
-// an older opening stood, which must not be answered with it.
+// The target lost more than the newest opening, and the next opening resumes at a later offset. The marker now has the target
+// offset of an older opening's record, which must no longer translate to it.
 func TestLane_EndBeforeTheOpeningsBeginningCutsOlderOnes(t *testing.T) {
 	t.Parallel()
 	st := newestOf(t,
@@ -276,7 +276,7 @@ func TestStore_TrimRemovesOpeningsOfAnotherTopic(t *testing.T) {
 	}
 }
 
-// The openings that told where the last trimmed record came from are gone, and still it is known.
+// The source offset after the last trimmed record stays known when its openings are deleted.
 func TestStore_TrimTellsBehindWhichRecordNothingWasCopied(t *testing.T) {
 	t.Parallel()
 	log := &memLog{}

@@ -8,23 +8,24 @@ import (
 	"sort"
 )
 
-// jumpList is an opening's plan or landing as far as it has been read: a function from record number to offset. Entries that
-// have been joined into the map are forgotten.
+// jumpList is an opening's plan or landing, as far as it has been read from its segments. It maps a record's count to an
+// offset: each entry gives one record's offset, and the records up to the next entry follow consecutively. Entries that have
+// been joined into the map are dropped.
 type jumpList struct {
-	// pts are the entries from the one that covers the record before the join on, in order. The first may be the
-	// opening's implied entry. Only appended to, so that pictures may share it.
+	// pts are the entries in order, starting with the one that covers the last joined record. The first may be the opening's
+	// origin, which no segment stores. Elements are never overwritten.
 	pts    []point
-	total  int64 // stored entries so far, forgotten ones included
-	closed bool  // no more entries count
+	total  int64 // stored entries so far, including dropped ones
+	closed bool  // further entries are ignored
 	seg    int   // the segment that is being read
 	reader segmentReader
-	// waiting are segments that begin behind what has been read: compaction kept only a later version of the one
-	// between, or removed what concerns offsets below the target's log start.
+	// waiting holds segments, by number, whose preceding entries have not been read. Either compaction kept only a later version
+	// of the segment with those entries, or they were trimmed.
 	waiting       map[int][]byte
 	segmentStarts []segmentStart // of the segments that have been read and are still stored
 }
 
-// segmentStart is where a segment begins: its number, the index of its first entry, and that entry.
+// segmentStart is a segment's number, the index of its first entry, and that entry.
 type segmentStart struct {
 	seg   int
 	index int64
@@ -33,7 +34,7 @@ type segmentStart struct {
 
 func newJumpList(origin point) jumpList { return jumpList{pts: []point{origin}} }
 
-// apply takes a version of a segment. It fails for bytes that cannot be, and leaves the line as it was then.
+// apply reads a new or longer segment, or keeps it in waiting. It returns an error if the segment is malformed.
 func (l *jumpList) apply(seg int, value []byte) error {
 	if l.closed {
 		return nil
@@ -61,7 +62,7 @@ func (l *jumpList) apply(seg int, value []byte) error {
 	return l.readWaiting()
 }
 
-// readWaiting reads the waiting segments that follow what has been read.
+// readWaiting reads the waiting segments whose preceding entries are no longer missing.
 func (l *jumpList) readWaiting() error {
 	for {
 		seg, ok := l.nextWaiting()
@@ -76,7 +77,7 @@ func (l *jumpList) readWaiting() error {
 	}
 }
 
-// nextWaiting finds a waiting segment that begins at or before the end of what has been read.
+// nextWaiting returns the lowest waiting segment that can be read without skipping an entry.
 func (l *jumpList) nextWaiting() (seg int, ok bool) {
 	for s, value := range l.waiting {
 		if first, err := segmentFirst(value); err == nil && first <= l.total && (!ok || s < seg) {
@@ -86,7 +87,7 @@ func (l *jumpList) nextWaiting() (seg int, ok bool) {
 	return seg, ok
 }
 
-// readAppended reads a longer version of the segment that is being read.
+// readAppended reads a longer version of the current segment.
 func (l *jumpList) readAppended(value []byte) error {
 	pts, err := l.reader.readNew(value)
 	if err != nil {
@@ -95,8 +96,8 @@ func (l *jumpList) readAppended(value []byte) error {
 	return l.add(l.seg, pts)
 }
 
-// readSegment reads a segment that begins at or before the end of what has been read. It may hold again what was read from
-// others: they were joined into it, and compaction removed some of them before they were read.
+// readSegment reads a segment from its start, and skips the entries that are already known. A merged segment repeats the
+// entries of those that it replaced, and compaction may have removed some of those before they were read.
 func (l *jumpList) readSegment(seg int, value []byte) error {
 	var r segmentReader
 	pts, err := r.readNew(value)
@@ -126,7 +127,7 @@ func (l *jumpList) add(seg int, pts []point) error {
 	return nil
 }
 
-// hasSegment reports whether a segment is among those that have been read and are still stored. It mostly is the last.
+// hasSegment reports whether a segment has been read and is still stored. It is usually the last one.
 func (l *jumpList) hasSegment(seg int) bool {
 	for i := len(l.segmentStarts) - 1; i >= 0; i-- {
 		if l.segmentStarts[i].seg == seg {
@@ -136,7 +137,7 @@ func (l *jumpList) hasSegment(seg int) bool {
 	return false
 }
 
-// applyTrim says that the entries below index first are no longer stored, since what they tell has left the target.
+// applyTrim stops waiting for the entries below index first, which were trimmed after the target deleted their records.
 func (l *jumpList) applyTrim(first int64) error {
 	if l.closed || l.total >= first {
 		return nil
@@ -148,7 +149,7 @@ func (l *jumpList) applyTrim(first int64) error {
 	return l.readWaiting()
 }
 
-// close keeps the first n stored entries; all later ones are void.
+// close keeps the first n stored entries and ignores all later ones.
 func (l *jumpList) close(n int64) {
 	if drop := l.total - n; drop > 0 {
 		l.pts = slices.Clip(l.pts[:max(0, int64(len(l.pts))-drop)])
@@ -157,8 +158,8 @@ func (l *jumpList) close(n int64) {
 	l.closed, l.waiting = true, nil
 }
 
-// offsetOf returns the offset of record number c and the number of the first record behind it for which another entry counts.
-// It reports false below the first entry.
+// offsetOf returns the offset of the record with count c, and the count of the next entry (math.MaxInt64 if there is none). It
+// reports false below the first entry.
 func (l *jumpList) offsetOf(c int64) (off, until int64, ok bool) {
 	i := sort.Search(len(l.pts), func(i int) bool { return l.pts[i].Count > c })
 	if i == 0 {
@@ -172,7 +173,7 @@ func (l *jumpList) offsetOf(c int64) (off, until int64, ok bool) {
 	return p.Off + (c - p.Count), until, true
 }
 
-// firstCount returns the first record number that the line knows.
+// firstCount returns the lowest count that the list covers.
 func (l *jumpList) firstCount() (int64, bool) {
 	if len(l.pts) == 0 {
 		return 0, false
@@ -180,7 +181,7 @@ func (l *jumpList) firstCount() (int64, bool) {
 	return l.pts[0].Count, true
 }
 
-// dropJoined forgets entries that no record from c-1 on needs.
+// dropJoined drops the entries that only records below count c-1 need.
 func (l *jumpList) dropJoined(c int64) {
 	i := sort.Search(len(l.pts), func(i int) bool { return l.pts[i].Count > c-1 })
 	if i > 1 {
@@ -188,7 +189,7 @@ func (l *jumpList) dropJoined(c int64) {
 	}
 }
 
-// replaceFrom puts other entries in the place of all from record number c on.
+// replaceFrom replaces all entries from count c on with pts.
 func (l *jumpList) replaceFrom(c int64, pts []point) {
 	i := sort.Search(len(l.pts), func(i int) bool { return l.pts[i].Count >= c })
 	l.pts = append(slices.Clip(l.pts[:i]), pts...)

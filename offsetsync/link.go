@@ -20,39 +20,38 @@ type Claim struct {
 	TargetCluster string    `json:"target_cluster"`
 	At            time.Time `json:"at"`
 	Released      bool      `json:"released,omitempty"` // the owner has given the link up
-	// AcceptedTerm is the newest term at the time when an operator last accepted that the source was replaced: lanes that
-	// were copied in it or before are compared with the source as it is now. Later claims keep it.
+	// AcceptedTerm is the newest term at the time when an operator last accepted a replaced source cluster. Lanes that were copied
+	// in that term or earlier are compared with the current source. Later claims inherit the value.
 	AcceptedTerm uint64 `json:"accepted_term,omitempty"`
 }
 
-// Beat says that a node of the owner lives.
+// Beat is a heartbeat from one node of the link's owner.
 type Beat struct {
 	Claim string    `json:"claim"` // the claim that the node acts under
 	Owner string    `json:"owner"`
 	Node  string    `json:"node"`
 	Seq   uint64    `json:"seq"` // grows with each beat of the node's process
-	At    time.Time `json:"at"`  // by the node's clock: for people, not for judging
-	// Seen is when this process read the beat, by its own clock. A judge compares it with the present: clocks of
-	// different machines differ.
+	At    time.Time `json:"at"`  // by the node's clock; for display only
+	// Seen is when this process read the beat, by its own clock. Liveness checks use Seen, because machines' clocks differ.
 	Seen time.Time `json:"-"`
 }
 
-// Seal is what is known about ending a lane's older terms by a marker of Term.
+// Seal records that a lane's older terms are fenced, or are about to be, by a transaction marker of Term.
 type Seal struct {
 	Lane      model.Lane `json:"-"`
 	Term      model.Term `json:"term"`
 	DstTopic  string     `json:"dst_topic"`
-	Confirmed bool       `json:"confirmed"` // false: intended
+	Confirmed bool       `json:"confirmed"` // false: the marker may not have been written yet
 	Marker    int64      `json:"marker"`    // offset of the marker in the target's log, -1 before it is confirmed
 	// LeaderEpoch is that of the target partition when the marker was confirmed: after an unclean election the marker
 	// may be gone. -1 when not known.
 	LeaderEpoch int32     `json:"leader_epoch"`
-	Way         string    `json:"way"` // direct, transaction or none
+	Way         string    `json:"way"` // how the marker is written: direct, transaction or none
 	At          time.Time `json:"at"`
 }
 
-// Stop ends a link, or some of its topics: whoever reads it stops lanes, groups and topics. A failover writes it before it takes
-// a term.
+// Stop stops a link, or some of its topics: every node that reads it stops their lanes, group sync and topic sync. A failover
+// writes a Stop before it takes a term.
 type Stop struct {
 	ID     string    `json:"id"`
 	Topics []string  `json:"topics,omitempty"` // on the source; empty is the whole link
@@ -131,7 +130,7 @@ func (c *claims) newest() (Claim, bool) {
 	return n, true
 }
 
-// linkState is what concerns a link as a whole.
+// linkState holds the state records that belong to the link rather than to a lane.
 type linkState struct {
 	claims claims
 	beats  map[string]Beat // by key
@@ -148,8 +147,7 @@ func newLinkState() linkState {
 	}
 }
 
-// apply takes a record whose key has these parts; nil value means that it was removed. It reports false for a key that
-// is none of the link's.
+// apply applies a record whose key has these parts; a nil value is a tombstone. It reports false for an unknown key.
 func (s *linkState) apply(key string, parts []string, value []byte, now time.Time) (bool, error) {
 	switch {
 	case parts[0] == kindClaim && len(parts) == 2:
@@ -176,13 +174,13 @@ func (s *linkState) apply(key string, parts []string, value []byte, now time.Tim
 	return false, nil
 }
 
-// applyClaim takes a claim. One that is removed stays in the chain: its successors name it.
+// applyClaim applies a claim. Tombstones are ignored, because later claims name their predecessors.
 func (s *linkState) applyClaim(key string, value []byte) error {
 	var v claimValue
 	return applyValue(key, value, &v, func() error { s.claims.add(v.Claim); return nil }, func() {})
 }
 
-// applyValue decodes a value into v and calls set, or gone for a tombstone.
+// applyValue decodes value into v and calls set. For a tombstone it only calls remove.
 func applyValue(key string, value []byte, v any, set func() error, remove func()) error {
 	if value == nil {
 		remove()
@@ -194,7 +192,7 @@ func applyValue(key string, value []byte, v any, set func() error, remove func()
 	return set()
 }
 
-// lastBeat returns the beat of the newest valid claim that was read last.
+// lastBeat returns the most recently read beat under the newest valid claim.
 func (s *linkState) lastBeat() (Beat, bool) {
 	claim, ok := s.claims.newest()
 	var last Beat
@@ -223,7 +221,7 @@ func (s *linkState) sortedStops() []Stop {
 	return out
 }
 
-// activePauses returns the pauses that are in force, the oldest first, and behind them the topics that a failover has ended.
+// activePauses returns the pauses that were not lifted, oldest first, then a final pause for each topic that a failover stopped.
 func (s *linkState) activePauses() []model.Pause {
 	all := sortedValues(s.pauses, func(a, b model.Pause) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	all = slices.DeleteFunc(all, func(p model.Pause) bool { return s.lifted[p.ID] })

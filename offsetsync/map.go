@@ -9,48 +9,48 @@ import (
 	"lockstep/internal/model"
 )
 
-// offsetPair is a place on both sides.
 type offsetPair struct{ Src, Dst int64 }
 
-// Map is an offset map: spans in ascending order on both sides. A span of no records is a mark that an opening begins
-// there. The zero Map is empty; it starts where the first span does. A Map is not safe for use while it is changed;
-// Clone costs next to nothing.
+// Map is a lane's offset map: a list of spans that ascend on both source and target. A span of no records is a mark, at which
+// an opening starts. The zero Map is empty, and starts at the first span appended. A Map must not be read while it is
+// modified; Clone is cheap.
 //
-// A span takes three to six bytes, and a look-up decodes at most blockLen of them.
+// The spans are in blocks, then tail, then last. An encoded span takes three to six bytes, and a look-up decodes at most
+// blockLen of them.
 type Map struct {
 	hasStart bool
-	start    offsetPair   // the first offsets that the map answers for
+	start    offsetPair   // the first offsets that the map covers
 	end      offsetPair   // the cursor
 	blocks   []block      // full blocks, shared between clones
-	tail     []model.Span // behind the blocks, fewer than blockLen, shared between clones
-	last     model.Span   // the newest span, which still grows; only if some
-	hasLast  bool         // last is set
-	prior    *Prior       // what stands elsewhere than the spans say; only Translate and Invert know it
+	tail     []model.Span // fewer than blockLen, shared between clones
+	last     model.Span   // the newest span, which may still grow; valid if hasLast
+	hasLast  bool
+	prior    *Prior // records that are out of order, and so not in the spans; may be nil
 
-	// Pictures of an adopted lane have these.
+	// Set only in snapshots of an adopted lane, or of its reverse.
 	adoption *Adoption
 	unmapped *Unmapped
 
-	// Pictures have the newest opening's Rules and RulesFrom.
+	// The newest opening's Rules and RulesFrom; set only in snapshots.
 	rules     uint64
 	rulesFrom int64
 }
 
-// NewMap returns an empty map that starts at the given offsets: what is below is answered as before_start.
+// NewMap returns an empty map that starts at the given offsets. Lower offsets translate as BeforeStart.
 func NewMap(src, dst int64) *Map {
 	p := offsetPair{src, dst}
 	return &Map{hasStart: true, start: p, end: p}
 }
 
-// Clone returns a copy that may be changed without a trace in m, and the other way round.
+// Clone returns a copy. Changes to either map do not affect the other.
 func (m *Map) Clone() *Map {
 	c := *m
-	// Cut to their lengths: the first append to the copy moves it to memory of its own.
+	// Clip, so that the copy's first append reallocates.
 	c.blocks, c.tail = slices.Clip(c.blocks), slices.Clip(c.tail)
 	return &c
 }
 
-// Start returns the first source and target offset that the map answers for.
+// Start returns the first source and target offset that the map covers.
 func (m *Map) Start() (src, dst int64) { return m.start.Src, m.start.Dst }
 
 // End returns the cursor: the next source and target offset.
@@ -60,8 +60,8 @@ func (m *Map) End() (src, dst int64) { return m.end.Src, m.end.Dst }
 // unchanged. Older copies were made under other rules.
 func (m *Map) Rules() (fingerprint uint64, srcFrom int64) { return m.rules, m.rulesFrom }
 
-// Append adds a span behind all others and moves the map's end behind it. A span of no records marks that an opening
-// begins there. It refuses a span that begins before the end of the one before, on either side.
+// Append adds a span or a mark, and moves the map's end to the span's end. It rejects a span that starts before the end of the
+// previous one, on the source or on the target.
 func (m *Map) Append(s model.Span) error {
 	if !m.hasStart {
 		m.hasStart = true
@@ -95,8 +95,8 @@ func (m *Map) push(s model.Span) {
 	}
 }
 
-// SetEnd moves the map's end to the cursor, which may be behind the last span: offsets without a record to copy, or a
-// marker, may lie in between. It refuses an end before the last span's.
+// SetEnd moves the map's end to the cursor. That may be after the last span's end, because some offsets, such as those of
+// transaction markers, have no copied record. SetEnd rejects an end before the last span's.
 func (m *Map) SetEnd(src, dst int64) error {
 	low := m.start
 	if m.hasLast {
@@ -109,8 +109,8 @@ func (m *Map) SetEnd(src, dst int64) error {
 	return nil
 }
 
-// DropBefore forgets what stands below a target offset, the target's log start. The records that it forgets are
-// before_start from then on; source offsets behind them, of which nothing was copied, are not.
+// DropBefore drops the records below dst, the target's log start offset. They translate as BeforeStart from then on. Uncopied
+// source offsets after the last dropped record stay covered.
 func (m *Map) DropBefore(dst int64) {
 	m.unmapped = m.unmapped.remaining(dst, m.start.Dst)
 	if dst <= m.start.Dst {
@@ -131,7 +131,7 @@ func (m *Map) DropBefore(dst int64) {
 	m.blocks = slices.Clone(m.blocks[max(keep-1, 0):]) // a copy, so that the dropped ones are freed
 }
 
-// srcEndBefore is the source offset behind the last copied record before src, the map's start if there is none.
+// srcEndBefore returns the source offset after the last copied record below src, or the map's start if there is none.
 func (m *Map) srcEndBefore(src int64) int64 {
 	if s, ok := m.Newest(src - 1); ok {
 		return s.Src + 1
@@ -139,14 +139,14 @@ func (m *Map) srcEndBefore(src int64) int64 {
 	return m.start.Src
 }
 
-// lowerSrcStart lets the map answer from a source offset on that is below its start, if one is given: nothing was copied in between.
+// lowerSrcStart extends the map back to source offset *src, unless src is nil. No record in between may have been copied.
 func (m *Map) lowerSrcStart(src *int64) {
 	if src != nil {
 		m.start.Src = min(m.start.Src, *src)
 	}
 }
 
-// truncate forgets everything at and behind a source offset, and everything at and behind a target offset.
+// truncate removes the records and marks at or after source offset src, and those at or after target offset dst.
 func (m *Map) truncate(src, dst int64) {
 	for m.hasLast {
 		keep := min(src-m.last.Src, dst-m.last.Dst)
@@ -159,7 +159,7 @@ func (m *Map) truncate(src, dst int64) {
 	m.resetEnd()
 }
 
-// removeLastRecords forgets the last n records and returns where they stood, in order. Marks behind them go too.
+// removeLastRecords removes the last n records, and the marks among and after them. It returns the records' spans in order.
 func (m *Map) removeLastRecords(n int64) (cut []model.Span) {
 	for n > 0 && m.hasLast {
 		if m.last.N > n {
@@ -178,7 +178,7 @@ func (m *Map) removeLastRecords(n int64) (cut []model.Span) {
 	return cut
 }
 
-// pop takes the last span away. What clones share is left as it is.
+// pop removes the last span, without modifying memory that clones share.
 func (m *Map) pop() {
 	if len(m.tail) == 0 && len(m.blocks) > 0 {
 		n := len(m.blocks) - 1
@@ -202,8 +202,8 @@ func (m *Map) resetEnd() {
 	}
 }
 
-// find returns the last span that begins at or before x on one side, and what follows it: the next span, or the end as a
-// span of no records.
+// find returns the last span that starts at or before offset x, and the next span. side is bySrc or byDst. After the last
+// span, next is the map's end as a span of no records.
 func (m *Map) find(x int64, side func(model.Span) int64) (at, next model.Span) {
 	next = model.Span{Src: m.end.Src, Dst: m.end.Dst}
 	if !m.hasLast {
@@ -230,10 +230,10 @@ func (m *Map) find(x int64, side func(model.Span) int64) (at, next model.Span) {
 	return findIn(m.blocks[i-1].decode(buf[:0]), x, side, next)
 }
 
-// noSpan stands for "no span begins at or before x": it contains nothing.
+// noSpan is find's result if no span starts at or before x. Its negative length makes it contain no offset.
 func noSpan(x int64) model.Span { return model.Span{Src: x, Dst: x, N: -1} }
 
-// findIn does find's work in spans of which the first begins at or before x; next follows them.
+// findIn is find within spans, the first of which starts at or before x. next is the span after them.
 func findIn(spans []model.Span, x int64, side func(model.Span) int64, next model.Span) (at, n model.Span) {
 	i := sort.Search(len(spans), func(i int) bool { return side(spans[i]) > x })
 	if i < len(spans) {
@@ -273,7 +273,7 @@ func (m *Map) Spans() iter.Seq[model.Span] {
 	}
 }
 
-// Len returns the number of spans, marks where openings begin included.
+// Len returns the number of spans, including marks.
 func (m *Map) Len() int {
 	n := len(m.blocks)*blockLen + len(m.tail)
 	if m.hasLast {

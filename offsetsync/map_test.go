@@ -108,7 +108,7 @@ func TestMap_DropBefore(t *testing.T) {
 	}
 }
 
-// Where nothing was copied nothing is forgotten: on another branch of the source something may stand there.
+// Uncopied source offsets stay covered: after a truncation of the source they may hold records.
 func TestMap_DropBeforeKeepsWhatNothingWasCopiedOf(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -236,7 +236,7 @@ func drawMap(t *rapid.T) *Map {
 	return m
 }
 
-// places are offsets where answers change, and their neighbours.
+// places returns the offsets at which translations change, and their neighbours.
 func places(m *Map, side func(model.Span) int64) []int64 {
 	out := []int64{0}
 	for s := range m.Spans() {

@@ -2,12 +2,12 @@ package offsetsync
 
 import "lockstep/internal/model"
 
-// Mapped is a lane's offset map, and what it joins.
+// Mapped is a lane's offset map with the identity of its source and target topics.
 type Mapped struct {
 	Identity model.Identity
 	Opening  uint64 // number of the newest opening
-	Map      *Map   // a picture of its own
-	Fault    error  // why the map must not be used; nil: it may
+	Map      *Map   // a snapshot that the caller owns
+	Fault    error  // if not nil, the map must not be used
 }
 
 // Maps returns the maps of all lanes that have been opened. It costs far less than Lane for each.

@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// lagging is a view's source that delivers only when it is told to: by Barrier, as the real one, or in between.
+// lagging is a view's source that delivers records only on Barrier, or when the test requests it.
 type lagging struct {
 	log  *memLog
 	v    *View
@@ -46,7 +46,7 @@ func newOwner(log *memLog, nonce string) *owner {
 	return &owner{process: process{newStore(log, src.v, nonce), src.v}, src: src}
 }
 
-// chain is the model: the valid openings of a log in which nobody trimmed anything.
+// chain is the model: the valid openings of a log that was never trimmed.
 func chain(es []statelog.Entry) (valid []openingID) {
 	for _, e := range es {
 		parts, _ := statelog.SplitKey(e.Key)

@@ -7,11 +7,11 @@ import (
 	"lockstep/internal/model"
 )
 
-// Opening is one lane taken up by one worker. It is durable before anything of it is sent.
+// Opening is one start of a lane by one worker. It is durable in the state topic before the worker sends any record.
 type Opening struct {
 	Lane model.Lane
 	N    uint64 // 1 for the lane's first opening
-	// Nonce tells openings of the same number apart. Store.Open sets it, anew for each attempt.
+	// Nonce distinguishes openings with the same number. Store.Open sets a new one for each attempt.
 	Nonce    string
 	Prev     string // nonce of the valid opening N-1, "" for the first
 	Term     model.Term
@@ -19,66 +19,66 @@ type Opening struct {
 	Rules    uint64 // fingerprint of the lane's rules; 0: records are copied unchanged
 	// RulesFrom is the source offset from which all copies were made under Rules. Store.Open sets it.
 	RulesFrom int64
-	// Origin is where the opening begins: next source offset, next target offset, and the number of records copied
-	// in this term before. In the same term as the opening before, the count goes on.
+	// Origin is the cursor at which the opening starts: next source offset, next target offset, and the number of records already
+	// copied in this term. Within a term, the count continues from the previous opening.
 	Origin model.Cursor
 	Closed *Closed // how opening N-1 ended; nil for the first
-	// Epochs are the source's leader epochs of what was copied below Origin, oldest first, as far as they are known: the
-	// newest model.KeepEpochs. A source log that was truncated is compared with them.
+	// Epochs are the source's leader epochs of the records copied below Origin, oldest first, as far as they are known: at most
+	// the newest model.KeepEpochs. A truncated source log is compared with them.
 	Epochs []model.EpochStart
-	// EpochsFirst says that the worker stores each new leader epoch before it sends a record of it. Earlier releases did not.
+	// EpochsFirst means that the worker stores each new leader epoch before it sends a record of that epoch. Openings from earlier
+	// releases lack it.
 	EpochsFirst bool
-	// Assigned orders the workers of one owner: it is from the assignment that the worker holds, and a later assignment has a
-	// larger one. 0 where nobody assigns lanes. A worker takes no lane up that one of a later assignment has opened.
+	// Assigned orders the workers of one owner: a later lane assignment has a larger value. It is 0 if lanes are not assigned. A
+	// worker does not open a lane that a worker with a later assignment has opened.
 	Assigned uint64
-	// Anew says that nothing copied before answers any more: the lane is copied again from here, and its target log is to
-	// begin at the origin. Whoever takes the lane up deletes what stands below before it sends anything.
+	// Anew marks a rebuild: the map starts empty, and the lane is copied again from Origin. The worker that starts the lane
+	// deletes the target's records below Origin before it sends any.
 	Anew bool
-	// Recreated says that a topic is another one than before, where ids cannot say so. The map starts empty.
+	// Recreated means that the source or target topic was recreated, for cases that topic ids cannot show. The map starts empty.
 	Recreated bool
-	// Prior are records of the source that the target has already. Each opening hands it on to the next one.
+	// Prior describes source records that the target already has. Each opening passes it to the next.
 	Prior *Prior
-	// Adoption is nil unless the lane resumed after another program's copy. Store.Open hands it on.
+	// Adoption is nil unless the lane resumed after another program's copy. Store.Open carries it over.
 	Adoption *Adoption
-	// Unmapped is nil unless the target holds copies before the map's start. Store.Open hands it on.
+	// Unmapped is nil unless the target holds copies before the map's start. Store.Open carries it over.
 	Unmapped *Unmapped
-	// TurnedStart is the target's log start when the lane first started after a failback; nil before that, and after a failback by an
-	// earlier release. Store.Open hands it on.
+	// TurnedStart is the target's log start offset when the lane first started after a failback; nil before that, and after a
+	// failback by an earlier release. Store.Open carries it over.
 	TurnedStart *int64
-	// Provisional says that the opening only holds a map: see Store.Adopt. While it is the newest, the lane has no state.
+	// Provisional marks an opening of Store.Adopt or Store.Retire. While it is the newest, the lane has no state.
 	Provisional bool
 }
 
-// Closed is how an opening ended, as its successor found it. What the opening's own worker stores later is void.
+// Closed is an opening's final state, as its successor found it. Later writes by the closed opening's worker are ignored.
 type Closed struct {
 	Cursor model.Cursor
-	// Landings are those that recovery read from the target's headers, as Tail returns them. From the first of them
-	// on they replace what the worker had stored.
+	// Landings are those that Tail recovered from the target's batch headers. They replace the stored landings from their first count on.
 	Landings []model.Landing
-	// PlanN and LandN are how many of the worker's stored plan and landing entries count. 0: Store.Open fills in what
-	// its view shows at that time.
+	// PlanN and LandN are how many of the stored plan and landing entries are valid. Store.Open replaces 0 with the number that
+	// its view has read.
 	PlanN, LandN int64
 }
 
-// LaneState is an immutable picture of one lane.
+// LaneState is an immutable snapshot of one lane's stored state.
 type LaneState struct {
 	Opening Opening // the newest valid one
-	// Cursor is how far that opening came, as stored: a lower bound. Its Origin when nothing is stored.
+	// Cursor is the opening's stored cursor, or its Origin if none is stored. The lane may have copied more.
 	Cursor model.Cursor
-	Clean  bool // the cursor was stored at a clean end
-	// Epochs are the source's leader epochs of what was copied below Cursor, as Opening.Epochs.
+	Clean  bool // the cursor was stored at a clean stop
+	// Epochs are like Opening.Epochs, for the records copied below Cursor.
 	Epochs []model.EpochStart
 	Gaps   []model.Gap
 	Map    *Map // all openings joined; ends at Cursor
-	// Plan and Landings are entries of the newest opening: all from the one on that covers the record before Cursor.
-	// What is below is in Map. The first may be the opening's implied entry.
+	// Plan and Landings are the newest opening's entries, starting with the one that covers the record before Cursor. Earlier
+	// entries are in Map. The first may be the opening's origin.
 	Plan     []model.Jump
 	Landings []model.Landing
-	// Fault is not nil when what is stored does not fit together; Map then ends before Cursor. While the state topic is
-	// still being read it may only mean that more is to come.
+	// Fault is set if the stored records are inconsistent; Map may then end before Cursor. While the view is catching up, it may
+	// only mean that some entries have not been read yet.
 	Fault error
-	// CaughtUp is the latest time at which the source is known to have had nothing readable from Cursor on; during a first copy,
-	// when that began. A tombstone that the mirror needs and has not got yet cannot have expired before delete.retention.ms later.
+	// CaughtUp is the latest time at which the source is known to have had no readable record from Cursor on; during a first copy,
+	// the time when the copy started. A tombstone that the mirror still needs cannot expire before CaughtUp plus delete.retention.ms.
 	CaughtUp time.Time
 	// Turned is where the copy resumed after the newest failback; zero if there was none. The map below it is that of the other
 	// direction, so both logs may hold records there that were never copied.
@@ -93,8 +93,8 @@ type LaneState struct {
 	repaired     []model.Gap        // those of Gaps that no longer apply
 }
 
-// SentEpochs returns the source's leader epochs of all that was copied below src, which may be beyond the stored cursor. It returns
-// none if they are not known.
+// SentEpochs returns the source's leader epochs of the records copied below src, which may be beyond the stored cursor. It
+// returns nil if they are not known.
 func (s LaneState) SentEpochs(src int64) []model.EpochStart {
 	switch {
 	case !s.Opening.EpochsFirst:
@@ -105,8 +105,8 @@ func (s LaneState) SentEpochs(src int64) []model.EpochStart {
 	return model.EpochsBelow(s.Epochs, src)
 }
 
-// PlanSrc returns the source offset of record number count. The plan must reach back to it, as LaneState.Plan does for
-// the record before the cursor and all behind it; records before the plan's first entry continue the origin.
+// PlanSrc returns the source offset of the record with that count. The plan must cover the record, as LaneState.Plan does from
+// the record before the cursor on. Records before the plan's first entry follow the origin consecutively.
 func PlanSrc(plan []model.Jump, origin model.Cursor, count int64) int64 {
 	from, src := origin.Count, origin.Src
 	if i := lastAtOrBelow(plan, count, func(j model.Jump) int64 { return j.Count }); i >= 0 {
@@ -115,7 +115,7 @@ func PlanSrc(plan []model.Jump, origin model.Cursor, count int64) int64 {
 	return src + (count - from)
 }
 
-// LandDst returns the target offset of record number count, or where it will stand if nothing comes in between.
+// LandDst returns the target offset of the record with that count. For an unsent record it assumes that no other write intervenes.
 func LandDst(landings []model.Landing, origin model.Cursor, count int64) int64 {
 	from, dst := origin.Count, origin.Dst
 	if i := lastAtOrBelow(landings, count, func(l model.Landing) int64 { return l.Count }); i >= 0 {
@@ -124,8 +124,8 @@ func LandDst(landings []model.Landing, origin model.Cursor, count int64) int64 {
 	return dst + (count - from)
 }
 
-// At returns the cursor behind the first count records of the newest opening, when dst is the next target offset.
-// The source epoch is only known at the stored cursor.
+// At returns the newest opening's cursor at count, with dst as the next target offset. SrcEpoch is -1 unless count is that of
+// the stored cursor.
 func (s LaneState) At(count, dst int64) model.Cursor {
 	if count == s.Cursor.Count {
 		c := s.Cursor

@@ -2,21 +2,20 @@ package offsetsync
 
 import "lockstep/internal/model"
 
-// Prior tells of source records that stand on the target already, although records that the target does not have come before
-// them on the source. It comes about when a link is turned round (see Turned): on the source they were appended late, among
-// those of applications; on the target they always were.
+// Prior describes source records that the target already has, although they come after records that it lacks. This happens at
+// a failback (see Turned): the records originated on the new target, and reached the new source late, among the applications'
+// records. The lane's spans cannot hold them, because spans ascend on both clusters.
 type Prior struct {
 	// Producers are the producer ids of these records' batches on the source. Such batches are not copied.
 	Producers []int64
-	// Where says where the records stand. It begins at the source offset from on which the order differs, and ends behind the
-	// last of them.
+	// Where maps these records. It starts at the source offset from which the two logs' order differs, and ends after the last record.
 	Where *Map
-	// Earlier is what was known when the link was turned round before. The copy is behind it.
+	// Earlier is the Prior of the previous failback, or nil. The lane has already passed its records.
 	Earlier *Prior
 }
 
-// NewPrior returns what is to be known of records that stand on the target at spans, in order on both sides, when the copy
-// goes on at source offset from; nil for none. A span that goes back is an error.
+// NewPrior returns the Prior for the records in spans, for a lane that resumes at source offset from. It returns nil without
+// spans, and an error unless they ascend on both source and target.
 func NewPrior(producers []int64, from int64, spans []model.Span) (*Prior, error) {
 	if len(spans) == 0 {
 		return nil, nil
@@ -30,8 +29,8 @@ func NewPrior(producers []int64, from int64, spans []model.Span) (*Prior, error)
 	return &Prior{Producers: producers, Where: m}, nil
 }
 
-// translate answers for a source offset behind which such records follow: whoever has not read one of them goes on there, and
-// reads again what stands on the target behind it and had come before it on the source. Nothing is left out.
+// translate maps an offset within a Prior's range to the next prior record. A consumer that resumes there skips nothing, but
+// reads again the records that precede the prior record on the source and follow it on the target.
 func (p *Prior) translate(src int64) (Translation, bool) {
 	for ; p != nil; p = p.Earlier {
 		if p.Where.start.Src <= src && src < p.Where.end.Src {
@@ -41,7 +40,7 @@ func (p *Prior) translate(src int64) (Translation, bool) {
 	return Translation{}, false
 }
 
-// findByDst returns what tells of the record at a target offset, and where that is on the source; nil when nothing does.
+// findByDst returns the Prior that has the record at target offset dst, or nil, and that record's source offset.
 func (p *Prior) findByDst(dst int64) (part *Prior, src int64) {
 	for ; p != nil; p = p.Earlier {
 		if src, ok := p.Where.Original(dst); ok {
@@ -51,8 +50,8 @@ func (p *Prior) findByDst(dst int64) (part *Prior, src int64) {
 	return nil, 0
 }
 
-// invert answers for a position in front of such a record. Whoever stands there has not read what came before it on the source
-// and was copied behind it: m says where that begins.
+// invert translates the target offset of a prior record. Records that precede the prior record on the source but follow it on
+// the target are still unread, so the result is the first of those in m, if there are any.
 func (p *Prior) invert(dst int64, m *Map) (Translation, bool) {
 	part, src := p.findByDst(dst)
 	if part == nil {
@@ -64,7 +63,7 @@ func (p *Prior) invert(dst int64, m *Map) (Translation, bool) {
 	return Translation{Offset: src}, true
 }
 
-// withEarlier returns p with what was known before, as far as the copy that goes on at source offset from is behind that.
+// withEarlier chains earlier to p, unless earlier extends beyond from, the source offset at which the lane resumes. Either may be nil.
 func (p *Prior) withEarlier(earlier *Prior, from int64) *Prior {
 	switch {
 	case earlier == nil || earlier.Where.end.Src > from:

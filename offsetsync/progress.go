@@ -11,9 +11,9 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// Plan makes plan entries durable; when it returns nil, batches behind the jumps may be sent. Errors are joined
-// [*LaneError]s for lanes that are not open or whose entries contradict earlier ones (the others are written all the
-// same), or that of the write. After an error the same entries may be given again, alone or with new ones behind them.
+// Plan stores plan entries. Once it returns nil, the batches after those jumps may be sent. The error joins that of the write
+// with a [*LaneError] for each lane that is not open or whose entries contradict earlier ones; the other lanes are still
+// written. After an error the caller may pass the same entries again, alone or followed by new ones.
 func (s *Store) Plan(ctx context.Context, adds map[model.Lane]PlanAdd) error {
 	held, err := s.acquire(ctx, slices.Collect(maps.Keys(adds)), planning)
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *Store) Plan(ctx context.Context, adds map[model.Lane]PlanAdd) error {
 	return errors.Join(errs...)
 }
 
-// preparePlan adds to one lane's plan and returns what is to be written. The lane's gate is held.
+// preparePlan adds to one lane's plan and returns the records to write. The caller holds the lane's planning gate.
 func (s *Store) preparePlan(l model.Lane, w *laneWriter, add PlanAdd) ([]statelog.Entry, error) {
 	if err := w.checkOpen(add.Opening); err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (s *Store) unsavedEntries(l model.Lane, kind string, w *laneWriter, sw *seg
 	return out
 }
 
-// write writes entries and notes for the tails that they are from whether they are durable.
+// write stores entries, then marks the segments of writers as durable or in doubt.
 func (s *Store) write(ctx context.Context, entries []statelog.Entry, writers []*segmentWriter) error {
 	if len(entries) == 0 {
 		return nil
@@ -88,9 +88,8 @@ func (s *Store) write(ctx context.Context, entries []statelog.Entry, writers []*
 	return err
 }
 
-// Save stores how far lanes came: for each the new landings first, then the cursor, all in one write. Progress that is
-// older than what was saved before is left out. Errors are as those of Plan, and after one the same landings may be given
-// again.
+// Save stores the progress of lanes in one write: for each lane the new landings, then the cursor. Progress with a lower count
+// than in an earlier call is skipped. Errors are as for Plan, and after one the caller may pass the same landings again.
 func (s *Store) Save(ctx context.Context, progress []Progress) error {
 	lanes := make([]model.Lane, len(progress))
 	for i, p := range progress {
@@ -116,7 +115,7 @@ func (s *Store) Save(ctx context.Context, progress []Progress) error {
 	return errors.Join(errs...)
 }
 
-// prepareSave adds to one lane's landing and returns what is to be written. The lane's gate is held.
+// prepareSave adds to one lane's landing and returns the records to write. The caller holds the lane's saving gate.
 func (s *Store) prepareSave(w *laneWriter, p Progress) ([]statelog.Entry, error) {
 	if err := w.checkOpen(p.Opening); err != nil {
 		return nil, err

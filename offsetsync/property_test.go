@@ -12,10 +12,9 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// drive lets a world live for a while and returns the process that copies last. What can happen: records with holes
-// between them, answers that are lost, foreign writers, strange markers, crashes, clean hand-overs, rival openings,
-// stale workers that go on, failing writes, a target that is trimmed, and (with truncations) a source that takes another
-// branch or is another topic.
+// drive applies random events to a world and returns the last worker. The events are records with holes between them, lost
+// responses, other producers' records and markers, crashes, clean hand-overs, competing openings, stale workers that continue,
+// failed writes, a trimmed target, and (with truncations) a source that is truncated or recreated.
 func drive(t *rapid.T, w *world, truncations, trims bool) *worker {
 	k := w.start(rapid.Int64Range(0, 4).Draw(t, "start"))
 	var stale []*worker
@@ -69,7 +68,7 @@ func drawHoles(t *rapid.T) []int64 {
 	return rapid.SliceOfN(rapid.SampledFrom([]int64{0, 0, 0, 1, 2, 5}), 0, 6).Draw(t, "holes")
 }
 
-// ackedAll reports whether every record that was sent has been answered.
+// ackedAll reports whether every record that was sent has been acknowledged.
 func (k *worker) ackedAll() bool { return k.acked.Count == k.count }
 
 // fallthroughIfLost replaces a worker that does not know whether its batch landed.
@@ -97,7 +96,7 @@ func crash(t *rapid.T, w *world, k **worker, stale *[]*worker, truncations bool)
 	*k, _ = w.open(p, o)
 }
 
-// recreate goes on with another source topic of the same name, from its first offset on.
+// recreate continues with a new source topic of the same name, from its first offset.
 func recreate(t *rapid.T, w *world, k **worker, stale *[]*worker) {
 	p := w.process()
 	o := w.takeOver(p, func(model.Cursor) int64 { return 0 })
@@ -172,10 +171,10 @@ func rivals(t *rapid.T, w *world, k **worker, stale *[]*worker) {
 	}
 }
 
-// haunt lets a replaced worker go on: it is fenced on the target, but not in the state topic.
+// haunt lets a replaced worker continue: it is fenced on the target, but not in the state topic.
 func haunt(t *rapid.T, k *worker) {
 	if k.term.Epoch >= k.w.epoch {
-		return // it ended cleanly in a term that goes on: it stopped by itself
+		return // the worker stopped cleanly, and its term is still current
 	}
 	k.copy(drawHoles(t), false)
 	if rapid.Bool().Draw(t, "saves") {
@@ -197,7 +196,7 @@ func TestView_EqualsTheTruth(t *testing.T) {
 	})
 }
 
-// What landed behind the stored cursor is read from the target's headers: every record is exact, whoever is dead.
+// Records after the stored cursor are recovered exactly from the target's batch headers, without the source or the worker.
 func TestExtend_EqualsTheTruth(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

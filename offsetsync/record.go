@@ -11,12 +11,11 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// recordVersion is the version of all JSON values. Fields may be added in the same version when readers that do not know
-// them still read the truth; else the version goes up.
+// recordVersion is the version of all JSON values. A new field needs a new version unless readers can safely ignore it.
 const recordVersion = 1
 
-// NewerFormatError says that a record was written by a newer release whose format this one does not know. Reading stops:
-// to leave the record out could undo a seal, or skip records.
+// NewerFormatError reports a record in the format of a newer release. Reading stops, because ignoring the record could undo a
+// seal or skip records.
 type NewerFormatError struct {
 	Key     string
 	Version int
@@ -28,7 +27,7 @@ func (e *NewerFormatError) Error() string {
 	return fmt.Sprintf("state record %s has format version %d, this release supports up to %d: run the newer release", e.Key, e.Version, e.Known)
 }
 
-// openingValue is the stored form of an Opening; lane, number and nonce stand in the key.
+// openingValue is the stored form of an Opening. Lane, number and nonce are in the key.
 type openingValue struct {
 	V        int            `json:"v"`
 	Prev     string         `json:"prev"`
@@ -39,7 +38,7 @@ type openingValue struct {
 	Assigned uint64         `json:"assigned,omitempty"`
 	Anew     bool           `json:"anew,omitempty"`
 	Closed   *closedValue   `json:"closed,omitempty"`
-	// Epochs are the leader epochs of what was copied below the origin.
+	// Epochs are the leader epochs of the records copied below the origin.
 	Epochs []model.EpochStart `json:"epochs,omitempty"`
 	Prior  *priorValue        `json:"prior,omitempty"`
 
@@ -60,16 +59,16 @@ type closedValue struct {
 	Landings []byte       `json:"landings,omitempty"`
 }
 
-// cursorValue is a stored cursor. It builds upon the first PlanN plan and LandN landing entries.
+// cursorValue is a stored cursor. It depends on the first PlanN plan and LandN landing entries.
 type cursorValue struct {
 	V int `json:"v"`
 	model.Cursor
 	PlanN int64 `json:"plan_n"`
 	LandN int64 `json:"land_n"`
 	Clean bool  `json:"clean"`
-	// Epochs are the leader epochs of what was copied below Src.
+	// Epochs are the leader epochs of the records copied below Src.
 	Epochs []model.EpochStart `json:"epochs,omitempty"`
-	// CaughtUp is LaneState.CaughtUp in milliseconds since 1970. Without it the record's own timestamp counts.
+	// CaughtUp is LaneState.CaughtUp in Unix milliseconds. If it is absent, the state record's timestamp is used.
 	CaughtUp int64 `json:"caught_up,omitempty"`
 }
 
@@ -79,19 +78,19 @@ type epochsValue struct {
 	Epochs []model.EpochStart `json:"epochs"`
 }
 
-// trimValue says that entries below these indexes are no longer stored.
+// trimValue is a trim record: the entries below the indexes PlanN and LandN are no longer stored.
 type trimValue struct {
 	V     int   `json:"v"`
 	PlanN int64 `json:"plan_n"`
 	LandN int64 `json:"land_n"`
-	// Dst is the target's log start at that time.
+	// Dst is the target's log start offset at the time of the trim.
 	Dst int64 `json:"dst"`
-	// Behind is the source offset behind the last record that was copied below Dst, or where the lane began: the openings
-	// that told it are no longer stored. Nothing of what follows was copied to where the map begins. Older records lack it.
+	// Behind is the source offset after the last record copied below Dst, or the lane's first offset. Nothing was copied between
+	// Behind and the first remaining span, which only the trimmed entries could otherwise show. Older records lack the field.
 	Behind *int64 `json:"behind,omitempty"`
 }
 
-// gapValue is a stored gap; lane and first offset stand in the key.
+// gapValue is a stored gap. Lane and first offset are in the key.
 type gapValue struct {
 	V      int       `json:"v"`
 	To     int64     `json:"to"`
@@ -100,7 +99,7 @@ type gapValue struct {
 	// DstFrom and DstTo say which target offsets hold records of the range that the source lost.
 	DstFrom int64 `json:"dst_from,omitempty"`
 	DstTo   int64 `json:"dst_to,omitempty"`
-	// Opening is the number of the opening whose worker found the gap; 0 when it was nobody's who copies.
+	// Opening is the number of the opening whose worker found the gap; 0 if the writing process did not have the lane open.
 	Opening  uint64 `json:"opening,omitempty"`
 	Records  int64  `json:"records,omitempty"`
 	Restored bool   `json:"restored,omitempty"`
@@ -109,7 +108,7 @@ type gapValue struct {
 // DecodeJSON decodes the value of a state record whose format version, its first field, is 1. Errors wrap [ErrMalformed], or
 // are a [*NewerFormatError]. It is also for packages that [View.Handle] serves.
 func DecodeJSON(key string, b []byte, v any) error {
-	if !bytes.HasPrefix(b, []byte(`{"v":1,`)) { // which is how this version begins
+	if !bytes.HasPrefix(b, []byte(`{"v":1,`)) { // fast path: values of this version start so
 		if err := checkVersion(key, b); err != nil {
 			return err
 		}
@@ -120,8 +119,7 @@ func DecodeJSON(key string, b []byte, v any) error {
 	return nil
 }
 
-// checkVersion refuses a newer version before anything else of the value is looked at: its other fields may be of other
-// types.
+// checkVersion rejects an unknown version without decoding the other fields, whose types may have changed.
 func checkVersion(key string, b []byte) error {
 	var head struct {
 		V int `json:"v"`
@@ -181,10 +179,10 @@ func decodeOpening(key string, r parsedKey, b []byte) (Opening, error) {
 	return o, nil
 }
 
-// maxOffset is above every offset and count that can be; sums of two are still numbers.
+// maxOffset bounds stored offsets and counts. It is above any real one, and leaves room for arithmetic in an int64.
 const maxOffset = int64(1) << 62
 
-// checkCursorRange refuses positions that no log has, so that sums of them are safe.
+// checkCursorRange rejects a cursor whose offsets or count are negative or above maxOffset.
 func checkCursorRange(key string, c model.Cursor) error {
 	for _, n := range []int64{c.Src, c.Dst, c.Count} {
 		if n < 0 || n > maxOffset {
@@ -194,7 +192,7 @@ func checkCursorRange(key string, c model.Cursor) error {
 	return nil
 }
 
-// errorWithKey adds the key to an error about bytes.
+// errorWithKey adds a state record's key to a decoding error.
 func errorWithKey(key string, err error) error {
 	if newer, ok := errors.AsType[*NewerFormatError](err); ok {
 		newer.Key = key

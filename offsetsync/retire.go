@@ -10,10 +10,10 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// retires reports whether the opening is one of [Store.Retire].
+// retires reports whether [Store.Retire] wrote the opening.
 func (o *Opening) retires() bool { return o.Provisional && o.Recreated }
 
-// Identities returns the topics that lanes joined last, for the lanes that match accepts. match must not call the view.
+// Identities returns the newest opening's topic identity for each lane that match accepts. match must not call the view.
 func (v *View) Identities(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -26,8 +26,8 @@ func (v *View) Identities(match func(model.Lane, model.Identity) bool) map[model
 	return out
 }
 
-// Retire removes the state of lanes whose topics no longer exist, so that later topics of the same names start without any. One
-// provisional opening stays of each: it makes void whatever an earlier worker still stores.
+// Retire removes the state of lanes whose topics no longer exist, so that later topics of the same names start without any.
+// Each lane keeps one provisional opening, which makes readers ignore late writes from an earlier worker.
 func (s *Store) Retire(ctx context.Context, lanes []model.Lane) error {
 	var openings []Opening
 	for _, l := range lanes {

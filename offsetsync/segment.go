@@ -9,29 +9,29 @@ import (
 
 const (
 	segmentVersion = 1
-	// activeSegmentBytes is when a segment that is being filled is full. It is written again with each entry, under the same key,
-	// so what an entry costs grows with it.
+	// activeSegmentBytes limits the segment that is being filled. Each new entry rewrites that segment under the same key, so a
+	// larger limit makes every entry cost more.
 	activeSegmentBytes = 128
-	// mergedSegmentBytes is when segments that are full are joined into one: it takes the place of the first, and the others get
-	// tombstones. What is read at a failover so stays near three bytes an entry.
+	// mergedSegmentBytes is the total size at which full segments are merged. The result replaces the first, and the others get
+	// tombstones. This keeps a failover's read near three bytes per entry.
 	mergedSegmentBytes = 8 << 10
 )
 
-// point is one entry of a plan or a landing: from record number Count on, records come from, or stand at, Off, Off+1, ….
+// point is one entry of a plan or a landing: the records from Count on have the offsets Off, Off+1, ….
 type point struct{ Count, Off int64 }
 
-// jumpFrom returns how far p lies beyond where the line through last would have come.
+// jumpFrom returns how many offsets are skipped between last and p: 0 if p continues last consecutively.
 func (p point) jumpFrom(last point) int64 { return p.Off - last.Off - (p.Count - last.Count) }
 
-// A segment is a version byte, the index of its first entry in the opening's list, and its entries: the first one as it
-// is, the others as the number of records since the one before and the offsets that were jumped over. A longer version of
-// a segment begins with the shorter one's bytes.
+// A segment is a version byte, the index of its first entry in the opening's list, and its entries. The first entry is a count
+// and an offset. Each later one is the number of records since the previous entry, and the number of skipped offsets. A longer
+// version of a segment starts with the shorter one's bytes.
 
 func appendSegmentHead(out []byte, first int64) []byte {
 	return binary.AppendUvarint(append(out, segmentVersion), uint64(first))
 }
 
-// appendPoint appends an entry; last is the segment's entry before, nil for its first.
+// appendPoint appends an entry. last is the segment's previous entry, or nil.
 func appendPoint(out []byte, last *point, p point) []byte {
 	if last == nil {
 		return binary.AppendUvarint(binary.AppendUvarint(out, uint64(p.Count)), uint64(p.Off))
@@ -39,16 +39,16 @@ func appendPoint(out []byte, last *point, p point) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(out, uint64(p.Count-last.Count)), uint64(p.jumpFrom(*last)))
 }
 
-// segmentReader decodes a segment that grows: each call of more gets a longer version and returns what is new.
+// segmentReader decodes successive versions of a growing segment, and each byte only once.
 type segmentReader struct {
 	first int64 // index of the first entry
 	n     int64 // entries so far
 	last  point
 	pos   int    // bytes so far
-	sum   uint32 // of these bytes
+	sum   uint32 // checksum of those bytes
 }
 
-// readNew returns the entries behind those of the calls before.
+// readNew returns the entries that were appended since the previous call. It fails if the earlier bytes have changed.
 func (s *segmentReader) readNew(value []byte) ([]point, error) {
 	if len(value) < s.pos || crc32.Checksum(value[:s.pos], castagnoli()) != s.sum {
 		return nil, fmt.Errorf("read segment: %w: it was rewritten with other entries", ErrMalformed)
@@ -85,7 +85,7 @@ func nextPoint(r *reader, delta bool, last point) point {
 	return point{c, r.number(r.add(last.Off, c-last.Count))}
 }
 
-// add returns a sum of two offsets, or fails.
+// add returns a+b, or fails on overflow.
 func (r *reader) add(a, b int64) int64 {
 	if a > 0 && b > 0 && a+b < 0 {
 		r.fail("a number is too large")
@@ -131,7 +131,7 @@ func encodePoints(pts []point) []byte {
 	return out
 }
 
-// decodePoints reads what encodePoints has written.
+// decodePoints decodes the output of encodePoints.
 func decodePoints(b []byte) ([]point, error) {
 	var r segmentReader
 	return r.readNew(b)

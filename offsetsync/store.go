@@ -16,11 +16,11 @@ import (
 // ErrNotOpen is wrapped by the errors for a lane that this store has not opened under that number, or has forgotten.
 var ErrNotOpen = errors.New("lane is not open here")
 
-// ErrPlanOrder is wrapped by the errors for plan or landing entries that go back behind, or contradict, what was given
-// before. The lane has to be opened again.
+// ErrPlanOrder is wrapped by the errors for plan or landing entries that are lower than earlier ones, or contradict them. The
+// lane has to be opened again.
 var ErrPlanOrder = errors.New("entries contradict earlier entries")
 
-// LaneError says which lane an error of a call for many lanes concerns.
+// LaneError is one lane's error in a call for many lanes.
 type LaneError struct {
 	Lane model.Lane
 	Err  error
@@ -32,43 +32,43 @@ func (e *LaneError) Error() string { return fmt.Sprintf("lane %s: %v", e.Lane, e
 // Unwrap returns the lane's error.
 func (e *LaneError) Unwrap() error { return e.Err }
 
-// PlanAdd are new plan entries of one lane's opening, in order.
+// PlanAdd holds new plan entries of one lane's opening, in order.
 type PlanAdd struct {
 	Opening uint64
 	Jumps   []model.Jump
-	// Epochs, unless empty, replace the stored leader epochs of the source: those of what was copied, and of what is about to be sent.
+	// Epochs, unless empty, replace the stored leader epochs of the source. They cover the copied records and those about to be sent.
 	Epochs []model.EpochStart
 }
 
-// Progress is how far one lane came.
+// Progress is one lane's cursor and new landings, for Store.Save.
 type Progress struct {
 	Lane     model.Lane
 	Opening  uint64
 	Cursor   model.Cursor
 	Landings []model.Landing // new since the last call that succeeded
-	Clean    bool            // everything that was sent, plan writes included, has been answered
-	// Epochs are the source's leader epochs of what was copied below Cursor, as Opening.Epochs.
+	Clean    bool            // no produce request or plan write is awaiting a response
+	// Epochs are like Opening.Epochs, for the records copied below Cursor.
 	Epochs []model.EpochStart
 	// CaughtUp is as in LaneState.
 	CaughtUp time.Time
 }
 
-// Log is a link's state log: [statelog.Log] is one.
+// Log is a link's state topic. [statelog.Log] implements it.
 type Log interface {
 	Link() string
 	sink
 	source
 }
 
-// sink is what a Store needs of the state log.
+// sink is the part of Log that a Store uses.
 type sink interface {
 	Queue(context.Context, ...statelog.Entry) (func(context.Context) error, error)
 	Partition(topic string, partition int32) int32
 }
 
-// Store writes a link's state. Each process has one, with a nonce of its own: no two processes ever write the same key,
-// but for a claim's release. Its methods may be called by many goroutines at once; calls that concern the same lane wait
-// for each other.
+// Store writes to a link's state topic. Each process has one, whose nonce keeps the keys of its openings, gaps, seals and
+// terms distinct from those of other processes. It is safe for concurrent use; calls that write the same lane's plan, or the
+// same lane's landing, wait for each other.
 type Store struct {
 	log         sink
 	view        *View
@@ -78,7 +78,7 @@ type Store struct {
 
 	mu           sync.Mutex // guards the fields below, never held across I/O
 	lanes        map[model.Lane]*laneWriter
-	gateReleased chan struct{} // closed when a lane is no longer busy
+	gateReleased chan struct{} // closed and replaced whenever gates are released
 }
 
 // NewStore returns a store. The nonce must be drawn at random when the process starts.
@@ -88,8 +88,8 @@ func newStore(log sink, view *View, nonce string) *Store {
 	return &Store{log: log, view: view, nonce: nonce, segmentSize: segmentSize{activeSegmentBytes, mergedSegmentBytes}, lanes: map[model.Lane]*laneWriter{}, gateReleased: make(chan struct{})}
 }
 
-// nextNonce returns a nonce that no record has: an opening that is tried again must not be written over the first attempt,
-// because compaction would keep the later copy, whose place in the log may lose against a rival's.
+// nextNonce returns an unused nonce. A retried opening must not reuse the key of the first attempt: compaction would keep only
+// the later record, which may come after a competing opening and so be void.
 func (s *Store) nextNonce() string {
 	return s.nonce + "." + strconv.FormatUint(s.attempt.Add(1), 36)
 }
@@ -106,9 +106,9 @@ func (s *Store) laneEntry(l model.Lane, key string, value []byte) statelog.Entry
 	return statelog.Entry{Partition: s.log.Partition(l.Topic, l.Partition), Key: key, Value: value}
 }
 
-// Open stores openings, waits until the view has read them back, and says for each whether it is the lane's newest valid
-// one. It sets a nonce of its own for each. Lanes that were won can be planned and saved from then on, under the opening's
-// number. On an error nothing is known about any of them: look at the view again before the next attempt.
+// Open stores openings, each with a new nonce, and waits until the view has read them back. won[i] reports whether openings[i]
+// is its lane's newest valid opening; Plan and Save then accept the lane under that opening's number. After an error any of
+// the openings may have been stored, so check the view before retrying.
 func (s *Store) Open(ctx context.Context, openings []Opening) (won []bool, err error) {
 	openings = append([]Opening(nil), openings...)
 	entries := make([]statelog.Entry, len(openings))
@@ -135,7 +135,7 @@ func (s *Store) Open(ctx context.Context, openings []Opening) (won []bool, err e
 	return won, nil
 }
 
-// prepareOpening sets an opening's nonce and says how many of its predecessor's entries count.
+// prepareOpening sets an opening's nonce, the number of its predecessor's valid entries, and the inherited fields.
 func (s *Store) prepareOpening(o *Opening) error {
 	o.Nonce = s.nextNonce()
 	if err := checkCursorRange("", o.Origin); err != nil {
@@ -158,7 +158,7 @@ func (s *Store) prepareOpening(o *Opening) error {
 	return nil
 }
 
-// addWriter makes a lane writable under an opening.
+// addWriter lets Plan and Save write for an opening.
 func (s *Store) addWriter(o Opening) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,15 +168,14 @@ func (s *Store) addWriter(o Opening) {
 	}
 }
 
-// Forget drops what is kept in memory for a lane that was closed. Plan and Save refuse it from then on.
+// Forget frees the memory of a closed lane. Plan and Save reject the lane from then on.
 func (s *Store) Forget(l model.Lane) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.lanes, l)
 }
 
-// Gap adds a lost range to the ledger; it is durable when Gap returns. Of a lane that is open here it counts only if no
-// other opening came first.
+// Gap durably records a gap. If this store has the lane open, readers ignore the gap when a newer opening precedes it in the log.
 func (s *Store) Gap(ctx context.Context, g model.Gap) error {
 	if g.From < 0 || g.To < g.From {
 		return &LaneError{g.Lane, fmt.Errorf("store gap: [%d, %d) is not a valid range", g.From, g.To)}
@@ -214,12 +213,12 @@ func (s *Store) PutClaim(ctx context.Context, c Claim) error {
 	return s.putLink(ctx, claimKey(c), claimValue{recordVersion, c})
 }
 
-// PutBeat says that a node lives.
+// PutBeat stores a node's heartbeat.
 func (s *Store) PutBeat(ctx context.Context, b Beat) error {
 	return s.putLink(ctx, statelog.Key(kindBeat, b.Owner, b.Node), beatValue{recordVersion, b})
 }
 
-// PutStop ends a link, or lifts the stop of that ID when Lifted is set.
+// PutStop stops a link or some of its topics, or lifts the stop of that ID when Lifted is set.
 func (s *Store) PutStop(ctx context.Context, st Stop) error {
 	if st.ID == "" {
 		return errors.New("store stop: it has no id")
@@ -230,7 +229,7 @@ func (s *Store) PutStop(ctx context.Context, st Stop) error {
 	return s.putLink(ctx, statelog.Key(kindStop, st.ID), stopValue{recordVersion, st})
 }
 
-// PutPause holds the link or a topic of it, or lifts the pause of that ID when Lifted is set.
+// PutPause pauses the link or one of its topics, or lifts the pause of that ID when Lifted is set.
 func (s *Store) PutPause(ctx context.Context, p model.Pause) error {
 	if p.ID == "" {
 		return errors.New("store pause: it has no id")
@@ -241,7 +240,7 @@ func (s *Store) PutPause(ctx context.Context, p model.Pause) error {
 	return s.putLink(ctx, statelog.Key(kindPause, p.ID), pauseValue{recordVersion, p})
 }
 
-// PutSeal stores what is known about a lane's seal. The same process may confirm what it intended.
+// PutSeal stores seals. Each overwrites this store's earlier seal of the same lane and term, which is how a seal is confirmed.
 func (s *Store) PutSeal(ctx context.Context, seals ...Seal) error {
 	entries := make([]statelog.Entry, len(seals))
 	for i, x := range seals {

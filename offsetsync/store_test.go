@@ -119,7 +119,7 @@ func TestStore_LandingsComeBeforeTheirCursor(t *testing.T) {
 	}
 }
 
-// blocking is a log whose writes are answered when the test says so.
+// blocking is a log whose writes complete when the test releases them.
 type blocking struct {
 	memLog
 	mu      sync.Mutex

@@ -10,37 +10,37 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// ErrDiverged is wrapped by the error of Tail when the target's log holds what this lane cannot have written in this
-// way: its text names both positions.
+// ErrDiverged is wrapped by the errors of Tail and Extend when the target's batches contradict the lane's stored state.
 var ErrDiverged = errors.New("the target's log and the stored state disagree")
 
-// HeaderReader reads the headers of the batches that stand in a target partition at offsets [from, to), in order, whatever
-// their writer; with to -1 up to the log's end. A batch that begins before from may come first. Control batches are
-// included. It ends with an error when it cannot read on.
+// HeaderReader yields the headers of a target partition's batches at offsets [from, to) in order, from all producers and
+// including control batches. If to is -1, it reads to the log's end. The first batch may start before from. A failed read ends
+// the sequence with an error.
 type HeaderReader func(ctx context.Context, from, to int64) iter.Seq2[batch.Header, error]
 
-// Tailed is what the headers behind a stored cursor say.
+// Tailed is the result of Tail: the progress that the target's batch headers show beyond the stored cursor.
 type Tailed struct {
-	// Cursor is behind the last record of the lane: Src by the plan, Dst behind that record or, if reading ended at the
-	// marker, behind the marker. SrcEpoch is -1 unless nothing was found.
+	// Cursor is after the lane's last record. Src comes from the plan. If Stopped is set, Dst is after the marker. SrcEpoch is -1
+	// unless no record was found.
 	Cursor model.Cursor
-	// Landings are the entries to add to the stored ones; from the first of them on they replace what is stored.
+	// Landings replace the stored landings from their first count on.
 	Landings []model.Landing
-	Foreign  int64 // records of other writers
-	Records  int64 // records of the lane behind the stored cursor
-	End      int64 // offset behind everything that was read
-	Stopped  bool  // stop said that this is the marker; else the headers ended
-	// ForeignAt says where the records of other writers are.
+	Foreign  int64 // records of other producers
+	Records  int64 // records of the lane after the stored cursor
+	End      int64 // target offset after the last batch read
+	Stopped  bool  // reading ended at a marker that stop accepted
+	// ForeignAt has the offset range of the other producers' records.
 	ForeignAt model.Foreign
 }
 
-// Tail joins the headers of the target's log from st.Cursor.Dst on with the plan of st's opening. Batches of pid and epoch
-// are the lane's own: their sequences count its records. It ends when stop says of a control batch that it is the marker.
+// Tail recovers how far a lane copied beyond its stored cursor. It joins the target's batch headers from st.Cursor.Dst on with
+// the plan of st's opening. Batches with pid and epoch are the lane's own, and their sequence numbers give the counts. Tail
+// ends with the headers, or at the first control batch that stop accepts; stop may be nil.
 //
-// Other data is a foreign writer's: it is counted, and the lane's next record stands behind it. Records that compaction
-// or retention removed leave offsets without a header; as many of the lane's as the sequences say are taken to have stood
-// in the last of these before the next batch. Errors wrap [ErrDiverged], or are those of the headers; the result then tells how far it
-// came.
+// Other producers' records are counted and skipped. Compaction and retention leave offsets without a header. If the sequence
+// numbers show that records of the lane were removed, Tail assigns them the last such offsets before the lane's next batch.
+//
+// An error wraps [ErrDiverged] or comes from headers. The result then covers the batches read so far.
 func Tail(headers iter.Seq2[batch.Header, error], pid int64, epoch int16, st LaneState, stop func(batch.Header) bool) (Tailed, error) {
 	t := newTailer(pid, epoch, st)
 	for h, err := range headers {
@@ -67,19 +67,19 @@ func Tail(headers iter.Seq2[batch.Header, error], pid int64, epoch int16, st Lan
 	return t.result(), nil
 }
 
-// tailer is a Tail on its way.
+// tailer is the state of one call of Tail.
 type tailer struct {
 	pid   int64
 	epoch int16
 	st    LaneState
 
 	count          int64       // records of the lane so far
-	dstNext        int64       // offset behind what was read
-	holes          []model.Run // target offsets since the lane's last record that no header tells about
-	ownEnd         int64       // offset behind the lane's last record, or the stored cursor's
+	dstNext        int64       // target offset after the last batch read
+	holes          []model.Run // target offsets (in Run.Src) without a header since the lane's last record
+	ownEnd         int64       // target offset after the lane's last record; at first the stored cursor's
 	landings       []model.Landing
-	storedLandings []model.Landing // the stored entries that count
-	replaceStored  bool            // stored entries lie at or behind the cursor: what is found replaces them
+	storedLandings []model.Landing // the stored landings below the cursor
+	replaceStored  bool            // there are stored landings at or after the cursor, which the next landing must replace
 	foreign        model.Foreign
 	stopped        bool
 }
@@ -91,13 +91,13 @@ func newTailer(pid int64, epoch int16, st LaneState) *tailer {
 	return t
 }
 
-// skipBatch moves behind a batch that is not the lane's.
+// skipBatch skips a control batch or another producer's batch.
 func (t *tailer) skipBatch(h batch.Header) {
 	t.recordHole(h.BaseOffset)
 	t.dstNext = h.Next()
 }
 
-// recordHole notes that no header tells about the offsets up to base.
+// recordHole records the offsets from dstNext up to base as having no header.
 func (t *tailer) recordHole(base int64) {
 	if base > t.dstNext {
 		t.holes = append(t.holes, model.Run{Src: t.dstNext, N: base - t.dstNext})
@@ -116,10 +116,10 @@ func (t *tailer) addDataBatch(h batch.Header) error {
 	return t.addOwnBatch(h)
 }
 
-// addOwnBatch takes a batch of the lane. After compaction it may hold fewer records than it takes offsets and sequences.
+// addOwnBatch counts a batch of the lane by its offset range, because compaction may have removed some of its records.
 func (t *tailer) addOwnBatch(h batch.Header) error {
 	first, base, n := model.Unwrap(h.BaseSeq, t.count), h.BaseOffset, int64(h.LastOffsetDelta)+1
-	if d := t.dstNext - base; d > 0 { // it begins before the cursor
+	if d := t.dstNext - base; d > 0 { // the batch starts before the cursor
 		first, base, n = first+d, base+d, n-d
 	}
 	t.recordHole(base)
@@ -131,9 +131,9 @@ func (t *tailer) addOwnBatch(h batch.Header) error {
 	return nil
 }
 
-// placeRemoved says where the next records of the lane stood whose headers compaction or retention removed: in the last offsets that
-// no header tells about. Where strangers' records were removed too there are more such offsets than records, and which is
-// which cannot be told. It reports false when there are too few.
+// placeRemoved assigns the last offsets of t.holes to the lane's records whose batches compaction or retention removed. If
+// other producers' batches were removed too, there are spare offsets, and the true ones cannot be known. It reports false if
+// there are too few offsets, or if removed is negative.
 func (t *tailer) placeRemoved(removed int64) bool {
 	spare := -removed
 	for _, r := range t.holes {
@@ -153,7 +153,7 @@ func (t *tailer) placeRemoved(removed int64) bool {
 	return true
 }
 
-// recordLanding notes where a record stands, unless the line so far says the same.
+// recordLanding adds a landing, unless the earlier ones imply it and no stored one has to be replaced.
 func (t *tailer) recordLanding(count, dst int64) {
 	known := t.storedLandings
 	if len(t.landings) > 0 {

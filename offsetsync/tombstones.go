@@ -10,14 +10,14 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// CurrentGaps returns the gaps that still apply to the mirror: all but those of expired tombstones that were recorded before the
-// lane was last copied from the start, or whose older records the mirror has deleted since, and the holes of an adopted copy that
-// a rebuild has replaced.
+// CurrentGaps returns the gaps that still apply to the mirror. A gap of expired tombstones no longer applies once the lane was
+// copied again from the start, or the mirror has deleted the older records. A hole in an adopted copy no longer applies after
+// a rebuild.
 func (s LaneState) CurrentGaps() []model.Gap {
 	return slices.DeleteFunc(slices.Clone(s.Gaps), func(g model.Gap) bool { return slices.Contains(s.repaired, g) })
 }
 
-// repairedGaps returns the gaps that no longer apply.
+// repairedGaps returns the gaps that CurrentGaps omits.
 func (l *lane) repairedGaps() (gaps []model.Gap) {
 	for i, g := range l.gaps {
 		if g.Reason == model.GapTombstones && l.gapOpenings[i] < l.oldestOpening || g.Reason == model.GapMissing && !l.adopted() {
@@ -38,8 +38,8 @@ func (v *View) CurrentGaps() []model.Gap {
 	})
 }
 
-// Backdate stores an earlier [LaneState.CaughtUp] for lanes that were just turned and have copied nothing yet: their sources have
-// been written to since the failover.
+// Backdate stores an earlier [LaneState.CaughtUp] for lanes that a failback has just reversed and that have copied nothing
+// yet. Applications have been writing to their sources since the failover.
 func (s *Store) Backdate(ctx context.Context, caughtUp map[model.Lane]time.Time) error {
 	var entries []statelog.Entry
 	for l, at := range caughtUp {
@@ -59,7 +59,7 @@ func (s *Store) Backdate(ctx context.Context, caughtUp map[model.Lane]time.Time)
 	return nil
 }
 
-// millis is the stored form of a time; 0 stands for the zero time.
+// millis returns t in Unix milliseconds, or 0 for the zero time.
 func millis(t time.Time) int64 {
 	if t.IsZero() {
 		return 0

@@ -11,13 +11,13 @@ type Kind int8
 
 // The kinds of a translation.
 const (
-	// Exact: the very record, or exactly the cursor.
+	// Exact: the offset is that of a copied record, or the cursor.
 	Exact Kind = iota
-	// Hole: no record was copied from this offset; the answer is the start of what comes next.
+	// Hole: the offset has no copied record. The result is the next offset that the map has.
 	Hole
-	// BeforeStart: before everything that the map covers; the answer is where it begins, or see Map.Unmapped.
+	// BeforeStart: the offset is below the map's start. The result is that start, but see Map.Unmapped.
 	BeforeStart
-	// Ahead: not copied yet; the answer is the cursor's, of the same picture.
+	// Ahead: the offset is beyond the map's cursor. The result is the cursor.
 	Ahead
 )
 
@@ -50,17 +50,17 @@ func (k *Kind) UnmarshalText(b []byte) error {
 	return fmt.Errorf("parse translation kind %q: want exact, hole, before_start or ahead", b)
 }
 
-// Translation is the answer for one offset. Off is how many offsets of the asking side lie between the asked one and the
-// one that the answer stands for: 0 when exact, forward to what comes next in a hole, forward to the map's start before
-// it, and back to the cursor when ahead.
+// Translation is the result of translating one offset. Off is the distance from the requested offset to the one that was
+// translated in its place: 0 for Exact, forward to the end of a Hole, forward to the map's start for BeforeStart, and back to
+// the cursor for Ahead.
 type Translation struct {
 	Offset int64
 	Kind   Kind
 	Off    int64
 }
 
-// Translate returns where a group goes on that stands at source offset src: at the very record, or at the first one
-// behind it that was copied. It never answers behind a copied record that src has not passed.
+// Translate returns the target offset at which a group with committed offset src resumes: that of the same record, or of the
+// next copied one. The result never skips a copied record at or after src.
 func (m *Map) Translate(src int64) Translation {
 	if t, ok := m.prior.translate(src); ok {
 		return t
@@ -82,7 +82,7 @@ func (m *Map) Translate(src int64) Translation {
 	return Translation{Offset: next.Dst, Kind: Hole, Off: next.Src - src}
 }
 
-// spanAtOrAfter returns what was copied from source offset src on, as far as it stands together, or the cursor.
+// spanAtOrAfter returns the first run of copied records at or after source offset src, or the cursor as a span of no records.
 func (m *Map) spanAtOrAfter(src int64) model.Span {
 	at, next := m.find(src, bySrc)
 	if d := src - at.Src; d < at.N {
@@ -91,8 +91,8 @@ func (m *Map) spanAtOrAfter(src int64) model.Span {
 	return m.skipMarks(next)
 }
 
-// skipMarks returns the first span with records from next on, or the cursor. Where only an opening begins nothing can be
-// read but what is not of this source: markers, others' records, those of a branch that the source has lost.
+// skipMarks returns the first span with records from next on, or the cursor. Between a mark and that span the target has only
+// transaction markers, other producers' records, and records that the source lost in a truncation.
 func (m *Map) skipMarks(next model.Span) model.Span {
 	for next.N == 0 && next.Src < m.end.Src {
 		at, following := m.find(next.Src, bySrc)
@@ -107,8 +107,8 @@ func (m *Map) skipMarks(next model.Span) model.Span {
 	return next
 }
 
-// Invert returns the source offset to go on at for a position on the target: the other direction of Translate, with the
-// same rules. Target offsets of foreign records and of markers are holes.
+// Invert is Translate in the other direction: it returns the source offset at which a group with target offset dst resumes.
+// Other producers' records and transaction markers are holes.
 func (m *Map) Invert(dst int64) Translation {
 	if t, ok := m.prior.invert(dst, m); ok {
 		return t

@@ -9,10 +9,10 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// Trim removes from the state topic what only concerns target offsets below the lane's log start there, and makes the view
-// forget it: old openings with all that belongs to them and their void rivals, old plan and landing segments of the
-// present one, old seals. It returns how many records it removed. The lane has to be open here: nobody else may know how
-// far the present opening's entries are needed.
+// Trim deletes the state records that only concern target offsets below logStart, and drops those offsets from the view's map.
+// It deletes past openings with their records and void competitors, old segments of the current opening, and old seals, and
+// returns the number of tombstones. This store must have the lane open: no other process knows which of the current opening's
+// entries are still needed.
 func (s *Store) Trim(ctx context.Context, l model.Lane, logStart int64) (int, error) {
 	w, err := s.writerOf(l)
 	if err != nil {
@@ -44,8 +44,8 @@ func (s *Store) writerOf(l model.Lane) (*laneWriter, error) {
 	return nil, &LaneError{l, ErrNotOpen}
 }
 
-// trim writes the tombstones. The lane's gates are held, and the view is brought up to the last write: a segment that
-// took the place of others has the number of the first of them, and must not be taken for that.
+// trim writes the tombstones. The caller holds both of the lane's gates. The view must catch up first: a merged segment has
+// the number of the first segment that it replaced, and must not be deleted as if it were that one.
 func (s *Store) trim(ctx context.Context, l model.Lane, w *laneWriter, logStart int64) (int, error) {
 	if w == nil {
 		return 0, ErrNotOpen
@@ -56,7 +56,7 @@ func (s *Store) trim(ctx context.Context, l model.Lane, w *laneWriter, logStart 
 	t := s.view.trimmable(l, w.id, logStart)
 	var entries []statelog.Entry
 	if t.needsTrimRecord {
-		// In front of the tombstones: a reader that misses segments looks for the reason.
+		// The trim record precedes the tombstones, so that a reader that misses segments finds out why.
 		v := trimValue{V: recordVersion, PlanN: t.planN, LandN: t.landN, Dst: logStart, Behind: &t.trimmedSrcEnd}
 		entries = append(entries, s.laneEntry(l, openingKey(l, kindTrim, w.id), statelog.Marshal(v)))
 	}
@@ -69,16 +69,16 @@ func (s *Store) trim(ctx context.Context, l model.Lane, w *laneWriter, logStart 
 	return len(t.keys), s.put(ctx, entries...)
 }
 
-// trimSet is what may be removed from the state topic.
+// trimSet lists the keys to delete from the state topic, and the content of the trim record.
 type trimSet struct {
 	keys            []string
-	needsTrimRecord bool  // segments of the present opening are among them, or openings before it: a reader has to be told
-	planN, landN    int64 // the first of its entries that stay
-	trimmedSrcEnd   int64 // see trimValue
+	needsTrimRecord bool  // keys include past openings or segments of the current opening
+	planN, landN    int64 // indexes of the current opening's first remaining entries
+	trimmedSrcEnd   int64 // see trimValue.Behind
 }
 
-// trimmable finds what only concerns target offsets below logStart. A segment may go when its successor begins at or
-// below logStart; the last one always stays, since it says where the next record comes from and will stand.
+// trimmable finds the records that only concern target offsets below logStart. A segment can be deleted when its successor
+// starts at or below logStart. The last segment always stays, because it gives the next record's offset.
 func (v *View) trimmable(l model.Lane, id openingID, logStart int64) (t trimSet) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -104,10 +104,10 @@ func (v *View) trimmable(l model.Lane, id openingID, logStart int64) (t trimSet)
 	return t
 }
 
-// addOpenings finds the past openings to remove, from the oldest on, with all void ones of the same numbers: a rival that
-// outlived the valid one would be taken for it.
+// addOpenings adds the past openings that end at or below logStart, oldest first, and the void openings up to the same number.
+// A void opening that outlived the valid one would be read as valid.
 //
-// The void ones come first: compaction may so far have seen only some of the tombstones.
+// The void openings come first, because compaction may have processed only some of the tombstones.
 func (t *trimSet) addOpenings(l model.Lane, s *lane, logStart int64) {
 	n := 0
 	for n < len(s.past) && s.past[n].dstEnd <= logStart {
@@ -132,8 +132,7 @@ func (t *trimSet) addOpenings(l model.Lane, s *lane, logStart int64) {
 	}
 }
 
-// addSegments finds the segments whose successor begins below the log start, and returns the index of the first entry
-// that stays.
+// addSegments adds the leading segments whose successor satisfies below, and returns the index of the first remaining entry.
 func (t *trimSet) addSegments(l model.Lane, kind string, id openingID, starts []segmentStart, below func(segmentStart) bool) int64 {
 	keep := 0
 	for i := 1; i < len(starts) && below(starts[i]); i++ {
@@ -149,7 +148,7 @@ func (t *trimSet) addSegments(l model.Lane, kind string, id openingID, starts []
 	return starts[keep].index
 }
 
-// forgetIf drops a segment from those that are stored.
+// forgetIf records that a segment is no longer stored.
 func (l *jumpList) forgetIf(mine bool, seg int) {
 	if !mine {
 		return

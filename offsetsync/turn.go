@@ -10,37 +10,38 @@ import (
 	"lockstep/internal/model"
 )
 
-// Turned is a lane of a link that copies back what another link copied here: its source was the other one's target. All that
-// the other one copied is known to it from the beginning, since its map is the other one's, read backwards.
+// Turned describes a lane of the reverse link that a failback sets up. Its source was the forward lane's target. It starts
+// with the inverse of the forward lane's map, so it can translate the offsets of all records that the forward lane copied.
 type Turned struct {
 	Lane     model.Lane
 	Identity model.Identity
-	// Forth is the other lane's map; nil when nothing on the target is of the source.
+	// Forth is the forward lane's map; nil if the target holds none of the source's records.
 	Forth *Map
-	// At is where the copy goes on: the next source offset, and the end of the target's log.
+	// At is the cursor to resume at: the next source offset, and the target's log end offset.
 	At    model.Cursor
 	Prior *Prior
 	// Anew is as in Opening: the target is emptied, and the source copied from At.Src on.
 	Anew bool
-	// Recreated is as in Opening: what the lane had stored is about another topic.
+	// Recreated is as in Opening: the lane's stored state belongs to an earlier topic.
 	Recreated bool
 }
 
 const (
-	// lanesPerChunk is how many lanes are turned together, and spansPerWrite how many spans of each are written at a time.
+	// lanesPerChunk lanes are reversed together, and each write has up to spansPerWrite spans of each lane.
 	lanesPerChunk = 500
 	spansPerWrite = 2000
 )
 
-// FailbackOwner is the prefix of the owner of a term in which a failback turns lanes.
+// FailbackOwner is the prefix of the owner of a term in which a failback reverses lanes.
 const FailbackOwner = "failback/"
 
-// ErrForestalled says that another opening came first: somebody else works on the lane.
+// ErrForestalled means that a competing opening was stored first: another process is working on the lane.
 var ErrForestalled = errors.New("another start of the lane was stored first")
 
-// Turn stores where the records of lanes stand, from the other direction, and where the copy goes on. Nothing is copied in
-// term t; whoever opens a lane next takes a newer one. Lanes that had copied before keep what they know, and only what lies
-// behind is added. Turn may be repeated after an error or a death, with the same lanes: what is stored is not stored again.
+// Turn reverses lanes for a failback. It stores up to two openings for each: one that holds the inverted forward map, and one
+// at the cursor to resume at. Nothing is copied in term t; the next worker takes a newer term. A lane that has copied before
+// keeps its map if the forward map agrees with it, and only later spans are added. Turn may be repeated with the same lanes
+// after an error or a crash, and skips the work that is already stored.
 func (s *Store) Turn(ctx context.Context, t model.Term, lanes []Turned) error {
 	for chunk := range slices.Chunk(lanes, lanesPerChunk) {
 		if err := s.reverseLanes(ctx, t, chunk); err != nil {
@@ -77,17 +78,17 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 		return err
 	}
 	for _, l := range todo {
-		// Its records are counted anew: no batch bears a number of the map's opening, and none ever will.
+		// The count restarts at 0: no batch has a sequence number from the opening that holds the map.
 		resume := s.nextOpening(l, t, model.Cursor{Src: l.At.Src, Dst: l.At.Dst, SrcEpoch: -1})
 		resume.Prior, resume.Anew = l.Prior.withEarlier(resume.Prior, l.At.Src), l.Anew
 		if !l.Anew {
 			resume.Unmapped = l.Forth.inverseUnmapped()
 		}
-		if f := l.Forth; f != nil && !l.Anew && (f.rules != 0 || f.rulesFrom > 0) { // the other direction changed its copies
+		if f := l.Forth; f != nil && !l.Anew && (f.rules != 0 || f.rulesFrom > 0) { // the forward lane applied rules
 			resume.RulesFrom = l.At.Src
 		}
 		if walk := walks[l.Lane]; walk != nil {
-			resume.Recreated = false // the opening with the map says it
+			resume.Recreated = false // already set in the opening that holds the map
 			resume.Closed.Cursor = model.Cursor{Src: l.At.Src, Dst: l.At.Dst, Count: walk.cursor.Count, SrcEpoch: -1}
 		}
 		resumeOpenings = append(resumeOpenings, resume)
@@ -101,13 +102,13 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 	return nil
 }
 
-// isDone reports whether a lane was turned already, by the same owner of terms.
+// isDone reports whether the owner of t has already reversed the lane.
 func (l Turned) isDone(st LaneState, t model.Term) bool {
 	o := st.Opening
 	return o.Term.Owner == t.Owner && o.Origin.Src == l.At.Src && o.Origin.Dst == l.At.Dst && o.Origin.Count == 0 && o.Anew == l.Anew && st.Fault == nil
 }
 
-// nextOpening is the next opening of a lane, as the view shows it.
+// nextOpening returns the successor of the lane's newest opening in the view, or the lane's first opening.
 func (s *Store) nextOpening(l Turned, t model.Term, at model.Cursor) Opening {
 	o := s.view.First(Opening{Lane: l.Lane, Term: t, Identity: l.Identity, Origin: at, Recreated: l.Recreated})
 	if st, ok := s.view.Lane(l.Lane); ok {
@@ -159,15 +160,15 @@ func (s *Store) writeSpans(ctx context.Context, lanes map[model.Lane]*spanWalk) 
 	}
 }
 
-// spanWalk goes through the spans of a map that is being stored.
+// spanWalk converts a map's spans to plan and landing entries, a portion at a time.
 type spanWalk struct {
-	peeked *model.Span // taken from next already, and not walked through yet
+	peeked *model.Span // pulled from next, but not converted yet
 	next   func() (model.Span, bool)
 	stop   func()
-	cursor model.Cursor // behind what was walked through
+	cursor model.Cursor // after the last converted span
 }
 
-// newInverseWalk begins where the other lane's map tells more than is known already. It reports false when it tells nothing.
+// newInverseWalk returns a walk over the inverted forward spans that the lane's own map lacks, or false if there are none.
 func newInverseWalk(l Turned, st LaneState, found bool) (*spanWalk, bool) {
 	if l.Forth == nil || l.Anew {
 		return nil, false
@@ -185,7 +186,7 @@ func newInverseWalk(l Turned, st LaneState, found bool) (*spanWalk, bool) {
 	return &spanWalk{peeked: &first, next: next, stop: stop, cursor: model.Cursor{Src: first.Src, Dst: first.Dst, SrcEpoch: -1}}, true
 }
 
-// nextEntries returns up to n spans as entries of a plan and of landings.
+// nextEntries converts up to n spans.
 func (w *spanWalk) nextEntries(n int) (jumps []model.Jump, landings []model.Landing) {
 	for len(jumps) < n {
 		s, ok := w.nextSpan()
@@ -208,8 +209,8 @@ func (w *spanWalk) nextSpan() (model.Span, bool) {
 	return w.next()
 }
 
-// firstUnknownSrc returns the source offset of m from on which it tells more than have, which goes the other way: behind the last
-// record of have, if that is the same in both, and else all of it.
+// firstUnknownSrc returns the source offset of m after the last record of known, a map in the opposite direction. It returns 0
+// unless both maps agree on that record.
 func (m *Map) firstUnknownSrc(known *Map) int64 {
 	if known == nil {
 		return 0
@@ -225,8 +226,7 @@ func (m *Map) firstUnknownSrc(known *Map) int64 {
 	return 0
 }
 
-// inverseSpans yields the records from source offset from on, up to but not including target offset to, as seen from the target:
-// each span's source is the map's target, and the other way round.
+// inverseSpans yields the records at or after source offset from and below target offset to, with source and target swapped.
 func (m *Map) inverseSpans(from, to int64) iter.Seq[model.Span] {
 	return func(yield func(model.Span) bool) {
 		for s := range m.Spans() {

@@ -161,7 +161,7 @@ func TestTurn_AddsOnlyWhatIsNew(t *testing.T) {
 	}
 }
 
-// A lane whose target was emptied and copied anew has a map that does not continue the other one's.
+// The map of a rebuilt lane does not continue that of the opposite lane.
 func TestTurn_MapOfAnotherCopyTakesItsPlace(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")
@@ -230,7 +230,7 @@ func TestPrior_NothingIsLeftOut(t *testing.T) {
 	}
 }
 
-// Whoever stands among records that were known at one turn is translated as exactly after the next ones.
+// Offsets among the prior records of one failback translate just as exactly after later failbacks.
 func TestPrior_OutlivesTheNextTurn(t *testing.T) {
 	t.Parallel()
 	log := &memLog{}

@@ -12,15 +12,15 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// View follows a link's state topic and holds what it says: of every lane the newest opening, its cursor and the whole
-// offset map, and the link's claims, terms, seals and gaps. Its methods may be called by many goroutines at once and
-// answer from memory; before the first Barrier has returned they may not know everything yet.
+// View consumes a link's state topic and holds its content in memory: each lane's newest opening, cursor and offset map, and
+// the link's claims, terms, seals and gaps. It is safe for concurrent use. Results may be incomplete until the first Barrier
+// has returned.
 type View struct {
 	log      source
 	link     string
 	now      func() time.Time
 	handlers map[string]func(statelog.Entry) error
-	stopRun  context.CancelCauseFunc // of the present Run; guarded by mu
+	stopRun  context.CancelCauseFunc // cancels the current Run; guarded by mu
 
 	mu      sync.RWMutex // guards the fields below
 	lanes   map[model.Lane]*lane
@@ -32,7 +32,7 @@ type View struct {
 	version uint64 // see LanesVersion
 }
 
-// source is what a View needs of the state log.
+// source is the part of Log that a View uses.
 type source interface {
 	Start(context.Context, func([]statelog.Entry)) (wait func() error)
 	Barrier(context.Context) error
@@ -53,18 +53,17 @@ func (v *View) resetLocked() {
 	v.version++
 }
 
-// Handle gives entries whose key begins with kind to fn, in the order of the log and before Barrier counts them as read.
-// It is for other packages that keep state in the same topic, and has to be called before Run. An error of fn ends Run,
-// like that of any other record that cannot be read.
+// Handle passes entries whose key starts with kind to fn, in log order and before Barrier counts them as read. It is for other
+// packages that keep state in the same topic, and must be called before Run. An error from fn stops Run.
 func (v *View) Handle(kind string, fn func(statelog.Entry) error) { v.handlers[kind] = fn }
 
-// Run follows the state topic, from its start, until ctx ends. It returns why ctx ended, what ended the following, or
-// what is wrong with a record: a [*NewerFormatError] or one that wraps [ErrMalformed]. A record that cannot be read is
-// never left out, since what it says may be a stop or a seal.
+// Run consumes the state topic from its start until ctx ends. It returns the cause of ctx, the consumer's error, or a record's
+// error: a [*NewerFormatError] or one that wraps [ErrMalformed]. An unreadable record is never skipped, because it may be a
+// stop or a seal.
 func (v *View) Run(ctx context.Context) error { return v.Start(ctx)() }
 
-// Start is Run in a goroutine of its own; wait, which has to be called, returns its error. It is the way to run a view that may have
-// run before: once it has returned, neither the view nor Barrier tells of the earlier run.
+// Start is Run in its own goroutine. The caller must call wait, which returns the error. Use Start for a view that may have
+// run before: once Start returns, neither the view nor Barrier reflects the earlier run.
 func (v *View) Start(ctx context.Context) (wait func() error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	v.mu.Lock()
@@ -78,7 +77,7 @@ func (v *View) Start(ctx context.Context) (wait func() error) {
 	}
 }
 
-// Barrier returns when the view shows everything that stood in the state topic at the time of the call.
+// Barrier waits until the view has applied every record that was in the state topic at the time of the call.
 func (v *View) Barrier(ctx context.Context) error {
 	if err := v.log.Barrier(ctx); err != nil {
 		return err
@@ -88,21 +87,21 @@ func (v *View) Barrier(ctx context.Context) error {
 	return v.err
 }
 
-// Changed returns a channel that is closed when the view changes next. Take it before looking.
+// Changed returns a channel that is closed at the view's next change. Call it before reading the view, so that no change is missed.
 func (v *View) Changed() <-chan struct{} {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.changed
 }
 
-// LanesVersion returns a number that grows whenever what the view says of a lane may have changed.
+// LanesVersion returns a number that grows whenever a lane's state may have changed.
 func (v *View) LanesVersion() uint64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.version
 }
 
-// apply takes entries in the order of the log. After an error it takes no more.
+// apply applies entries in log order. After an error it ignores all further entries.
 func (v *View) apply(entries []statelog.Entry) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -176,7 +175,7 @@ func (v *View) applySeal(e statelog.Entry, r parsedKey) error {
 	return applyValue(e.Key, e.Value, &s, set, func() { delete(seals, r.id) })
 }
 
-// apply takes a record of the lane; a nil value means that it was removed. It reports false for a kind it does not know.
+// apply applies one of the lane's records; a nil value is a tombstone. It reports false for an unknown kind.
 func (l *lane) apply(key string, r parsedKey, value []byte, written time.Time) (known bool, err error) {
 	switch {
 	case r.kind == kindOpening && value == nil:
@@ -217,7 +216,7 @@ func (l *lane) apply(key string, r parsedKey, value []byte, written time.Time) (
 	return true, nil
 }
 
-// Lane returns the picture of a lane. It reports false for one that never was opened.
+// Lane returns a snapshot of a lane. It reports false if the lane has no opening, or if the newest is provisional.
 func (v *View) Lane(l model.Lane) (LaneState, bool) {
 	if st, ok := v.storedLane(l); ok && !st.Opening.Provisional {
 		return st, true
@@ -225,7 +224,7 @@ func (v *View) Lane(l model.Lane) (LaneState, bool) {
 	return LaneState{}, false
 }
 
-// storedLane is Lane, also for a provisional opening.
+// storedLane is like Lane, but also returns a lane whose newest opening is provisional.
 func (v *View) storedLane(l model.Lane) (LaneState, bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -273,7 +272,7 @@ func (v *View) SealedLanes() []model.Lane {
 	return out
 }
 
-// Translate translates a source offset of a lane by the newest picture. It reports false for an unknown lane.
+// Translate calls [Map.Translate] on a lane's current map. It reports false for an unknown lane.
 func (v *View) Translate(l model.Lane, src int64) (Translation, bool) {
 	m := v.mapSnapshot(l)
 	if m == nil {
@@ -282,7 +281,7 @@ func (v *View) Translate(l model.Lane, src int64) (Translation, bool) {
 	return m.Translate(src), true
 }
 
-// Invert translates a target offset of a lane by the newest picture. It reports false for an unknown lane.
+// Invert calls [Map.Invert] on a lane's current map. It reports false for an unknown lane.
 func (v *View) Invert(l model.Lane, dst int64) (Translation, bool) {
 	m := v.mapSnapshot(l)
 	if m == nil {
@@ -300,7 +299,7 @@ func (v *View) mapSnapshot(l model.Lane) *Map {
 	return nil
 }
 
-// DropBefore makes the view forget what of a lane's map stands below a target offset, the target's log start.
+// DropBefore drops the records below dst, the target's log start offset, from a lane's map in memory.
 func (v *View) DropBefore(l model.Lane, dst int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -313,7 +312,7 @@ func (v *View) DropBefore(l model.Lane, dst int64) {
 	}
 }
 
-// Gaps returns the whole gap ledger, by lane and offset.
+// Gaps returns all recorded gaps, sorted by lane and offset.
 func (v *View) Gaps() []model.Gap {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -341,8 +340,8 @@ func (v *View) Claim() (Claim, bool) {
 	return v.state.claims.newest()
 }
 
-// LastBeat returns the beat of the claim's owner that was read last. Whether it is alive follows from a *new* beat: the
-// one that was there when Run began says nothing.
+// LastBeat returns the most recently read heartbeat of the claim's owner. Only a new heartbeat shows that the owner is alive,
+// not one that was already stored when Run started.
 func (v *View) LastBeat() (Beat, bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -356,14 +355,14 @@ func (v *View) Stops() []Stop {
 	return v.state.sortedStops()
 }
 
-// Pauses returns the pauses of the link and of its topics that are in force, the oldest first.
+// Pauses returns the active pauses of the link and its topics, oldest first, then a final pause for each stopped topic.
 func (v *View) Pauses() []model.Pause {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.state.activePauses()
 }
 
-// Seals returns a lane's seals, the newest term last; those of one term with a confirmed one last.
+// Seals returns a lane's seals, sorted by term. Within a term, confirmed seals come last.
 func (v *View) Seals(l model.Lane) []Seal {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -372,7 +371,7 @@ func (v *View) Seals(l model.Lane) []Seal {
 	})
 }
 
-// Unknown returns how many records were left out because their kind is not known here, by kind.
+// Unknown returns how many records were skipped because their kind is unknown, by kind.
 func (v *View) Unknown() map[string]int64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -187,7 +187,7 @@ func TestView_CursorInFrontOfItsPlanIsNotJoined(t *testing.T) {
 			}
 		}
 	}
-	// The first version of the segment is gone: the cursor stands in front of the second.
+	// Compaction removed the segment's first version, so the cursor precedes the second.
 	es := compact(log.entries, len(log.entries))
 	v := replay(es[:2])
 	st, _ := v.Lane(theLane)

@@ -14,7 +14,7 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// memLog is a state log in memory: what is queued stands in it at once, and every view has read it at once.
+// memLog is a state log in memory. Queued entries are stored and applied to every view immediately.
 type memLog struct {
 	entries []statelog.Entry
 	views   []*View
@@ -78,10 +78,10 @@ func (l *memLog) process(nonce string) process {
 
 var theLane = model.Lane{Link: "dr", Topic: "orders", Partition: 3}
 
-// landed is the truth about one record: physical, not what anybody stored.
+// landed has a record's actual offsets and count, regardless of the stored state.
 type landed struct{ src, dst, count int64 }
 
-// epoch of the world: one valid opening and what of it stands on the target.
+// chapter is one valid opening and its records on the target.
 type chapter struct {
 	id      openingID
 	origin  model.Cursor
@@ -318,7 +318,7 @@ func (w *world) naive(cursor model.Cursor) naive {
 	return n
 }
 
-// drop forgets what stands below the target's log start.
+// drop removes the records below the target's log start offset.
 func (n *naive) drop(dst int64) {
 	if dst <= n.start.dst {
 		return
@@ -375,7 +375,7 @@ func (n naive) invert(d int64) (off int64, k Kind) {
 	return n.stop.src, Hole
 }
 
-// check compares a picture with the truth, at every offset.
+// check compares a snapshot with the actual records, at every offset.
 func (w *world) check(st LaneState) {
 	w.t.Helper()
 	if st.Fault != nil {
@@ -408,8 +408,8 @@ func (w *world) checkMap(m *Map, n naive) {
 	}
 }
 
-// first returns the first record that is left, or the end. Once something was trimmed, what is in front of it may be
-// answered by whichever opening a reader still knows there: nothing is skipped either way.
+// first returns the first remaining record, or the end. After a trim, earlier offsets may be translated by any opening that a
+// reader still has: no record is skipped either way.
 func (n naive) first() element {
 	for _, e := range n.els {
 		if e.record {

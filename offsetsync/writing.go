@@ -8,43 +8,44 @@ import (
 	"lockstep/internal/model"
 )
 
-// laneWriter is what a store keeps of a lane it has opened.
+// laneWriter is a Store's state for a lane that it has opened.
 type laneWriter struct {
 	id     openingID
 	plan   segmentWriter
 	land   segmentWriter
-	cursor model.Cursor // as last stored
-	// planning and saving are set while a call writes the one or the other.
+	cursor model.Cursor // the last cursor that Save accepted
+	// planning and saving are the gates: each is set while a call writes the plan, or the landing and cursor.
 	planning, saving bool
 }
 
-// segmentWriter is the end of a plan or landing, as far as it may be written again.
+// segmentWriter encodes a plan or landing into segments, and tracks which of them must be written. New entries go into the
+// active segment, which is rewritten under the same key until it is full. Full segments are later merged into one. It does no I/O.
 type segmentWriter struct {
 	size       segmentSize
-	last       point // the newest entry, at first the implied one
-	total      int64 // entries given
-	durable    int64 // of them certainly stored
-	seg        int   // the segment that is being filled
-	inSeg      int   // entries in it
+	last       point // the newest entry; at first the origin
+	total      int64 // entries added
+	durable    int64 // entries known to be stored
+	seg        int   // number of the active segment
+	inSeg      int   // entries in the active segment
 	enc        []byte
-	merged     mergedSegment // the full segments in front of it that are to become one, and it
-	maxSentSeg int           // the highest segment that was handed out for writing, -1: none
-	full       []segment     // segments that were filled or joined since all was durable
-	repeatable []point       // entries of the last call: a caller that did not hear of its success gives them again
-	inDoubt    bool          // whether that call's entries are stored is not known
-	dirty      bool          // the segment that is being filled has entries that are not durable
+	merged     mergedSegment // all entries since the last merge, as one segment
+	maxSentSeg int           // the highest segment number that may have been written; -1: none
+	full       []segment     // full and merged segments, and tombstones, since the last successful write
+	repeatable []point       // entries of the last call, which a caller may pass again when it retries
+	inDoubt    bool          // the last write failed, but may have been stored
+	dirty      bool          // the active segment has entries that are not durable
 }
 
-// segment is one segment's number and bytes; no bytes are its tombstone.
+// segment is one segment's number and bytes. A nil value is a tombstone.
 type segment struct {
 	n     int
 	value []byte
 }
 
-// segmentSize says when a segment is full: one that is being filled, and one that takes the place of several.
+// segmentSize has the sizes, in bytes, at which an active and a merged segment are full.
 type segmentSize struct{ active, merged int }
 
-// mergedSegment is what several segments hold, as one.
+// mergedSegment holds the entries of several consecutive segments.
 type mergedSegment struct {
 	seg int // the number of the first
 	enc []byte
@@ -54,8 +55,8 @@ func newSegmentWriter(origin point, size segmentSize) segmentWriter {
 	return segmentWriter{size: size, last: origin, maxSentSeg: -1}
 }
 
-// add takes entries. One that continues the line is none, and one of the call before is taken as the same. One that goes
-// back or contradicts is refused with ErrPlanOrder, and nothing of the call is kept.
+// add appends entries. It skips those that are no jump, and those repeated from the previous call. If an entry is lower than
+// an earlier one or contradicts it, add returns ErrPlanOrder and changes nothing.
 func (w *segmentWriter) add(pts []point) error {
 	repeatable, fresh, err := w.splitNew(pts)
 	if err != nil {
@@ -68,8 +69,8 @@ func (w *segmentWriter) add(pts []point) error {
 	return nil
 }
 
-// splitNew separates what is new. It returns the entries to be recognised when they are given again: those of this call,
-// and those of the call before whose fate is not known.
+// splitNew validates pts and returns the new entries as fresh. repeatable has the entries that the next call may repeat: those
+// of this call, and those of the previous call if its write is in doubt.
 func (w *segmentWriter) splitNew(pts []point) (repeatable, fresh []point, err error) {
 	last, before := w.last, w.repeatable
 	for _, p := range pts {
@@ -92,7 +93,8 @@ func (w *segmentWriter) splitNew(pts []point) (repeatable, fresh []point, err er
 	return append(repeatable, fresh...), fresh, nil
 }
 
-// indexOf finds p in entries that are in order. Under a filter one call has tens of thousands, all after those of the call before.
+// indexOf finds p in sorted entries. The early return matters with a filter rule, where one call has tens of thousands of
+// entries, all after those of the previous call.
 func indexOf(pts []point, p point) int {
 	if len(pts) == 0 || p.Count > pts[len(pts)-1].Count {
 		return -1
@@ -100,9 +102,9 @@ func indexOf(pts []point, p point) int {
 	return slices.Index(pts, p)
 }
 
-// push appends an entry to the segment that is being filled, or to the next one when that is full.
+// push appends an entry to the active segment. If that is full, it starts the next segment first.
 func (w *segmentWriter) push(p point) {
-	const maxEntryBytes = 20 // bytes of one entry
+	const maxEntryBytes = 20
 	if w.inSeg > 0 && len(w.enc)+maxEntryBytes > w.size.active {
 		w.full = append(w.full, segment{w.seg, w.enc})
 		w.seg = w.seg + 1
@@ -128,9 +130,9 @@ func (w *segmentWriter) push(p point) {
 	w.dirty = true
 }
 
-// mergeFull puts one segment in the place of all full ones since the last join. It stands in front of their tombstones, and its
-// bytes begin with the first one's. None of them is written again, also where the fate of a write is not known: behind the
-// tombstones the first one alone would be what compaction keeps. Those that never were handed out need no tombstone.
+// mergeFull replaces the full segments since the last merge with one, which has the first one's number and starts with its
+// bytes. The others get tombstones after it, unless they were never sent. No replaced segment is written again, even if a
+// write is in doubt: the first would overwrite the merged segment, and compaction would keep only its entries.
 func (w *segmentWriter) mergeFull() {
 	merged := w.merged
 	w.merged = mergedSegment{}
@@ -142,7 +144,7 @@ func (w *segmentWriter) mergeFull() {
 	w.maxSentSeg = max(w.maxSentSeg, merged.seg)
 }
 
-// unsaved returns the segments to write. Their bytes do not change any more: later entries are written behind them.
+// unsaved returns the segments to write, and counts them as sent. Later entries do not modify the returned bytes.
 func (w *segmentWriter) unsaved() []segment {
 	out := slices.Clone(w.full)
 	if w.dirty {
@@ -154,22 +156,22 @@ func (w *segmentWriter) unsaved() []segment {
 	return out
 }
 
-// markDurable says that all of unsaved is durable.
+// markDurable records that the segments from unsaved were stored.
 func (w *segmentWriter) markDurable() {
 	w.durable, w.full, w.dirty, w.inDoubt = w.total, nil, false, false
 }
 
-// markInDoubt says that the fate of unsaved is not known. The next call writes the same bytes again.
+// markInDoubt records that writing the segments from unsaved failed. The next write repeats the same bytes.
 func (w *segmentWriter) markInDoubt() { w.inDoubt = true }
 
-// gate is the planning or the saving of a lane.
+// gate selects the planning or saving flag of a lane. The flags act as locks that, unlike Store.mu, are held across a write.
 type gate func(*laneWriter) *bool
 
 func planning(w *laneWriter) *bool { return &w.planning }
 func saving(w *laneWriter) *bool   { return &w.saving }
 
-// acquire waits until no other call holds one of the gates of one of the lanes, and then holds all of them. Lanes that are
-// not open are left out.
+// acquire waits until the given gates of all lanes are free, then takes them all at once. Lanes that are not open are omitted
+// from the result.
 func (s *Store) acquire(ctx context.Context, lanes []model.Lane, gs ...gate) (map[model.Lane]*laneWriter, error) {
 	for {
 		held, wait := s.tryAcquire(lanes, gs)

@@ -13,28 +13,28 @@ import (
 )
 
 const (
-	writeTimeout = 15 * time.Second // for a write, all its repetitions included
-	writeRetries = 8                // so that an error is told before the time is over
+	writeTimeout = 15 * time.Second // including retries
+	writeRetries = 8                // few enough that the broker's error is reported before the timeout
 	fetchBytes   = 4 << 20          // for one fetch
 )
 
-// topicClient is one of MirrorMaker's topics. Everything in it stands in partition 0.
+// topicClient creates, reads and writes one of MirrorMaker's topics. It uses only partition 0.
 type topicClient struct {
 	topic         string
 	cluster       *kafka.Cluster
 	producer      *kgo.Client
 	log           *slog.Logger
-	policyChecked bool // whether it is compacted
+	policyChecked bool // checkPolicy has read cleanup.policy
 }
 
-// newProducer returns the client that boards of a cluster write with. The caller closes it. It numbers nothing: what is
-// written twice says the same.
+// newProducer returns the producer that a cluster's topicClients share. The caller closes it. It is not idempotent, because
+// duplicates are harmless.
 func newProducer(c *kafka.Cluster) (*kgo.Client, error) {
 	return c.NewClient("mm2", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1),
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0), kgo.RecordRetries(writeRetries))
 }
 
-// listOffset returns where the topic begins or ends.
+// listOffset returns the log start offset for kafka.AtStart, and the high watermark for kafka.AtEnd.
 func (tc *topicClient) listOffset(ctx context.Context, which int64) (int64, error) {
 	part := kafka.Part{Topic: tc.topic}
 	o := tc.cluster.ListOffsets(ctx, []kafka.Part{part}, which, false)[part]
@@ -53,7 +53,7 @@ func (tc *topicClient) bounds(ctx context.Context) (start, end int64, err error)
 	return start, end, err
 }
 
-// readAll gives all records that the topic has now to fn, in order.
+// readAll passes all records up to the current high watermark to fn, in order.
 func (tc *topicClient) readAll(ctx context.Context, fn func(*kgo.Record)) error {
 	start, end, err := tc.bounds(ctx)
 	if err == nil {
@@ -81,7 +81,7 @@ func (tc *topicClient) readRange(ctx context.Context, pos, end int64, fn func(*k
 	return pos, nil
 }
 
-// write appends records and tells of each whether it was stored. The error is the first that came.
+// write produces records and reports for each whether it was acknowledged. It returns the first error.
 func (tc *topicClient) write(ctx context.Context, records []*kgo.Record) (stored []bool, err error) {
 	if len(records) == 0 {
 		return nil, nil
@@ -100,7 +100,7 @@ func (tc *topicClient) write(ctx context.Context, records []*kgo.Record) (stored
 		}
 	}
 	if err != nil {
-		tc.producer.PurgeTopicsFromProducing(tc.topic) // it may have been made anew, and the client would stay with the old one
+		tc.producer.PurgeTopicsFromProducing(tc.topic) // the topic may have been recreated, and the client would keep using the old one
 	}
 	return stored, err
 }

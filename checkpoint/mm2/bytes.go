@@ -7,13 +7,13 @@ import (
 	"math"
 )
 
-// ErrMalformed is wrapped when bytes are not what MirrorMaker 2 writes: too short, or of another version.
+// ErrMalformed is wrapped by the errors for a key or value that is null, too short, or of an unknown version.
 var ErrMalformed = errors.New("malformed")
 
-// version is the only one there is, of checkpoints and heartbeats; Java's readers take no other.
+// version is the format version of checkpoints and heartbeats. Java's readers accept no other.
 const version = 0
 
-// maxString is the length, in bytes, that the protocol's texts can have.
+// maxString is the maximum length of the protocol's STRING, in bytes.
 const maxString = math.MaxInt16
 
 // appendString appends the protocol's STRING: its length in 16 bits, then UTF-8.
@@ -24,7 +24,6 @@ func appendString(b []byte, s string) []byte {
 func appendInt64(b []byte, v int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(v)) }
 func appendInt32(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
 
-// checkLengths refuses texts that the format has no room for.
 func checkLengths(texts ...string) error {
 	for _, s := range texts {
 		if len(s) > maxString {
@@ -34,14 +33,14 @@ func checkLengths(texts ...string) error {
 	return nil
 }
 
-// parser takes fields off bytes. After the first field that is missing every further one is zero; err says which it was.
-// What follows the last field is left alone, as Java's readers do.
+// parser decodes the fields of a key or value in order. After the first missing field, which err names, all fields are zero.
+// Trailing bytes are ignored, as in Java's readers.
 type parser struct {
 	rest []byte
 	err  error
 }
 
-// newParser starts a parser of a key or value. Nil is refused: it is a tombstone, or a record without key.
+// newParser returns a parser for a key or value. Nil, which is a tombstone or a missing key, sets its error.
 func newParser(what string, b []byte) *parser {
 	p := &parser{rest: b}
 	if b == nil {
@@ -84,7 +83,7 @@ func (p *parser) string(what string) string {
 	return string(p.take(what, int(n)))
 }
 
-// checkVersion takes the version off and refuses all but ours: what follows another one is not known.
+// checkVersion reads the version field and rejects an unknown version, whose layout may differ.
 func (p *parser) checkVersion() {
 	if v := p.int16("version"); p.err == nil && v != version {
 		p.fail("version is %d, only %d is known", v, version)

@@ -11,24 +11,25 @@ import (
 	"lockstep/checkpoint"
 )
 
-// storedCheckpoint is a checkpoint together with what says whether a later one may lead back.
+// storedCheckpoint is a checkpoint with its lane's opening, which decides whether a later checkpoint may be lower.
 type storedCheckpoint struct {
 	Checkpoint
-	opening uint64 // of the lane whose map translated it; 0 in one that MirrorMaker 2 wrote
+	opening uint64 // number of the opening whose map translated the offset; 0 if MirrorMaker 2 wrote the checkpoint
 }
 
-// openingHeader carries written.opening. Java's readers do not look at headers.
+// openingHeader carries storedCheckpoint.opening. Java's readers ignore headers.
 const openingHeader = "lockstep.opening"
 
-// groupPartition is what a checkpoint is about.
+// groupPartition is a checkpoint's key.
 type groupPartition struct {
 	group string
 	checkpoint.Key
 }
 
-// shouldWrite reports whether a checkpoint is to follow the one that stands: for the first one, where the group of the source went
-// back, and where the translation grew. It leads back for one more reason: the map under it changed, since the target topic
-// was made anew. That cannot be told of one that MirrorMaker wrote, unless it leads behind the target's end (-1: unknown).
+// shouldWrite reports whether c should replace last, the topic's latest checkpoint. It should if last is nil, the source group
+// was rewound, or the translation grew. Otherwise a lower translation needs a different opening, as after the target topic was
+// recreated. MirrorMaker's checkpoints have no opening, and are lowered only if they exceed dstEnd, the target's end offset
+// (-1: unknown).
 func shouldWrite(last *storedCheckpoint, c storedCheckpoint, dstEnd int64) bool {
 	switch {
 	case last == nil, c.Upstream < last.Upstream, c.Downstream > last.Downstream:
@@ -41,10 +42,9 @@ func shouldWrite(last *storedCheckpoint, c storedCheckpoint, dstEnd int64) bool 
 	return dstEnd >= 0 && last.Downstream > dstEnd
 }
 
-// trustsSourceOffset reports whether a row in this state says where the group of the source stands. Where it does not, the checkpoint
-// that was written before stays: the source's position is not believed (suspect), not known (unreadable, in an open
-// transaction), or means something else than the map says (held). Whether the target's group can be written is another
-// matter.
+// trustsSourceOffset reports whether a row in this state has a reliable committed offset from the source. If not, the previous
+// checkpoint stays: the offset is suspect, unknown (unreadable, or in an open transaction), or does not match the map (held).
+// Whether the target's group can be written does not matter.
 func trustsSourceOffset(s checkpoint.State) bool {
 	switch s {
 	case checkpoint.StateSynced, checkpoint.StatePending, checkpoint.StateSyncOff, checkpoint.StateTypeConflict,
@@ -55,7 +55,7 @@ func trustsSourceOffset(s checkpoint.State) bool {
 	}
 }
 
-// checkpointOf returns what a row says. It reports false for a row without a translation that holds.
+// checkpointOf returns a row's checkpoint and the target's end offset. It reports false if the row has no valid translation.
 func checkpointOf(r checkpoint.Row, lanes map[checkpoint.Key]checkpoint.Lane) (c storedCheckpoint, end int64, ok bool) {
 	lane, known := lanes[r.Key]
 	if !known || lane.Held != "" || !trustsSourceOffset(r.State) || r.ResumeAt() < 0 || r.Translated < 0 || r.DstTopic == "" {
@@ -68,10 +68,10 @@ func checkpointOf(r checkpoint.Row, lanes map[checkpoint.Key]checkpoint.Lane) (c
 	return c, lane.DstEnd, true
 }
 
-// checkpointSyncer keeps the checkpoints topic.
+// checkpointSyncer writes changed translations to the checkpoints topic.
 type checkpointSyncer struct {
 	*topicClient
-	latest map[groupPartition]storedCheckpoint // what stands in the topic
+	latest map[groupPartition]storedCheckpoint // the topic's latest checkpoint for each key
 }
 
 func (c *checkpointSyncer) load(ctx context.Context) error {
@@ -80,7 +80,7 @@ func (c *checkpointSyncer) load(ctx context.Context) error {
 	err := c.readAll(ctx, func(r *kgo.Record) {
 		w, err := readCheckpoint(r)
 		if err != nil {
-			bad++ // a null of somebody's, or another version: as soon as it is compacted, nothing stands for its key
+			bad++ // a tombstone or an unknown version: after compaction the key has no checkpoint
 			delete(latest, groupPartition{w.Group, w.Key})
 			return
 		}
@@ -103,7 +103,7 @@ func readCheckpoint(r *kgo.Record) (w storedCheckpoint, err error) {
 	}
 	for _, h := range r.Headers {
 		if h.Key == openingHeader {
-			w.opening, _ = strconv.ParseUint(string(h.Value), 10, 64) // 0, unknown, where it is no number
+			w.opening, _ = strconv.ParseUint(string(h.Value), 10, 64) // 0 (unknown) if not a number
 		}
 	}
 	return w, nil

@@ -39,7 +39,7 @@ func TestDue(t *testing.T) {
 	}
 }
 
-// Where a row does not tell where the group of the source stands, what was written before stays.
+// A row without a reliable source offset leaves the previous checkpoint in place.
 func TestCheckpointOf_OnlyWhatHolds(t *testing.T) {
 	t.Parallel()
 	want := map[checkpoint.State]bool{

@@ -6,7 +6,7 @@ import (
 	"lockstep/checkpoint"
 )
 
-// Checkpoint says where a group of the source goes on, on the target.
+// Checkpoint gives the target offset at which a source group resumes in one partition.
 type Checkpoint struct {
 	Group          string
 	checkpoint.Key       // of the target
@@ -15,7 +15,7 @@ type Checkpoint struct {
 	Metadata       string
 }
 
-// Encode returns the record's key and value. It refuses texts of more than 32,767 bytes.
+// Encode returns the record's key and value. It rejects strings of more than 32,767 bytes.
 func (c Checkpoint) Encode() (key, value []byte, err error) {
 	if err := checkLengths(c.Group, c.Topic, c.Metadata); err != nil {
 		return nil, nil, fmt.Errorf("encode checkpoint of %s: %w", c.Key, err)
@@ -25,9 +25,8 @@ func (c Checkpoint) Encode() (key, value []byte, err error) {
 	return key, appendString(value, c.Metadata), nil
 }
 
-// DecodeCheckpoint reads a record. It takes bytes behind the last field; it refuses null, less than all fields, and
-// versions other than 0, with an error that wraps [ErrMalformed]. Where only the value is refused, what the key says is
-// returned too.
+// DecodeCheckpoint decodes a record and ignores trailing bytes. Null, missing fields and versions other than 0 give an error
+// that wraps [ErrMalformed]. If only the value is invalid, the key's fields are returned with the error.
 func DecodeCheckpoint(key, value []byte) (Checkpoint, error) {
 	var c Checkpoint
 	k := newParser("key", key)
@@ -44,14 +43,14 @@ func DecodeCheckpoint(key, value []byte) (Checkpoint, error) {
 	return c, nil
 }
 
-// OffsetSync says at which offset of the target a record of the source was stored.
+// OffsetSync pairs a record's source offset (Upstream) with its target offset (Downstream).
 type OffsetSync struct {
 	checkpoint.Key // of the source
 	Upstream       int64
 	Downstream     int64
 }
 
-// Encode returns the record's key and value, which has no version. It refuses topics of more than 32,767 bytes.
+// Encode returns the record's key and value, which has no version. It rejects topic names of more than 32,767 bytes.
 func (s OffsetSync) Encode() (key, value []byte, err error) {
 	if err := checkLengths(s.Topic); err != nil {
 		return nil, nil, fmt.Errorf("encode offset sync of %s: %w", s.Key, err)
@@ -59,7 +58,7 @@ func (s OffsetSync) Encode() (key, value []byte, err error) {
 	return appendInt32(appendString(nil, s.Topic), s.Partition), appendInt64(appendInt64(nil, s.Upstream), s.Downstream), nil
 }
 
-// DecodeOffsetSync reads a record, as [DecodeCheckpoint] does.
+// DecodeOffsetSync decodes a record. Errors wrap [ErrMalformed].
 func DecodeOffsetSync(key, value []byte) (OffsetSync, error) {
 	var s OffsetSync
 	k := newParser("key", key)
@@ -75,13 +74,13 @@ func DecodeOffsetSync(key, value []byte) (OffsetSync, error) {
 	return s, nil
 }
 
-// Heartbeat says that the flow from one cluster to another lived at a time.
+// Heartbeat records that replication from one cluster to another was running at a given time.
 type Heartbeat struct {
 	Source, Target string // the clusters' names
 	Milliseconds   int64  // since 1970
 }
 
-// Encode returns the record's key and value. It refuses names of more than 32,767 bytes.
+// Encode returns the record's key and value. It rejects names of more than 32,767 bytes.
 func (h Heartbeat) Encode() (key, value []byte, err error) {
 	if err := checkLengths(h.Source, h.Target); err != nil {
 		return nil, nil, fmt.Errorf("encode heartbeat: %w", err)
@@ -89,7 +88,7 @@ func (h Heartbeat) Encode() (key, value []byte, err error) {
 	return appendString(appendString(nil, h.Source), h.Target), appendInt64([]byte{0, version}, h.Milliseconds), nil
 }
 
-// DecodeHeartbeat reads a record, as [DecodeCheckpoint] does.
+// DecodeHeartbeat decodes a record. Errors wrap [ErrMalformed].
 func DecodeHeartbeat(key, value []byte) (Heartbeat, error) {
 	var h Heartbeat
 	k := newParser("key", key)

@@ -115,7 +115,7 @@ func TestFormats_TooLongTextsAreRefused(t *testing.T) {
 	}
 }
 
-// Whatever is decoded is encoded to the same bytes, but for what stood behind the last field.
+// A decoded record encodes to the same bytes, except for trailing ones.
 func FuzzFormats(f *testing.F) {
 	for _, s := range samples() {
 		key, _ := hex.DecodeString(s.key)

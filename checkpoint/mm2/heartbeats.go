@@ -8,15 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// heartbeater keeps one heartbeats topic.
+// heartbeater writes heartbeats to one topic.
 type heartbeater struct {
 	*topicClient
 	names       Names
-	copied      func() bool // nil: nobody else writes the topic
-	topicExists bool        // the topic is known to exist
+	copied      func() bool // see Options.HeartbeatsCopied; may be nil
+	topicExists bool        // cleared by a failed write
 }
 
-// emit makes sure of the topic, unless it is made, and writes a heartbeat.
+// emit writes one heartbeat, and creates the topic if needed. It does nothing while the link itself copies to the topic.
 func (b *heartbeater) emit(ctx context.Context) error {
 	if b.copied != nil && b.copied() {
 		return nil
@@ -31,7 +31,6 @@ func (b *heartbeater) emit(ctx context.Context) error {
 	return err
 }
 
-// writeHeartbeat writes the heartbeat of a time.
 func (b *heartbeater) writeHeartbeat(ctx context.Context, now time.Time) error {
 	h := Heartbeat{Source: b.names.Source, Target: b.names.Target, Milliseconds: now.UnixMilli()}
 	key, value, err := h.Encode()
@@ -42,7 +41,7 @@ func (b *heartbeater) writeHeartbeat(ctx context.Context, now time.Time) error {
 	return err
 }
 
-// repeat calls once at every beat until ctx ends, and notes the result as the board's status.
+// repeat calls once every Options.Beat until ctx ends, and records each result as the topic's status.
 func (w *Writer) repeat(ctx context.Context, tc *topicClient, once func(context.Context) error) {
 	tick := time.NewTicker(w.opts.Beat)
 	defer tick.Stop()

@@ -11,7 +11,7 @@ import (
 type Names struct {
 	Source, Target string // the clusters' names, which are MirrorMaker's aliases
 	Separator      string // replication.policy.separator; "" is a dot
-	NoSeparator    bool   // it is empty
+	NoSeparator    bool   // the separator is the empty string
 	// CheckpointsTopic and OffsetSyncsTopic replace the names that the policies make.
 	CheckpointsTopic, OffsetSyncsTopic string
 }
@@ -29,7 +29,7 @@ func (n Names) sep() string {
 	return cmp.Or(n.Separator, ".")
 }
 
-// Checkpoints is the topic, on the target, that says where groups of the source stand.
+// Checkpoints is the name of the checkpoints topic, which is on the target.
 func (n Names) Checkpoints() string {
 	return cmp.Or(n.CheckpointsTopic, n.Source+n.sep()+"checkpoints"+n.sep()+"internal")
 }
@@ -43,7 +43,7 @@ func (n Names) OffsetSyncs(onSource bool) string {
 	return cmp.Or(n.OffsetSyncsTopic, "mm2-offset-syncs"+n.sep()+other+n.sep()+"internal")
 }
 
-// Heartbeats is the topic, on the target, into which the link says that it lives. No separator changes it.
+// Heartbeats is the name of the topic for the link's own heartbeats. It has no separator.
 func (n Names) Heartbeats() string { return heartbeats }
 
 // RemoteHeartbeats is the topic, on the target, by which Java's readers find out that the source is upstream of it: in

@@ -12,16 +12,16 @@ import (
 	"lockstep/offsetsync"
 )
 
-// MirrorMaker translates an offset by the newest pair at or before it: to the pair's own place, or to the one right behind
-// it. So a pair of a record that was copied never leads behind the exact translation, as long as the map holds it.
+// MirrorMaker translates an offset with the newest offset sync at or before it: to Downstream if the offset equals Upstream,
+// else to Downstream+1. So the sync of a record that is in the map never gives more than the exact translation.
 
-// skipsNothing reports whether translating by the pair leads nowhere behind what the map says, for no offset at all.
+// skipsNothing reports whether no offset translates higher with s than with the map.
 func skipsNothing(m *offsetsync.Map, s OffsetSync) bool {
 	return s.Downstream <= m.Translate(s.Upstream).Offset && s.Downstream+1 <= m.Translate(s.Upstream+1).Offset
 }
 
-// resetSync returns the pair that makes readers forget all others of its partition, since it goes back behind them. It stands
-// for what is before all records: whatever is asked for then leads to where the map begins.
+// resetSync returns an offset sync with Upstream -1, which makes readers discard all others of its partition. Every offset
+// then translates to the map's start, or to the first unmapped copy.
 func resetSync(m *offsetsync.Map, k checkpoint.Key) OffsetSync {
 	_, dst := m.Start()
 	if t := m.Translate(-1); m.Unmapped(t) {
@@ -30,12 +30,13 @@ func resetSync(m *offsetsync.Map, k checkpoint.Key) OffsetSync {
 	return OffsetSync{Key: k, Upstream: -1, Downstream: dst - 1}
 }
 
-// spacingFactor is the factor by which the distances grow between the pairs of one write. Readers thin them out further with
-// age, by themselves.
+// spacingFactor is the factor by which the distance from the newest record grows between the syncs of one write. Readers thin
+// out older syncs further.
 const spacingFactor = 4
 
-// syncsToWrite returns what is to be written after the pair that stands (nil: none), in this order: the newest record's pair, and
-// before it those of ever older records, back to the one that stands or to the first record.
+// syncsToWrite returns the offset syncs to append after last, the topic's latest (nil: none), oldest first. They sample the
+// map at growing distances from the newest record, back to last or to the first record. A resetSync comes first if last would
+// make consumers skip records.
 func syncsToWrite(m *offsetsync.Map, k checkpoint.Key, last *OffsetSync) (out []OffsetSync) {
 	if last != nil && !skipsNothing(m, *last) {
 		r := resetSync(m, k)
@@ -67,21 +68,21 @@ func syncsToWrite(m *offsetsync.Map, k checkpoint.Key, last *OffsetSync) (out []
 	return append(out, samples...)
 }
 
-// oldestRecord returns the first record that the map holds.
+// oldestRecord returns the map's first record, as a span of one.
 func oldestRecord(m *offsetsync.Map) (model.Span, bool) {
 	src, _ := m.Start()
 	t := m.Translate(src)
 	return m.Newest(src + t.Off)
 }
 
-// offsetSyncer keeps the topic of offset syncs.
+// offsetSyncer writes samples of the lanes' offset maps to the offset syncs topic.
 type offsetSyncer struct {
 	*topicClient
-	latest map[checkpoint.Key]OffsetSync // the newest pair in the topic
-	synced map[checkpoint.Key]progress   // how far lanes were when everything of them stood there
+	latest map[checkpoint.Key]OffsetSync // the topic's latest sync for each partition
+	synced map[checkpoint.Key]progress   // each lane's progress at the last successful write
 }
 
-// progress is how far a lane's map reaches: while it is the same, there is nothing new in it.
+// progress is the end of a lane's map. While it is unchanged, there are no new syncs.
 type progress struct {
 	opening  uint64
 	src, dst int64
@@ -147,7 +148,7 @@ func (o *offsetSyncer) writePass(ctx context.Context, p checkpoint.Pass) (encode
 	return encodeErr, err
 }
 
-// changedLanes returns the lanes that may have something new, in order.
+// changedLanes returns the lanes that may need new syncs, sorted.
 func (o *offsetSyncer) changedLanes(p checkpoint.Pass) (out []checkpoint.Key) {
 	for k, lane := range p.Lanes {
 		if lane.Map == nil || lane.Held != "" || lane.Inverse != nil {

@@ -113,14 +113,14 @@ func judge(t *rapid.T, m *offsetsync.Map, s store) {
 	}
 }
 
-// evolve is what may become of a map between two passes: it grows, with holes on both sides, or begins anew.
+// evolve changes a map as may happen between two passes: it grows, with holes on source and target, or starts over.
 func evolve(t *rapid.T, m *offsetsync.Map) *offsetsync.Map {
 	m = m.Clone()
 	src, dst := m.End()
 	switch rapid.IntRange(0, 9).Draw(t, "what") {
-	case 0: // the target was made anew, maybe after the source deleted old records
+	case 0: // the target was recreated, maybe after the source deleted old records
 		return mapOf(t, rapid.Int64Range(0, src).Draw(t, "src"), 0)
-	case 1: // the source was made anew, or copied again behind what is there
+	case 1: // the source was recreated, or is copied again after the existing records
 		return mapOf(t, rapid.Int64Range(0, src).Draw(t, "src"), dst+rapid.Int64Range(0, 3).Draw(t, "gap"))
 	case 2: // retention on the target
 		m.DropBefore(rapid.Int64Range(0, dst+1).Draw(t, "drop"))

@@ -24,7 +24,7 @@ const (
 // topic's last record, and appends to whatever the target's topic holds.
 type relay struct {
 	src    *kafka.Cluster
-	dst    *topicClient // the model of the copies' boards
+	dst    *topicClient // supplies the cluster, producer and logger for the copies
 	copies func(topic string) (dst string, ok bool)
 
 	listedAt time.Time
@@ -34,11 +34,11 @@ type relay struct {
 // relayedTopic is one heartbeats topic and its copy.
 type relayedTopic struct {
 	src, dst  *topicClient
-	srcNext   int64 // on the source; -1 before the first read
-	dstExists bool  // the copy is known to
+	srcNext   int64 // -1 before the first read
+	dstExists bool  // cleared by a failed write
 }
 
-// copyAll copies the heartbeats that are new.
+// copyAll copies the new heartbeats of every topic.
 func (r *relay) copyAll(ctx context.Context) error {
 	if time.Since(r.listedAt) >= listEvery {
 		if err := r.refreshTopics(ctx); err != nil {
@@ -79,7 +79,7 @@ func (t *relayedTopic) copyNew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.srcNext < 0 || t.srcNext > end { // the second: the topic was recreated
+	if t.srcNext < 0 || t.srcNext > end { // beyond the end: the topic was recreated
 		t.srcNext = max(end-1, 0)
 	}
 	var beats []*kgo.Record

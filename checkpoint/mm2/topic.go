@@ -22,7 +22,7 @@ const (
 	compact        = "compact"
 )
 
-// ensureExists makes the topic when it is missing. One that is there is left as it is.
+// ensureExists creates the topic if it is missing. It never alters an existing topic.
 func (tc *topicClient) ensureExists(ctx context.Context) error {
 	meta, err := tc.cluster.Metadata(ctx, tc.topic)
 	if err == nil {
@@ -41,8 +41,8 @@ func (tc *topicClient) ensureExists(ctx context.Context) error {
 	return nil
 }
 
-// topicConfigs are the configs of a new topic. Java's readers read a topic from its start each time, and give up silently when
-// that takes long: small segments that are compacted early keep it short.
+// topicConfigs returns the configs of a new topic. Java's readers consume a topic from its start each time, and give up
+// silently if that takes long. Small segments that are compacted early keep the topic short.
 func topicConfigs() map[string]string {
 	return map[string]string{policyKey: compact, "segment.bytes": "16777216", "segment.ms": "600000", "min.cleanable.dirty.ratio": "0.1"}
 }
@@ -55,7 +55,7 @@ func (tc *topicClient) create(ctx context.Context, liveBrokers int) error {
 	}
 	topic := kafka.NewTopic{Name: tc.topic, Partitions: 1, Replication: int16(replicas), Configs: topicConfigs()}
 	if errors.Is(tc.cluster.CheckWritable(ctx, topic), kafka.ErrBrokersDown) {
-		topic.Replication = int16(liveBrokers) // the link has started on these
+		topic.Replication = int16(liveBrokers) // the link has started with only these brokers
 	}
 	created, err := tc.cluster.CreateFitted(ctx, false, kafka.TopicSpec{Required: []string{policyKey}, NewTopic: topic})
 	switch {
@@ -67,7 +67,7 @@ func (tc *topicClient) create(ctx context.Context, liveBrokers int) error {
 	return nil
 }
 
-// awaitLeader waits until the leader of a topic that was just made answers: before that, everything is refused.
+// awaitLeader waits until a new topic's leader serves ListOffsets. Until then, reads and writes would fail.
 func (tc *topicClient) awaitLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
@@ -78,8 +78,8 @@ func (tc *topicClient) awaitLeader(ctx context.Context) error {
 	}
 }
 
-// checkPolicy warns once of a topic that is not compacted, as one is that a broker made by itself when a reader asked for it:
-// it would forget what did not change for long. Where its settings may not be read, nothing is said.
+// checkPolicy warns once if the topic is not compacted, as when a reader's request auto-created it. Retention would then
+// delete keys that rarely change. If the topic's config cannot be described, nothing is logged.
 func (tc *topicClient) checkPolicy(ctx context.Context) {
 	if tc.policyChecked {
 		return

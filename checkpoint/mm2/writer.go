@@ -17,46 +17,46 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Options are what a Writer needs. Beat and Logger may be left out.
+// Options configure a Writer. Beat and Logger are optional.
 type Options struct {
 	Names         Names
 	Src, Dst      *kafka.Cluster
 	SyncsOnSource bool // offset syncs go to the source
-	// Writes says which of the parts that config.MirrorMaker.Writes knows are written. Nil: all but the source's heartbeats.
+	// Writes selects the topics to write, like config.MirrorMaker.Writes. Nil: all but the source's heartbeats.
 	Writes func(part string) bool
 	// Copies returns the target's name of each source topic whose heartbeats are to be copied. Nil: the link's own heartbeats
 	// are written to Names.RemoteHeartbeats instead.
 	Copies func(topic string) (dst string, ok bool)
-	// HeartbeatsCopied is asked before each heartbeat whether the link itself copies the source's heartbeats to
-	// Names.RemoteHeartbeats, which then is not ours to write to. Nil: it does not.
+	// HeartbeatsCopied reports whether the link itself copies the source's heartbeats to Names.RemoteHeartbeats. The Writer calls
+	// it before each heartbeat, and skips that topic if so. Nil means false.
 	HeartbeatsCopied func() bool
 	Beat             time.Duration // between heartbeats; a second when 0
 	Logger           *slog.Logger
 }
 
-// retryEvery is the pause before what failed is tried again.
+// retryEvery is the pause before a failed load or write is retried.
 const retryEvery = 2 * time.Second
 
-// Status is what one of the topics looks like from here.
+// Status reports whether one of the topics is in sync.
 type Status struct {
 	Topic string
-	Err   error     // why it is not in sync; nil when it is
-	Since time.Time // since when it is not
+	Err   error     // nil if the topic is in sync
+	Since time.Time // when the failures started; zero if Err is nil
 }
 
-// Writer keeps MirrorMaker 2's topics of one link. It implements checkpoint.Listener.
+// Writer maintains MirrorMaker 2's topics for one link. It implements checkpoint.Listener.
 type Writer struct {
 	opts    Options
 	topics  []*topicClient
-	jobs    []func(context.Context) // one for each board
-	inboxes []inbox                 // one for each keeper
+	jobs    []func(context.Context) // one for each topic
+	inboxes []inbox                 // one for each syncer
 
 	mu       sync.Mutex              // guards status and failures
-	status   map[*topicClient]Status // one that was not tried yet is missing
+	status   map[*topicClient]Status // no entry before a topic's first attempt
 	failures map[*topicClient]grace.Failure
 }
 
-// New prepares a writer. It asks no broker.
+// New returns a Writer. It sends no request.
 func New(o Options) *Writer {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Beat = cmp.Or(o.Beat, time.Second)
@@ -114,15 +114,14 @@ func (w *Writer) addHeartbeats(o Options) {
 	}
 }
 
-// Passed implements checkpoint.Listener: it hands the pass over and returns. A pass that nobody has looked at yet gives way
-// to the newer one.
+// Passed implements checkpoint.Listener. It never blocks: the pass replaces an older one that is still waiting.
 func (w *Writer) Passed(p checkpoint.Pass) {
 	for _, in := range w.inboxes {
 		in.put(p)
 	}
 }
 
-// Status returns what each topic looks like. Before Run has tried them, all are in sync.
+// Status returns each topic's status. A topic that Run has not tried yet counts as in sync.
 func (w *Writer) Status() []Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -134,7 +133,7 @@ func (w *Writer) Status() []Status {
 	return out
 }
 
-// Run keeps the topics until ctx ends; what fails is repeated. It fails only when it cannot make a client.
+// Run writes the topics until ctx ends, and retries failures. It returns an error only if it cannot create a producer.
 func (w *Writer) Run(ctx context.Context) error {
 	for _, c := range []*kafka.Cluster{w.opts.Dst, w.opts.Src} {
 		if !slices.ContainsFunc(w.topics, func(tc *topicClient) bool { return tc.cluster == c }) {
@@ -155,7 +154,7 @@ func (w *Writer) Run(ctx context.Context) error {
 	return nil
 }
 
-// setProducer gives the client to all boards of its cluster.
+// setProducer makes cl the producer for all topics on cluster c.
 func (w *Writer) setProducer(cl *kgo.Client, c *kafka.Cluster) {
 	for _, tc := range w.topics {
 		if tc.cluster == c {
@@ -164,17 +163,17 @@ func (w *Writer) setProducer(cl *kgo.Client, c *kafka.Cluster) {
 	}
 }
 
-// syncer is a topic that follows the passes.
+// syncer keeps one topic in sync with the passes of group sync.
 type syncer interface {
 	ensureExists(context.Context) error
-	load(context.Context) error // what stands in the topic; nothing is taken before
-	// writePass writes what is new. faults are about what MirrorMaker's formats cannot hold; err is that the topic may not be as
-	// it was loaded.
+	load(context.Context) error // reads the topic; must succeed before writePass
+	// writePass writes the changes in a pass. encodeErr reports values that MirrorMaker's formats cannot hold. After err, the
+	// topic must be loaded again.
 	writePass(context.Context, checkpoint.Pass) (faults, err error)
 }
 
-// runSyncer loads what stands in a topic and then lets it follow the newest pass. After a failure it begins anew: somebody may
-// have deleted the topic.
+// runSyncer loads a topic, then writes the newest pass whenever one arrives. After a failure it starts over, because the topic
+// may have been deleted.
 func (w *Writer) runSyncer(ctx context.Context, s syncer, tc *topicClient, in inbox) {
 	var pass *checkpoint.Pass
 	loaded := false
@@ -214,7 +213,7 @@ func (w *Writer) syncOnce(ctx context.Context, s syncer, loaded bool, pass *chec
 	return s.writePass(ctx, *pass)
 }
 
-// recordStatus remembers what became of a topic, and logs when that changes.
+// recordStatus updates a topic's status, and logs failures and recoveries.
 func (w *Writer) recordStatus(tc *topicClient, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -237,12 +236,12 @@ func (w *Writer) recordStatus(tc *topicClient, err error) {
 	w.failures[tc] = failure
 }
 
-// inbox holds the newest pass until somebody takes it.
+// inbox holds the newest pass until its syncer receives it.
 type inbox chan checkpoint.Pass
 
 func newInbox() inbox { return make(inbox, 1) }
 
-// put replaces what nobody took yet. One puts at a time.
+// put replaces the waiting pass, if any. It must not be called concurrently.
 func (in inbox) put(p checkpoint.Pass) {
 	for {
 		select {

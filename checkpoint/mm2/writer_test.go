@@ -156,7 +156,7 @@ func TestWriter_OffsetSyncsOnTheSource(t *testing.T) {
 	})
 }
 
-// A restart takes up what stands in the topics, also what others left there: nulls, other versions, MirrorMaker's own.
+// A restart loads the topics, including other producers' records: tombstones, unknown versions and MirrorMaker's checkpoints.
 func TestWriter_RestartUsesExistingCheckpoints(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -186,14 +186,14 @@ func TestWriter_RestartUsesExistingCheckpoints(t *testing.T) {
 		w, _ = start(t, o)
 		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 201}), row("g", 200, 200), row("of MirrorMaker", 200, 180), row("other", 5, 5)))
 		awaitIdle(t, w)
-		// What comes next shows what came before it: the restart wrote nothing again but what somebody had spoilt.
+		// The next pass shows that the restart rewrote only the checkpoint that another producer had invalidated.
 		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 300}), row("g", 250, 250), row("of MirrorMaker", 250, 220), row("other", 4, 4)))
 		awaitCheckpoints(t, dst, cp("g", 200, 200), cp("other", 5, 5), cp("of MirrorMaker", 200, 200), cp("g", 200, 200), cp("g", 250, 250), cp("of MirrorMaker", 250, 220), cp("other", 4, 4))
 		awaitSyncs(t, dst, append(before, pair(235, 235), pair(283, 283), pair(295, 295), pair(298, 298), pair(299, 299))...)
 	})
 }
 
-// Nothing is written before it is known what stands there.
+// Nothing is written before the topic has been loaded.
 func TestWriter_NothingBeforeLoaded(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -242,7 +242,7 @@ func refuseFetch(req *kmsg.FetchRequest) *kmsg.FetchResponse {
 	return resp
 }
 
-// What cannot be written shows, is told once, and is written when it can be, in its newest form.
+// A failed write shows in the status, is logged once, and is retried with the newest pass.
 func TestWriter_RefusedWritesAreRepeated(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -334,7 +334,7 @@ func TestWriter_WhatCannotBeToldHoldsUpNothing(t *testing.T) {
 	})
 }
 
-// A topic that somebody deletes is made and filled again with the next thing to write.
+// A deleted topic is recreated and filled again at the next write.
 func TestWriter_DeletedTopicComesBack(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -380,7 +380,7 @@ func TestWriter_SettingsThatAreNotAllowed(t *testing.T) {
 	})
 }
 
-// A topic that is there and does not keep what it should is used, and told of once.
+// An existing topic that is not compacted is used, with one warning.
 func TestWriter_TopicThatIsNotCompacted(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -397,7 +397,7 @@ func TestWriter_TopicThatIsNotCompacted(t *testing.T) {
 	}
 }
 
-// Whoever hands passes over never waits, and the newest wins.
+// put never blocks, and the newest pass wins.
 func TestInbox_NewestWins(t *testing.T) {
 	t.Parallel()
 	in := newInbox()
@@ -457,7 +457,7 @@ func awaitInSync(t *testing.T, w *Writer) {
 	})
 }
 
-// awaitIdle waits until nobody has a pass to look at any more.
+// awaitIdle waits until every inbox is empty.
 func awaitIdle(t *testing.T, w *Writer) {
 	t.Helper()
 	awaitInSync(t, w)

@@ -11,14 +11,14 @@ import (
 	"lockstep/internal/base/parallel"
 )
 
-// Offsets reads and writes the committed positions of one cluster's groups: [Cluster] does.
+// Offsets reads and writes the committed offsets of one cluster's groups. [Cluster] implements it.
 type Offsets interface {
 	Reread(ctx context.Context, groups []string) checkpoint.Picture
 	Commit(ctx context.Context, group string, offsets map[checkpoint.Key]checkpoint.Committed) (map[checkpoint.Key]error, error)
 	Delete(ctx context.Context, group string, keys []checkpoint.Key) error
 }
 
-// Counts say what became of moves.
+// Counts are the totals of one Apply.
 type Counts struct {
 	Written  int // commits and deletions that the cluster acknowledged
 	Verified int // of those: read back from the cluster as they were written
@@ -27,9 +27,9 @@ type Counts struct {
 // commitsAtOnce bounds how many groups are written at the same time.
 const commitsAtOnce = 16
 
-// Apply carries out the moves that are not refused. It looks at the groups once more, leaves out what changed since the
-// plan or has members now, has keep keep the rest (an error of it means that nothing was done), writes, and reads back
-// what was written. The returned moves say how each ended.
+// Apply carries out the moves that are not refused. It reads the groups again, and refuses moves whose offset has changed or
+// whose group is now active. It passes the rest to keep, which stores the old offsets; if keep fails, nothing is written. Then
+// it writes the offsets and reads them back. The returned moves have the outcomes.
 func Apply(ctx context.Context, o Offsets, cluster string, moves []Move, keep func([]Move) error) ([]Move, Counts, error) {
 	out := append([]Move(nil), moves...)
 	refuseChanged(ctx, o, cluster, out)
@@ -50,10 +50,10 @@ func Apply(ctx context.Context, o Offsets, cluster string, moves []Move, keep fu
 	return out, verify(ctx, o, out), nil
 }
 
-// viable says that a move is still to be done.
+// viable reports whether a move has neither been refused nor failed.
 func (m Move) viable() bool { return m.Refused == "" && m.Error == "" }
 
-// refuseChanged leaves out what is not as it was planned.
+// refuseChanged reads the groups again, and refuses the moves whose group or committed offset has changed since the plan.
 func refuseChanged(ctx context.Context, o Offsets, cluster string, moves []Move) {
 	now := Input{Cluster: cluster, Groups: o.Reread(ctx, viableGroups(moves))}
 	for i := range moves {
@@ -98,7 +98,7 @@ func offsetText(off int64) string {
 	return fmt.Sprint(off)
 }
 
-// writeMoves writes the open moves, group by group. What failed has its Error.
+// writeMoves writes the viable moves, several groups at a time. It sets Error or Refused on those that fail.
 func writeMoves(ctx context.Context, o Offsets, moves []Move) {
 	byGroup := make(map[string][]*Move)
 	for i := range moves {
@@ -157,7 +157,7 @@ func deleteOffsets(ctx context.Context, o Offsets, group string, ms []*Move) {
 	}
 }
 
-// verify reads back what was written: an acknowledgement is no proof for somebody who goes by it in a failover.
+// verify reads the written offsets back. A failover relies on them, so an acknowledgement is not enough.
 func verify(ctx context.Context, o Offsets, moves []Move) (c Counts) {
 	observed := o.Reread(ctx, viableGroups(moves))
 	for i := range moves {

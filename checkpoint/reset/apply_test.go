@@ -20,7 +20,7 @@ type store struct {
 	groups  map[string]checkpoint.Group
 	failed  map[string]error
 	looks   int
-	onLook  func(s *store, look int) // before a look is answered
+	onLook  func(s *store, look int) // called before Reread responds
 	deny    map[checkpoint.Key]error // positions that a commit is refused for
 	fail    error                    // of commits and deletions as a whole
 	lose    bool                     // acknowledge, and forget
@@ -86,7 +86,7 @@ func (s *store) at(name string, p int32) int64 {
 	return committedOffset(s.groups[name], key("orders", p))
 }
 
-// moves are of group g in orders/0 and 1 from where it stands, and of a new group h.
+// moves returns moves of group g from its committed offsets in orders/0 and 1, and of a new group h.
 func moves() []Move {
 	return []Move{
 		{Group: "g", Key: key("orders", 0), Old: 5, New: 7, OldMetadata: "m5", Metadata: "new"},
@@ -219,7 +219,7 @@ func TestApply_SaysWhatWasNotWritten(t *testing.T) {
 	}
 }
 
-// A member that comes between the look and the commit is seen by the coordinator.
+// The coordinator rejects the commit if a member joins after Apply's check.
 func TestApply_GroupBecomesActiveAtTheLastMoment(t *testing.T) {
 	t.Parallel()
 	s := newStore(group("g", 5, 6))

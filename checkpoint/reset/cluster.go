@@ -9,7 +9,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Cluster is [Offsets] of a Kafka cluster.
+// Cluster implements [Offsets] for a Kafka cluster.
 type Cluster struct{ C *kafka.Cluster }
 
 var _ Offsets = Cluster{}
@@ -19,8 +19,8 @@ const (
 	rereadPause = 200 * time.Millisecond // before the second try, and twice as long before each further one
 )
 
-// Reread implements [Offsets]. Coordinators that are on their way are waited for, some seconds: on a cluster that never
-// had a group the question itself makes the first one.
+// Reread implements [Offsets]. It retries for some seconds while a coordinator is loading, moving or not available. On a
+// cluster that never had a group, the first request only triggers the creation of __consumer_offsets.
 func (c Cluster) Reread(ctx context.Context, groups []string) (p checkpoint.Picture) {
 	for try := range rereads {
 		if p = checkpoint.Reread(ctx, c.C, groups); !coordinatorPending(p) {

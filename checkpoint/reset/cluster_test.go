@@ -11,8 +11,7 @@ import (
 	"lockstep/internal/test/linktest"
 )
 
-// On a cluster that never had a group, the first question about one makes the topic that groups live in, and is answered
-// with "not available".
+// On a cluster that never had a group, the first request creates __consumer_offsets and fails with COORDINATOR_NOT_AVAILABLE.
 func TestCluster_RereadWaitsForTheFirstCoordinator(t *testing.T) {
 	t.Parallel()
 	fake := kafkatest.NewFake(t)

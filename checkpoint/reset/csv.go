@@ -47,7 +47,7 @@ func splitCells(line string, separator byte) ([]cell, error) {
 	return cells, nil
 }
 
-// cutQuoted returns the content of the quoted cell that starts line, and what follows it.
+// cutQuoted returns the content of the quoted cell that starts line, and the rest of the line.
 func cutQuoted(line string) (content, rest string, closed bool) {
 	for i := 1; i < len(line); i++ {
 		switch {
@@ -89,8 +89,8 @@ func withoutEmptyEnd(cells []cell) []cell {
 	return cells
 }
 
-// WriteCSV writes offsets as kafka-consumer-groups.sh reads them with --from-file: three columns for a group that was asked for
-// alone, else four with the group first; no header and no metadata. It writes names unchanged, also those that a spreadsheet
+// WriteCSV writes offsets as kafka-consumer-groups.sh reads them with --from-file: three columns if alone is set, for a single
+// group, else four with the group first; no header and no metadata. It writes names unchanged, even those that a spreadsheet
 // would take for a formula.
 func WriteCSV(w io.Writer, ps []Position, alone bool) error {
 	for _, p := range ps {

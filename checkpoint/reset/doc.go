@@ -1,7 +1,10 @@
-// Package reset moves committed positions of consumer groups by hand: what kafka-consumer-groups.sh --reset-offsets
-// does, with the plan shown first, the old positions kept, and what was written read back.
+// Package reset changes the committed offsets of consumer groups, like kafka-consumer-groups.sh --reset-offsets. It also
+// stores the old offsets for an undo, and reads the new ones back. It owns the formats of offset files and the undo records
+// in the state topic, and knows nothing else of links.
 //
-// [Parse] reads positions from files, [Plan] says what follows from what is wanted and what stands in the cluster (it is
-// pure, and so is also what a dry run shows), [Apply] keeps the old positions and writes the new ones, [Undo] brings kept
-// ones back. It knows nothing of links but the log in which old positions are kept.
+// A [Position] is a committed offset, a [Target] is a requested change to one, and a [Move] is the planned change. Here a
+// [Plan] is a list of moves, not a lane's plan.
+//
+// [Parse] reads positions from a file. [Make] turns targets into a plan without I/O, so a dry run shows the same plan. [Apply]
+// commits it, [Keep] stores the undo record, and [Kept.Targets] reverts it. Read plan.go first, then apply.go.
 package reset

@@ -16,8 +16,8 @@ import (
 // jsonSchema is the version of the format below.
 const jsonSchema = 1
 
-// jsonFile is the file that export writes. Leader epochs are left out: they mean nothing on another cluster, and a
-// position without one is valid everywhere.
+// jsonFile is the file that Export writes. It omits leader epochs: they mean nothing on another cluster, and a committed
+// offset without one is valid everywhere.
 type jsonFile struct {
 	Schema int `json:"schema"`
 	Origin
@@ -57,7 +57,7 @@ func Export(w io.Writer, origin Origin, ps []Position) error {
 
 var errOtherJSON = fmt.Errorf(`it is JSON of another kind: want {"schema": %d, "positions": […]}, as lockstep offsets export -o json writes it`, jsonSchema)
 
-// jsonReader reads an export one offset at a time, so that the limit applies before the memory is taken.
+// jsonReader reads an export one offset at a time, so that maxOffsets applies before the memory is allocated.
 type jsonReader struct {
 	*parser
 	dec           *json.Decoder
@@ -65,7 +65,7 @@ type jsonReader struct {
 	line, counted int // the line of text[counted]
 }
 
-// parseJSON reads an export that starts in the given line.
+// parseJSON reads an export that starts in line first of the file.
 func (p *parser) parseJSON(text string, first int) error {
 	text = plainBlanksInJSON(text)
 	r := &jsonReader{parser: p, dec: json.NewDecoder(strings.NewReader(text)), text: text, line: first}
@@ -92,7 +92,7 @@ func (p *parser) parseJSON(text string, first int) error {
 	return nil
 }
 
-// lineAt returns the line of an index that is not before the last one.
+// lineAt returns the line number of text[index]. index must not decrease between calls.
 func (r *jsonReader) lineAt(index int) int {
 	r.line += strings.Count(r.text[r.counted:index], "\n")
 	r.counted = index
@@ -123,7 +123,7 @@ func (r *jsonReader) readDocument() error {
 			err = r.dec.Decode(&r.file.Origin.ClusterID)
 		case "positions":
 			hasOffsets, err = true, r.readPositions()
-		default: // a snapshot has more
+		default: // a snapshot has more fields
 			err = r.dec.Decode(&ignored{})
 		}
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
@@ -145,7 +145,7 @@ func (r *jsonReader) readDocument() error {
 	return nil
 }
 
-// ignored takes any JSON value.
+// ignored accepts and discards any JSON value.
 type ignored struct{}
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -175,7 +175,7 @@ func (r *jsonReader) readPositions() error {
 	return err
 }
 
-// readPosition reads one offset. What is left out is an error, not 0: offset 0 is the whole topic again.
+// readPosition reads one offset. A missing field is an error, not 0: offset 0 would replay the partition.
 func (r *jsonReader) readPosition() (Position, error) {
 	var p struct {
 		Group     *string `json:"group"`

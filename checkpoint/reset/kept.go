@@ -17,23 +17,23 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// Kept are the positions that one change overwrote, as they were before.
+// Kept is the undo record of one change: the committed offsets that it overwrote. It is stored in the state topic, in one or
+// more parts.
 type Kept struct {
 	ID        string
 	At        time.Time
-	By        string // who ordered the change
+	By        string // who requested the change
 	Reason    string // why, in that person's words
-	Does      string // the change, in words
-	Cluster   string // whose groups
+	Does      string // a description of the change
+	Cluster   string // the groups' cluster
 	Positions []KeptPosition
-	// Whole is false when parts of it are not in the log: they were being written when the process died, and then the
-	// change was not made.
+	// Whole is false if parts are missing. The process then died while writing them, before it changed any offset.
 	Whole bool
 
-	storedParts []int // the parts that stand in the log
+	storedParts []int // numbers of the parts that are in the state topic
 }
 
-// KeptPosition is one position before and after a change. Offsets are -1 where there was none.
+// KeptPosition is one committed offset before and after a change; -1 means none.
 type KeptPosition struct {
 	Group string
 	checkpoint.Key
@@ -44,15 +44,15 @@ type KeptPosition struct {
 
 const (
 	kindUndo = "undo" // of the keys: undo/ID/PART
-	// KeepNewest is how many changes of a link are kept.
+	// KeepNewest is how many undo records a link retains.
 	KeepNewest = 20
-	// partBytes bounds what one entry holds, by a guess that is too high: a topic takes entries of a megabyte, and the
-	// longest names and metadata make a quarter of one for a single position.
+	// partBytes limits the size of one part, which is overestimated. A topic accepts records of a megabyte, and a single offset
+	// with the longest names and metadata takes a quarter of that.
 	partBytes  = 256 << 10
 	keptFormat = 1
 )
 
-// keptValue is what is stored. Later versions may add fields; a reader of this version ignores them.
+// keptValue is the stored form of one part. Later releases may add fields, which this one ignores.
 type keptValue struct {
 	V         int            `json:"v"`
 	At        time.Time      `json:"at"`
@@ -73,7 +73,7 @@ type keptPosition struct {
 	Became    int64  `json:"now"`
 }
 
-// writer and follower are what this needs of the link's state log; [statelog.Log] is both.
+// writer and follower write and consume the link's state topic. [statelog.Log] implements both.
 type writer interface {
 	Put(context.Context, ...statelog.Entry) error
 }
@@ -83,12 +83,12 @@ type follower interface {
 	Barrier(context.Context) error
 }
 
-// NewID returns a name for a change. Later ones sort behind earlier ones.
+// NewID returns an id for a change. Ids sort by time, to the second.
 func NewID(now time.Time) string {
 	return now.UTC().Format("20060102-150405") + fmt.Sprintf("-%04x", rand.Uint32N(1<<16))
 }
 
-// KeptOf makes what has to be kept before moves are carried out.
+// KeptOf returns the offsets to store before moves are applied.
 func KeptOf(moves []Move) []KeptPosition {
 	out := make([]KeptPosition, len(moves))
 	for i, m := range moves {
@@ -97,8 +97,7 @@ func KeptOf(moves []Move) []KeptPosition {
 	return out
 }
 
-// Keep stores what a change is about to overwrite, and forgets the oldest of what was kept before, which the caller has
-// read. It is durable when Keep returns without error.
+// Keep durably stores the undo record k, then deletes the oldest records beyond KeepNewest. before is the result of ReadKept.
 func Keep(ctx context.Context, log writer, k Kept, before []Kept) error {
 	entries, err := k.entries()
 	if err != nil {
@@ -119,11 +118,11 @@ func Keep(ctx context.Context, log writer, k Kept, before []Kept) error {
 	return log.Put(ctx, old...)
 }
 
-// splitIntoParts cuts positions into those of one entry each.
+// splitIntoParts splits ps into parts of about partBytes at most. It returns at least one part.
 func splitIntoParts(ps []KeptPosition) (out [][]KeptPosition) {
 	from, size := 0, 0
 	for i, p := range ps {
-		n := 100 + 6*(len(p.Group)+len(p.Topic)+len(p.Metadata)) // JSON writes some characters as six
+		n := 100 + 6*(len(p.Group)+len(p.Topic)+len(p.Metadata)) // JSON escapes some characters as six bytes
 		if size += n; size > partBytes && i > from {
 			out, from, size = append(out, ps[from:i]), i, n
 		}
@@ -150,10 +149,10 @@ func (k Kept) entries() ([]statelog.Entry, error) {
 
 func keptKey(id string, part int) string { return statelog.Key(kindUndo, id, strconv.Itoa(part)) }
 
-// partitionOf puts all of a change into one partition.
+// partitionOf returns the state topic's partition for all parts of a change.
 func partitionOf(id string) int32 { return statelog.PartitionOf(kindUndo+"/"+id, 0) }
 
-// ReadKept returns what is kept, oldest first. Nobody may follow the log meanwhile.
+// ReadKept returns the undo records, oldest first. No other Follow may run on log meanwhile.
 func ReadKept(ctx context.Context, log follower) ([]Kept, error) {
 	following, stop := context.WithCancel(ctx)
 	r := keptReader{values: make(map[string]map[int]keptValue)}
@@ -174,7 +173,7 @@ func ReadKept(ctx context.Context, log follower) ([]Kept, error) {
 	return r.all(), nil
 }
 
-// keptReader collects the parts of changes. It belongs to the goroutine that follows.
+// keptReader collects the parts of undo records, by id and part number. Only Follow's goroutine uses it until Follow returns.
 type keptReader struct {
 	values map[string]map[int]keptValue
 	err    error
@@ -247,7 +246,7 @@ func maxPart(parts map[int]keptValue) (out int) {
 	return out
 }
 
-// Targets are what brings the kept positions back. Those that did not exist are deleted.
+// Targets returns the targets that undo the change. Offsets that did not exist before it are deleted.
 func (k Kept) Targets() []Target {
 	out := make([]Target, len(k.Positions))
 	for i, p := range k.Positions {
@@ -260,7 +259,8 @@ func (k Kept) Targets() []Target {
 	return out
 }
 
-// Mention notes in a plan of undoing where a position moved after the change: what it was moved to goes too.
+// Mention adds a note to each move of an undo plan whose committed offset has changed again since k. The undo overwrites that
+// later commit too.
 func (k Kept) Mention(p *Plan) {
 	became := make(map[groupKey]int64, len(k.Positions))
 	for _, q := range k.Positions {

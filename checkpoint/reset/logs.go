@@ -59,8 +59,8 @@ func Partitions(ctx context.Context, c *kafka.Cluster, topics []Topic) ([]checkp
 	return out, errors.Join(errs...)
 }
 
-// Logs asks for the ends of the partitions' logs and, with a time that is not zero, for the first record at or after it.
-// Partitions that do not exist are left out.
+// Logs lists each partition's log start offset, last stable offset and high watermark and, unless t is zero, the first offset
+// at or after t. Partitions that do not exist are omitted.
 func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.Time) map[checkpoint.Key]Log {
 	parts := xslices.Map(keys, func(k checkpoint.Key) kafka.Part { return kafka.Part{Topic: k.Topic, Partition: k.Partition} })
 	out := make(map[checkpoint.Key]Log, len(keys))
@@ -90,8 +90,8 @@ func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.T
 	return out
 }
 
-// ceilMillis returns the first millisecond at or after a time. Before 1970 it is 0: negative numbers mean other things to a
-// broker, and there all records are behind it.
+// ceilMillis rounds t up to Unix milliseconds. It returns 0 before 1970, because negative timestamps have special meanings in
+// ListOffsets.
 func ceilMillis(t time.Time) int64 {
 	return max(0, t.Add(time.Millisecond-1).UnixMilli())
 }

@@ -15,8 +15,8 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Members names the members of the first active groups in p, for [Input]. Groups that cannot be described are left out: the plan
-// refuses them all the same.
+// Members names the members of the first active groups in p, for [Input]. Groups that cannot be described are omitted; the
+// plan still refuses them.
 func Members(ctx context.Context, c *kafka.Cluster, p checkpoint.Picture) map[string][]string {
 	const mostGroups = 20
 	active := slices.DeleteFunc(slices.Sorted(maps.Keys(p.Groups)), func(name string) bool {

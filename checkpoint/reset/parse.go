@@ -26,7 +26,7 @@ var ErrNoGroup = errors.New("the file has no group column: name the group with -
 var errNoOffsets = errors.New("it has no offsets: want lines of [group,]topic,partition,offset, the output of " +
 	"kafka-consumer-groups.sh --describe, or a JSON export; check the command that produced it")
 
-// File is a file of committed offsets, and what it says about their cluster.
+// File is a parsed file of committed offsets, with any details that it has about their cluster.
 type File struct {
 	Positions []Position
 	Origin    Origin                   // JSON only
@@ -36,8 +36,8 @@ type File struct {
 
 // Parse reads committed offsets from a file in one of these forms: our JSON; the CSV of kafka-consumer-groups.sh, with three
 // columns (topic,partition,offset) or four (the group first); a table with a header, such as that tool prints with --describe.
-// It accepts them as people save and paste them: in any Unicode encoding, with any common separator, and with empty rows, comments,
-// prompts and log lines. Group is needed for a file whose group column is missing or empty; with it, offsets of other groups are left out.
+// It accepts them as people save and paste them: in any Unicode encoding, with any common separator, and with empty rows,
+// comments, prompts and log lines. group is needed if the group column is missing or empty; if it is set, other groups are skipped.
 //
 // Errors name the line. A partition that a group has twice is an error, unless both lines agree.
 func Parse(text []byte, group string) ([]Position, error) {
@@ -45,7 +45,7 @@ func Parse(text []byte, group string) ([]Position, error) {
 	return f.Positions, err
 }
 
-// ParseFile is Parse, and also returns what else the file says.
+// ParseFile is like Parse, but also returns the origin, log end offsets and warnings.
 func ParseFile(text []byte, group string) (File, error) {
 	p := &parser{group: group, needsGroup: true}
 	f, err := p.parse(text)
@@ -65,8 +65,8 @@ func ParseFile(text []byte, group string) (File, error) {
 	return f, err
 }
 
-// resolveEmptyGroups decides what empty cells in the group column mean. Old exports, which have no header, write the group
-// without a name that way.
+// resolveEmptyGroups interprets empty cells in the group column. Old exports, which have no header, write the group without a
+// name that way.
 func (p *parser) resolveEmptyGroups(f *File) error {
 	switch all := p.emptyGroups == len(f.Positions); {
 	case p.emptyGroups == 0:
@@ -87,7 +87,7 @@ func (p *parser) resolveEmptyGroups(f *File) error {
 // ParseRows is ParseFile for offsets that will not be committed: it needs no group, and a partition may occur many times.
 func ParseRows(text []byte) (File, error) { return new(parser).parse(text) }
 
-// distinct leaves out repetitions and rejects contradictions.
+// distinct removes duplicates and rejects contradictions.
 func distinct(ps []Position) ([]Position, error) {
 	seen := make(map[groupKey]int, len(ps)) // index in out
 	out := ps[:0]
@@ -160,7 +160,7 @@ func startsJSON(line string) bool {
 	return len(line) > maxLine || tableOfRow(line) == nil
 }
 
-// parseLine reads one line, which still has its line end if it had one.
+// parseLine reads line n. raw includes the line end, if there is one.
 func (p *parser) parseLine(n int, raw string) error {
 	if len(raw) > maxLine {
 		return fmt.Errorf("it is longer than the limit of %d KiB", maxLine>>10)
@@ -266,7 +266,7 @@ func (p *parser) intern(name string) string {
 
 var (
 	colorCode = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
-	// promptOrNotice matches a shell prompt, a log line of Kafka's tools, and what those and kubectl print between tables.
+	// promptOrNotice matches a shell prompt, a log line of Kafka's tools, and the notices that those and kubectl print between tables.
 	promptOrNotice = regexp.MustCompile(`^(?:(?:[%+❯➜]|[^,;\t"]{0,80}[$#]|\S+@\S+ \S+ %)(?: |$)|(?:PS |[A-Z]:\\)[^>]*>|` +
 		`\[\d{4}-\d\d-\d\d |Consumer group '|Defaulted container |Picked up \w*JAVA|SLF4J)`)
 	// logLine matches other log lines. A group's name may start like one.
@@ -287,7 +287,7 @@ func withoutColors(line string) string {
 	return strings.Join(parts, `"`)
 }
 
-// unwrapCell undoes what a spreadsheet that expects another separator does to a row: it saves all of it as one quoted cell.
+// unwrapCell unquotes a row that was saved as a single cell, as a spreadsheet does when it expects another separator.
 func unwrapCell(line string) string {
 	if strings.HasPrefix(line, `"`) && strings.HasSuffix(line, `"`) {
 		if cells, err := splitCells(line, ','); err == nil && len(cells) == 1 {

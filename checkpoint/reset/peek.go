@@ -12,30 +12,29 @@ import (
 	"lockstep/internal/logscan"
 )
 
-// Place is a position in a log.
+// Place is an offset in a partition.
 type Place struct {
 	checkpoint.Key
 	Offset int64
 }
 
-// Record is what a consumer reads next at a place.
+// Record describes the next record that a read_committed consumer gets at a Place.
 type Record struct {
-	Offset int64 // higher than the place's where that offset holds no record
+	Offset int64 // higher than the requested offset if that has no record
 	Key    []byte
 	Time   time.Time // in UTC
-	End    bool      // there is no record: the place is the log's end, or an open transaction holds what follows
-	Err    error     // it could not be read
+	End    bool      // no record is readable: the log ends, or an open transaction blocks the rest
+	Err    error     // why the record could not be read
 }
 
 const (
 	peekBytes   = 64 << 10 // of one fetch; a first batch may be larger
-	peekFetches = 3        // for one place: behind markers and holes the next batch is looked at
+	peekFetches = 3        // for one place; a fetch may return only markers and holes
 	peeksAtOnce = 8
 	peekTimeout = 10 * time.Second // for all places together
 )
 
-// Peek reads the records at places, each by one fetch or a few, and all of them within ten seconds. Places that it had no
-// time for have an Err.
+// Peek reads the next record at each place, with a few fetches each and within ten seconds in total. Places that time out have an Err.
 func Peek(ctx context.Context, c *kafka.Cluster, places []Place) map[Place]Record {
 	ctx, cancel := context.WithTimeout(ctx, peekTimeout)
 	defer cancel()

@@ -11,44 +11,44 @@ import (
 	"lockstep/internal/base/phrase"
 )
 
-// Move is what happens to one position of one group. A move that is refused says why, and nothing happens to it.
+// Move is the planned change of one group's committed offset in one partition. If Refused gives a reason, it is not applied.
 type Move struct {
 	Group string
 	checkpoint.Key
-	Old, New    int64 // offsets; -1: no position
+	Old, New    int64 // committed offsets; -1: none
 	OldMetadata string
 	Metadata    string
-	Note        string // how New differs from what was asked for, and why
+	Note        string // how New differs from the requested offset, and why
 	Refused     string
-	Line        int // of the file that asks for it
-	// Together says that the group moves as a whole or not at all.
+	Line        int // in the input file; 0 without a file
+	// Together means that this move is refused if any other move of its group is.
 	Together bool
 
 	Done  bool   // written, and read back as it was written
-	Error string // writing it failed
+	Error string // why writing or reading back failed
 }
 
-// Plan is what is going to happen, by group, topic and partition.
+// Plan lists the moves of a reset, sorted by group, topic and partition.
 type Plan struct {
 	Moves    []Move
 	Warnings []string
-	// Missing says of moves that a file asks for, line by line, which partitions the cluster does not have.
+	// Missing has an error for each line of the input file whose partition the cluster does not have.
 	Missing []error
 }
 
-// Input is what a plan follows from.
+// Input holds the requested changes and the observed cluster state, for Make.
 type Input struct {
-	Cluster string                 // its name, for sentences
-	Groups  checkpoint.Picture     // of the targets' groups, and perhaps others, which are left out
-	Logs    map[checkpoint.Key]Log // of the targets' partitions; what is not there does not exist
+	Cluster string                 // the cluster's name, for messages
+	Groups  checkpoint.Picture     // the targets' groups; others may be present, and are not moved
+	Logs    map[checkpoint.Key]Log // the targets' partitions; a missing entry means that the partition does not exist
 	Targets []Target
 	// Members names the members of active groups, as far as they are known.
 	Members map[string][]string
-	// Some says that the targets are all that is meant: that a group's other positions in a topic stay is no mistake.
+	// Some means that the targets deliberately cover only some of a topic's partitions, so Make does not warn of the others.
 	Some bool
 }
 
-// Make plans. It is pure.
+// Make plans one move for each target. It does no I/O.
 func Make(in Input) Plan {
 	p := Plan{Moves: slices.Grow([]Move(nil), len(in.Targets))}
 	wanted := make(map[string]map[checkpoint.Key]bool)
@@ -123,7 +123,8 @@ func (in Input) planMove(t Target) Move {
 	return m
 }
 
-// Whole has each group move as a whole or not at all: part of one would read on from another time than the rest.
+// Whole refuses all moves of a group if one is refused, now or at Apply's check. Otherwise the group's partitions would resume
+// from different points in time.
 func (p *Plan) Whole() {
 	for i := range p.Moves {
 		p.Moves[i].Together = true
@@ -131,7 +132,7 @@ func (p *Plan) Whole() {
 	refuseWholeGroups(p.Moves)
 }
 
-// refuseWholeGroups refuses the other moves of groups of which one is refused, where they belong together.
+// refuseWholeGroups refuses each move marked Together whose group has a refused move.
 func refuseWholeGroups(moves []Move) {
 	refused := make(map[string]bool)
 	for _, m := range moves {
@@ -144,15 +145,15 @@ func refuseWholeGroups(moves []Move) {
 	}
 }
 
-// Settled takes out moves that would change nothing, and returns how many there were.
+// Settled removes the moves that would change nothing, and returns their number.
 func (p *Plan) Settled() int {
 	all := len(p.Moves)
 	p.Moves = slices.DeleteFunc(p.Moves, func(m Move) bool { return m.Refused == "" && m.New == m.Old && m.Metadata == m.OldMetadata })
 	return all - len(p.Moves)
 }
 
-// refusal says why a group's positions must not be moved now. Only who certainly has no members may be moved: members
-// would go on from their own memory, and commit over what was written.
+// refusal returns why a group's offsets must not be changed now, or "". The group must be known to have no members: members
+// would continue from their offsets in memory, and overwrite the new ones.
 func (in Input) refusal(group string) string {
 	if err := in.Groups.Failed[group]; err != nil {
 		return fmt.Sprintf("the group cannot be read: %v", err)
@@ -192,7 +193,7 @@ func activity(g checkpoint.Group) string {
 	return out
 }
 
-// newGroupsWarning warns of groups that are not there yet: a name may be misspelt.
+// newGroupsWarning warns of groups that do not exist yet, because a name may be misspelt. It returns "" if there are none.
 func (in Input) newGroupsWarning(names []string) string {
 	const most = 5
 	names = slices.DeleteFunc(names, func(name string) bool {
@@ -209,7 +210,7 @@ func (in Input) newGroupsWarning(names []string) string {
 	return fmt.Sprintf("this creates groups that cluster %s does not have: %q%s", in.Cluster, names, more)
 }
 
-// partialTopicWarnings warns of topics in which only some of the group's positions move: mostly a partition was forgotten.
+// partialTopicWarnings warns of topics in which only some of the group's offsets change: usually a partition was forgotten.
 func partialTopicWarnings(g checkpoint.Group, name string, moving map[checkpoint.Key]bool) []string {
 	stay := make(map[string][]int32)
 	for k := range g.Offsets {

@@ -19,7 +19,7 @@ func key(topic string, partition int32) checkpoint.Key {
 	return checkpoint.Key{Topic: topic, Partition: partition}
 }
 
-// group is an idle classic group that stands in orders/0, orders/1, … at the given offsets.
+// group returns an idle classic group with the given committed offsets in orders/0, orders/1, ….
 func group(name string, offsets ...int64) checkpoint.Group {
 	g := checkpoint.Group{Name: name, Type: checkpoint.TypeClassic, State: "Empty", Offsets: map[checkpoint.Key]checkpoint.Committed{}}
 	for p, off := range offsets {

@@ -11,17 +11,17 @@ import (
 	"lockstep/checkpoint"
 )
 
-// Position is one committed position of one group, as files hold it.
+// Position is one group's committed offset in one partition, as files hold it.
 type Position struct {
 	Group string
 	checkpoint.Key
 	Offset   int64   // next to read
-	Metadata *string // nil where the file's form has none
+	Metadata *string // nil if the file's format has none
 	Line     int     // of the file, from 1
-	Note     string  // what a plan has to say about where it comes from
+	Note     string  // where the offset comes from; shown in the plan
 }
 
-// Target makes a position what is to be reached.
+// Target returns the request to commit this offset.
 func (p Position) Target() Target {
 	return Target{Group: p.Group, Key: p.Key, Spec: Spec{Kind: ToOffset, N: p.Offset}, Metadata: p.Metadata, Line: p.Line, Note: p.Note}
 }
@@ -33,7 +33,7 @@ func Sort(ps []Position) {
 	})
 }
 
-// Of returns the committed positions of groups, sorted.
+// Of returns the committed offsets of groups, sorted.
 func Of(groups map[string]checkpoint.Group) []Position {
 	var out []Position
 	for _, g := range groups {
@@ -58,7 +58,7 @@ func stringOrEmpty(s *string) string {
 	return *s
 }
 
-// lineErrorf is an error that names a line.
+// lineErrorf is fmt.Errorf with the line number as a prefix, unless line is 0.
 func lineErrorf(line int, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
 	if line == 0 {
@@ -67,7 +67,7 @@ func lineErrorf(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %w", line, err)
 }
 
-// quoteShort quotes a text of a file for a message, cut when it is long.
+// quoteShort quotes input for a message, and truncates it if it is long.
 func quoteShort(text string) string {
 	const longest = 80
 	if len(text) > longest {
@@ -96,7 +96,7 @@ func isTopicRune(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' || r == '-'
 }
 
-// parseTopic rejects what Kafka never accepts as a topic's name, so that a file of another kind is not taken for CSV.
+// parseTopic rejects invalid topic names, so that a file of another kind is not taken for CSV.
 func parseTopic(text string) (string, error) {
 	if text == "" || len(text) > 249 || strings.TrimFunc(text, isTopicRune) != "" {
 		return "", fmt.Errorf("%s is not a valid topic name", quoteShort(text))

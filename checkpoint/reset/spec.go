@@ -10,51 +10,51 @@ import (
 	"lockstep/internal/when"
 )
 
-// Log is what one partition's log holds now.
+// Log holds one partition's current offsets.
 type Log struct {
-	Start, Stable, End int64 // End is the high watermark
-	// AtTime is the first offset whose record is at or after the time that was asked for; -1 when there is none.
+	Start, Stable, End int64 // log start offset, last stable offset and high watermark
+	// AtTime is the offset of the first record at or after the requested time; -1 if there is none.
 	AtTime int64
-	Err    error // why the others are not known
+	Err    error // why the offsets are not known
 }
 
-// Kind is a way to say where a position shall go.
+// Kind is a way to choose the new offset.
 type Kind int8
 
 // The kinds, as in kafka-consumer-groups.sh, and Delete.
 const (
-	ToCurrent  Kind = iota // where it is; at the end where there is none
-	ToEarliest             // the log's start
-	ToLatest               // the log's end
-	ToOffset               // offset N
-	ShiftBy                // N further, or back
-	ToTime                 // the first record at or after At; the end when there is none
-	Delete                 // nowhere: the position is deleted
-	Exactly                // offset N; refused where the log does not reach it, since another one is another record
+	ToCurrent  Kind = iota // the committed offset; the high watermark if there is none
+	ToEarliest             // the log start offset
+	ToLatest               // the high watermark
+	ToOffset               // offset N, clamped to the log
+	ShiftBy                // the committed offset plus N, which may be negative
+	ToTime                 // the first record at or after At; the high watermark if there is none
+	Delete                 // the committed offset is deleted
+	Exactly                // offset N; refused if outside the log, since clamping would select another record
 )
 
-// Spec says where a position shall go.
+// Spec specifies a new offset.
 type Spec struct {
 	Kind Kind
 	N    int64
 	At   time.Time
 }
 
-// Target is one position of one group that shall move.
+// Target is a requested change of one group's committed offset in one partition. It is unrelated to a link's target cluster.
 type Target struct {
 	Group string
 	checkpoint.Key
 	Spec
-	// Metadata is written with it; nil keeps the present one if the offset stays, and else writes none, since it was
-	// about another offset.
+	// Metadata is committed with the offset. If it is nil, the current metadata stays only if the offset does, because it
+	// describes that offset.
 	Metadata *string
-	Refused  string // why it must not be reached, where who asks for it knows
-	Line     int    // of the file that asks for it
-	Note     string // comes before what the plan has to say itself
+	Refused  string // the caller's own reason to refuse the move, if any
+	Line     int    // in the input file; 0 without a file
+	Note     string // precedes the plan's own note
 }
 
-// resolve returns the offset that the spec means. Old is -1 where the group has no position. Offsets outside of the log
-// become its start or end, and the note says so.
+// resolve returns the offset that s specifies. old is the committed offset, or -1. An offset outside the log is clamped, with
+// a note; for Exactly it is an error.
 func (s Spec) resolve(old int64, l Log) (offset int64, note string, err error) {
 	switch s.Kind {
 	case Delete:

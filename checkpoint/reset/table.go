@@ -29,8 +29,8 @@ type table struct {
 	group, topic, partition, offset, logEnd int // columns; -1 for none
 	columns                                 int
 	hasHeader                               bool
-	// topicAt is where the topic starts in a table that is padded with blanks, in UTF-16 units, as Java pads. It tells where a
-	// group's name with blanks ends. 0 in other tables.
+	// topicAt is where the topic starts in a table that is padded with blanks, in UTF-16 units, as Java pads. It marks the end of
+	// a group name that contains blanks. 0 in other tables.
 	topicAt int
 	// lastOptional says that the last column is the client id, which may be empty.
 	lastOptional bool
@@ -56,7 +56,7 @@ func tableOfRow(line string) *table {
 }
 
 func headerless(line string, separator byte) *table {
-	cells, _ := splitCells(line, separator) // row reports the error
+	cells, _ := splitCells(line, separator) // parseRow reports the error
 	if len(withoutEmptyEnd(cells)) == 3 {
 		return &table{separator: separator, group: -1, topic: 0, partition: 1, offset: 2, logEnd: -1, columns: 3}
 	}
@@ -122,7 +122,8 @@ func columnNames(cells []cell) []string {
 	return names
 }
 
-// isHeader wants two known names and no number. Between blanks the first must be known too: a sentence may have such words.
+// isHeader requires two known column names and no number. With blanks as the separator the first name must be known too,
+// because a sentence may contain such words.
 func isHeader(names []string, separator byte) bool {
 	known := xslices.Count(knownColumns, func(name string) bool { return slices.Contains(names, name) })
 	return known >= 2 && !slices.ContainsFunc(names, isDigits) && (separator != blanks || slices.Contains(knownColumns, names[0]))
@@ -242,7 +243,7 @@ func (t *table) checkColumns(cells []cell, complete bool) error {
 	return nil
 }
 
-// checkGroup rejects characters that copying adds to a name more often than a name has them.
+// checkGroup rejects unprintable characters and curly quotes in an unquoted name: they usually come from copy and paste.
 func checkGroup(c cell) error {
 	for _, r := range c.text {
 		if !c.quoted && (!strconv.IsPrint(r) || strings.ContainsRune("“”‘’", r)) {

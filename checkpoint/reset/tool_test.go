@@ -73,8 +73,8 @@ func joinGroup(t *testing.T, c kafkatest.Target, group, topic string) {
 	})
 }
 
-// The fixtures are what the tools print, in the same lines and columns: offsets of logs, client ids and widths differ from
-// run to run. UPDATE_GOLDEN=1 writes them anew.
+// The fixtures have the same lines and columns as the tools' output. Offsets, client ids and widths differ from run to run.
+// UPDATE_GOLDEN=1 rewrites the fixtures.
 func TestTool_Fixtures(t *testing.T) {
 	kafkatest.Long(t)
 	for _, version := range kafkatest.Versions() {
@@ -102,7 +102,7 @@ func TestTool_Fixtures(t *testing.T) {
 	}
 }
 
-// widths tells, for the kinds of lines that there are, how many columns each has.
+// widths returns the number of columns of each kind of line.
 func widths(text string) string {
 	seen := map[int]bool{}
 	for line := range strings.Lines(text) {

@@ -14,7 +14,7 @@ type Topic struct {
 	Partitions []int32 // nil: all
 }
 
-// ParseTopics reads T and T:0,1 as kafka-consumer-groups.sh does. A topic that is named twice has all that is named.
+// ParseTopics reads T and T:0,1 as kafka-consumer-groups.sh does. A topic that is named twice gets the union of the partitions.
 func ParseTopics(texts []string) ([]Topic, error) {
 	var out []Topic
 	for _, text := range texts {
@@ -55,7 +55,7 @@ func addTopic(ts []Topic, t Topic) []Topic {
 	return ts
 }
 
-// Covers reports whether topics include a partition; no topics are all.
+// Covers reports whether ts includes a partition. An empty list includes all.
 func Covers(ts []Topic, k checkpoint.Key) bool {
 	return len(ts) == 0 || slices.ContainsFunc(ts, func(t Topic) bool {
 		return t.Name == k.Topic && (t.Partitions == nil || slices.Contains(t.Partitions, k.Partition))
