@@ -169,7 +169,7 @@ type syncer interface {
 	load(context.Context) error // reads the topic; must succeed before writePass
 	// writePass writes the changes in a pass. encodeErr reports values that MirrorMaker's formats cannot hold. After err, the
 	// topic must be loaded again.
-	writePass(context.Context, checkpoint.Pass) (faults, err error)
+	writePass(context.Context, checkpoint.Pass) (encodeErr, err error)
 }
 
 // runSyncer loads a topic, then writes the newest pass whenever one arrives. After a failure it starts over, because the topic
