@@ -41,7 +41,8 @@ func appendSpans(out []byte, src, dst int64, spans []model.Span) []byte {
 
 // decode appends the block's spans to buf.
 func (b block) decode(buf []model.Span) []model.Span {
-	src, dst, data := b.src, b.dst, b.data
+	src, dst := b.src, b.dst
+	data := b.data
 	for len(data) > 0 {
 		var s model.Span
 		s, data = nextSpan(src, dst, data)

@@ -30,7 +30,8 @@ func (l *lane) applyGap(key string, r parsedKey, value []byte) error {
 	if i := slices.IndexFunc(l.gaps, same); i >= 0 {
 		l.gapOpenings[i] = max(l.gapOpenings[i], v.Opening)
 	} else {
-		l.gaps, l.gapOpenings = append(l.gaps, g), append(l.gapOpenings, v.Opening)
+		l.gaps = append(l.gaps, g)
+		l.gapOpenings = append(l.gapOpenings, v.Opening)
 	}
 	return nil
 }

@@ -155,7 +155,8 @@ func (l *jumpList) close(n int64) {
 		l.pts = slices.Clip(l.pts[:max(0, int64(len(l.pts))-drop)])
 		l.total = n
 	}
-	l.closed, l.waiting = true, nil
+	l.closed = true
+	l.waiting = nil
 }
 
 // offsetOf returns the offset of the record with count c, and the count of the next entry (math.MaxInt64 if there is none). It

@@ -95,12 +95,15 @@ func (l *lane) applyOpening(o Opening) {
 	queued := &queuedOpening{chained: chained, Opening: o, plan: newJumpList(point{o.Origin.Count, o.Origin.Src}), land: newJumpList(point{o.Origin.Count, o.Origin.Dst})}
 	known, same := mergeIdentity(l.ident, o.Identity)
 	l.ident = known
-	if last == nil || !same || o.Anew || o.Recreated || last.Provisional && o.Closed == nil {
+	otherTopic := !same || o.Recreated
+	replacesProvisional := last != nil && last.Provisional && o.Closed == nil
+	if last == nil || otherTopic || o.Anew || replacesProvisional {
 		l.markAllTrimmable() // earlier copies must never be used for a translation again
 		l.queue = []*queuedOpening{queued}
 		l.offsetMap = nil
 		l.trimmedSrcEnd = nil
-		l.oldestOpening, l.failbackOrigin = o.N, model.Cursor{}
+		l.oldestOpening = o.N
+		l.failbackOrigin = model.Cursor{}
 		l.startJoin(queued)
 	} else {
 		l.queue = append(l.queue, queued)
@@ -158,7 +161,8 @@ func (o *queuedOpening) followedBy(n Opening) bool {
 func (l *lane) applyOpeningTombstone(id openingID) {
 	l.void = slices.DeleteFunc(l.void, func(v openingID) bool { return v == id })
 	if i := slices.IndexFunc(l.past, func(p pastOpening) bool { return p.openingID == id }); i >= 0 {
-		l.past, l.oldestOpening = slices.Delete(l.past, i, i+1), max(l.oldestOpening, id.n+1)
+		l.past = slices.Delete(l.past, i, i+1)
+		l.oldestOpening = max(l.oldestOpening, id.n+1)
 	}
 	i := slices.IndexFunc(l.queue, func(o *queuedOpening) bool { return o.id() == id })
 	if i < 0 {
@@ -193,9 +197,15 @@ func (l *lane) applySegment(kind string, id openingID, seg int, value []byte) er
 
 // applySegmentTombstone records that a segment is no longer stored. Entries that were read from it stay valid.
 func (l *lane) applySegmentTombstone(r parsedKey) {
-	if o := l.find(r.id); o != nil {
-		o.plan.forgetIf(r.kind == kindPlan, r.seg)
-		o.land.forgetIf(r.kind == kindLand, r.seg)
+	o := l.find(r.id)
+	if o == nil {
+		return
+	}
+	switch r.kind {
+	case kindPlan:
+		o.plan.forgetSegment(r.seg)
+	case kindLand:
+		o.land.forgetSegment(r.seg)
 	}
 }
 

@@ -157,7 +157,12 @@ func (s *linkState) apply(key string, parts []string, value []byte, now time.Tim
 		return true, applyValue(key, value, &v, func() error { s.claims.released[parts[1]] = true; return nil }, func() {})
 	case parts[0] == kindBeat && len(parts) == 3:
 		var v beatValue
-		return true, applyValue(key, value, &v, func() error { v.Beat.Seen = now; s.beats[key] = v.Beat; return nil }, func() { delete(s.beats, key) })
+		set := func() error {
+			v.Beat.Seen = now
+			s.beats[key] = v.Beat
+			return nil
+		}
+		return true, applyValue(key, value, &v, set, func() { delete(s.beats, key) })
 	case parts[0] == kindTerm && len(parts) == 3:
 		var v termValue
 		return true, applyValue(key, value, &v, func() error { s.terms[key] = v.Term; return nil }, func() { delete(s.terms, key) })

@@ -105,7 +105,8 @@ func (m *Map) SetEnd(src, dst int64) error {
 	if src < low.Src || dst < low.Dst {
 		return fmt.Errorf("end offset map at %d → %d: its last span ends at %d → %d", src, dst, low.Src, low.Dst)
 	}
-	m.hasStart, m.end = true, offsetPair{src, dst}
+	m.hasStart = true
+	m.end = offsetPair{src, dst}
 	return nil
 }
 

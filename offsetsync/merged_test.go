@@ -64,7 +64,7 @@ func TestLine_ReadsJoinedSegmentsWhileTheLogIsCompacted(t *testing.T) {
 					continue
 				}
 				if r.value == nil {
-					l.forgetIf(true, r.n)
+					l.forgetSegment(r.n)
 				} else if err := l.apply(r.n, r.value); err != nil {
 					t.Fatal(err)
 				}

@@ -29,7 +29,8 @@ func (s *Store) Plan(ctx context.Context, adds map[model.Lane]PlanAdd) error {
 			errs = append(errs, &LaneError{l, err})
 			continue
 		}
-		entries, writers = append(entries, es...), append(writers, &held[l].plan)
+		entries = append(entries, es...)
+		writers = append(writers, &held[l].plan)
 	}
 	errs = append(errs, s.write(ctx, entries, writers))
 	return errors.Join(errs...)
@@ -109,7 +110,8 @@ func (s *Store) Save(ctx context.Context, progress []Progress) error {
 			errs = append(errs, &LaneError{p.Lane, err})
 			continue
 		}
-		entries, writers = append(entries, es...), append(writers, &held[p.Lane].land)
+		entries = append(entries, es...)
+		writers = append(writers, &held[p.Lane].land)
 	}
 	errs = append(errs, s.write(ctx, entries, writers))
 	return errors.Join(errs...)

@@ -65,14 +65,16 @@ func (s *segmentReader) readNew(value []byte) ([]point, error) {
 			r.fail("a number is too large")
 		}
 		if r.err == nil {
-			next.last, next.n = p, next.n+1
+			next.last = p
+			next.n++
 			out = append(out, p)
 		}
 	}
 	if r.err != nil {
 		return nil, segmentError(r.err)
 	}
-	next.pos, next.sum = len(value), crc32.Checksum(value, castagnoli())
+	next.pos = len(value)
+	next.sum = crc32.Checksum(value, castagnoli())
 	*s = next
 	return out, nil
 }

@@ -54,7 +54,8 @@ func Tail(headers iter.Seq2[batch.Header, error], pid int64, epoch int16, st Lan
 			continue
 		}
 		if h.Control() {
-			if t.skipBatch(h); stop != nil && stop(h) {
+			t.skipBatch(h)
+			if stop != nil && stop(h) {
 				t.stopped = true
 				break
 			}
@@ -87,7 +88,8 @@ type tailer struct {
 func newTailer(pid int64, epoch int16, st LaneState) *tailer {
 	t := &tailer{pid: pid, epoch: epoch, st: st, count: st.Cursor.Count, dstNext: st.Cursor.Dst, ownEnd: st.Cursor.Dst}
 	i := lastAtOrBelow(st.Landings, t.count-1, func(l model.Landing) int64 { return l.Count })
-	t.storedLandings, t.replaceStored = st.Landings[:i+1], i+1 < len(st.Landings)
+	t.storedLandings = st.Landings[:i+1]
+	t.replaceStored = i+1 < len(st.Landings)
 	return t
 }
 
@@ -118,16 +120,23 @@ func (t *tailer) addDataBatch(h batch.Header) error {
 
 // addOwnBatch counts a batch of the lane by its offset range, because compaction may have removed some of its records.
 func (t *tailer) addOwnBatch(h batch.Header) error {
-	first, base, n := model.Unwrap(h.BaseSeq, t.count), h.BaseOffset, int64(h.LastOffsetDelta)+1
+	first := model.Unwrap(h.BaseSeq, t.count)
+	base := h.BaseOffset
+	n := int64(h.LastOffsetDelta) + 1
 	if d := t.dstNext - base; d > 0 { // the batch starts before the cursor
-		first, base, n = first+d, base+d, n-d
+		first += d
+		base += d
+		n -= d
 	}
 	t.recordHole(base)
 	if !t.placeRemoved(first - t.count) {
 		return fmt.Errorf("%w: the batch at target offset %d is record %d of lane start %d, expected record %d at offset %d or later", ErrDiverged, h.BaseOffset, first, t.st.Opening.N, t.count, t.ownEnd)
 	}
 	t.recordLanding(first, base)
-	t.count, t.dstNext, t.ownEnd, t.holes = first+n, h.Next(), h.Next(), nil
+	t.count = first + n
+	t.dstNext = h.Next()
+	t.ownEnd = h.Next()
+	t.holes = nil
 	return nil
 }
 

@@ -20,7 +20,9 @@ func (s LaneState) CurrentGaps() []model.Gap {
 // repairedGaps returns the gaps that CurrentGaps omits.
 func (l *lane) repairedGaps() (gaps []model.Gap) {
 	for i, g := range l.gaps {
-		if g.Reason == model.GapTombstones && l.gapOpenings[i] < l.oldestOpening || g.Reason == model.GapMissing && !l.adopted() {
+		staleRecordsGone := g.Reason == model.GapTombstones && l.gapOpenings[i] < l.oldestOpening
+		adoptedCopyReplaced := g.Reason == model.GapMissing && !l.adopted()
+		if staleRecordsGone || adoptedCopyReplaced {
 			gaps = append(gaps, g)
 		}
 	}

@@ -148,11 +148,8 @@ func (t *trimSet) addSegments(l model.Lane, kind string, id openingID, starts []
 	return starts[keep].index
 }
 
-// forgetIf records that a segment is no longer stored.
-func (l *jumpList) forgetIf(mine bool, seg int) {
-	if !mine {
-		return
-	}
+// forgetSegment records that a segment is no longer stored.
+func (l *jumpList) forgetSegment(seg int) {
 	l.segmentStarts = slices.DeleteFunc(l.segmentStarts, func(f segmentStart) bool { return f.seg == seg })
 }
 

@@ -80,7 +80,8 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 	for _, l := range todo {
 		// The count restarts at 0: no batch has a sequence number from the opening that holds the map.
 		resume := s.nextOpening(l, t, model.Cursor{Src: l.At.Src, Dst: l.At.Dst, SrcEpoch: -1})
-		resume.Prior, resume.Anew = l.Prior.withEarlier(resume.Prior, l.At.Src), l.Anew
+		resume.Prior = l.Prior.withEarlier(resume.Prior, l.At.Src)
+		resume.Anew = l.Anew
 		if !l.Anew {
 			resume.Unmapped = l.Forth.inverseUnmapped()
 		}
@@ -105,7 +106,8 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 // isDone reports whether the owner of t has already reversed the lane.
 func (l Turned) isDone(st LaneState, t model.Term) bool {
 	o := st.Opening
-	return o.Term.Owner == t.Owner && o.Origin.Src == l.At.Src && o.Origin.Dst == l.At.Dst && o.Origin.Count == 0 && o.Anew == l.Anew && st.Fault == nil
+	atResumeCursor := o.Origin.Src == l.At.Src && o.Origin.Dst == l.At.Dst && o.Origin.Count == 0
+	return o.Term.Owner == t.Owner && atResumeCursor && o.Anew == l.Anew && st.Fault == nil
 }
 
 // nextOpening returns the successor of the lane's newest opening in the view, or the lane's first opening.

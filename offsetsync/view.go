@@ -48,8 +48,11 @@ func newView(log source, link string) *View {
 }
 
 func (v *View) resetLocked() {
-	v.lanes, v.seals, v.state = map[model.Lane]*lane{}, map[model.Lane]map[openingID]Seal{}, newLinkState()
-	v.unknown, v.err = map[string]int64{}, nil
+	v.lanes = map[model.Lane]*lane{}
+	v.seals = map[model.Lane]map[openingID]Seal{}
+	v.state = newLinkState()
+	v.unknown = map[string]int64{}
+	v.err = nil
 	v.version++
 }
 
@@ -171,7 +174,11 @@ func (v *View) applySeal(e statelog.Entry, r parsedKey) error {
 		seals = map[openingID]Seal{}
 		v.seals[r.lane] = seals
 	}
-	set := func() error { s.Seal.Lane = r.lane; seals[r.id] = s.Seal; return nil }
+	set := func() error {
+		s.Seal.Lane = r.lane
+		seals[r.id] = s.Seal
+		return nil
+	}
 	return applyValue(e.Key, e.Value, &s, set, func() { delete(seals, r.id) })
 }
 
@@ -185,7 +192,8 @@ func (l *lane) apply(key string, r parsedKey, value []byte, written time.Time) (
 		if err != nil {
 			return true, err
 		}
-		if l.applyOpening(o); l.oldestOpening == o.N && l.newest().id() == r.id {
+		l.applyOpening(o)
+		if l.oldestOpening == o.N && l.newest().id() == r.id {
 			l.caughtUp = written
 		}
 	case (r.kind == kindPlan || r.kind == kindLand) && value == nil:

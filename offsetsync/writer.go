@@ -75,17 +75,21 @@ func (w *segmentWriter) splitNew(pts []point) (repeatable, fresh []point, err er
 	last, before := w.last, w.repeatable
 	for _, p := range pts {
 		if i := indexOf(before, p); i >= 0 {
-			repeatable, before = append(repeatable, before[:i+1]...), before[i+1:]
+			repeatable = append(repeatable, before[:i+1]...)
+			before = before[i+1:]
 			continue
 		}
 		jump := p.jumpFrom(last)
-		if p.Count < last.Count || jump < 0 || w.inDoubt && len(before) > 0 && p.Count <= last.Count {
+		goesBack := p.Count < last.Count || jump < 0
+		contradictsInDoubt := w.inDoubt && len(before) > 0 && p.Count <= last.Count
+		if goesBack || contradictsInDoubt {
 			return nil, nil, fmt.Errorf("%w: %d → %d after %d → %d", ErrPlanOrder, p.Count, p.Off, last.Count, last.Off)
 		}
 		if jump == 0 {
 			continue
 		}
-		fresh, last = append(fresh, p), p
+		fresh = append(fresh, p)
+		last = p
 	}
 	if w.inDoubt {
 		repeatable = append(repeatable, before...)
@@ -107,7 +111,7 @@ func (w *segmentWriter) push(p point) {
 	const maxEntryBytes = 20
 	if w.inSeg > 0 && len(w.enc)+maxEntryBytes > w.size.active {
 		w.full = append(w.full, segment{w.seg, w.enc})
-		w.seg = w.seg + 1
+		w.seg++
 		w.inSeg = 0
 		w.enc = nil
 		if len(w.merged.enc)+maxEntryBytes > w.size.merged {
@@ -125,8 +129,8 @@ func (w *segmentWriter) push(p point) {
 		w.merged.enc = appendPoint(w.merged.enc, &w.last, p)
 	}
 	w.last = p
-	w.total = w.total + 1
-	w.inSeg = w.inSeg + 1
+	w.total++
+	w.inSeg++
 	w.dirty = true
 }
 
@@ -158,7 +162,10 @@ func (w *segmentWriter) unsaved() []segment {
 
 // markDurable records that the segments from unsaved were stored.
 func (w *segmentWriter) markDurable() {
-	w.durable, w.full, w.dirty, w.inDoubt = w.total, nil, false, false
+	w.durable = w.total
+	w.full = nil
+	w.dirty = false
+	w.inDoubt = false
 }
 
 // markInDoubt records that writing the segments from unsaved failed. The next write repeats the same bytes.

@@ -91,7 +91,8 @@ func (tc *topicClient) write(ctx context.Context, records []*kgo.Record) (stored
 	stored = make([]bool, len(records))
 	index := make(map[*kgo.Record]int, len(records))
 	for i, r := range records {
-		r.Topic, index[r] = tc.topic, i
+		r.Topic = tc.topic
+		index[r] = i
 	}
 	for _, res := range tc.producer.ProduceSync(ctx, records...) {
 		stored[index[res.Record]] = res.Err == nil

@@ -30,13 +30,17 @@ func (c Checkpoint) Encode() (key, value []byte, err error) {
 func DecodeCheckpoint(key, value []byte) (Checkpoint, error) {
 	var c Checkpoint
 	k := newParser("key", key)
-	c.Group, c.Topic, c.Partition = k.string("group"), k.string("topic"), k.int32("partition")
+	c.Group = k.string("group")
+	c.Topic = k.string("topic")
+	c.Partition = k.int32("partition")
 	if k.err != nil {
 		return Checkpoint{}, fmt.Errorf("read checkpoint: key: %w", k.err)
 	}
 	v := newParser("value", value)
 	v.checkVersion()
-	c.Upstream, c.Downstream, c.Metadata = v.int64("upstream offset"), v.int64("downstream offset"), v.string("metadata")
+	c.Upstream = v.int64("upstream offset")
+	c.Downstream = v.int64("downstream offset")
+	c.Metadata = v.string("metadata")
 	if v.err != nil {
 		return Checkpoint{Group: c.Group, Key: c.Key}, fmt.Errorf("read checkpoint of group %q, %s: value: %w", c.Group, c.Key, v.err)
 	}
@@ -62,12 +66,14 @@ func (s OffsetSync) Encode() (key, value []byte, err error) {
 func DecodeOffsetSync(key, value []byte) (OffsetSync, error) {
 	var s OffsetSync
 	k := newParser("key", key)
-	s.Topic, s.Partition = k.string("topic"), k.int32("partition")
+	s.Topic = k.string("topic")
+	s.Partition = k.int32("partition")
 	if k.err != nil {
 		return OffsetSync{}, fmt.Errorf("read offset sync: key: %w", k.err)
 	}
 	v := newParser("value", value)
-	s.Upstream, s.Downstream = v.int64("upstream offset"), v.int64("downstream offset")
+	s.Upstream = v.int64("upstream offset")
+	s.Downstream = v.int64("downstream offset")
 	if v.err != nil {
 		return OffsetSync{}, fmt.Errorf("read offset sync of %s: value: %w", s.Key, v.err)
 	}
@@ -92,7 +98,8 @@ func (h Heartbeat) Encode() (key, value []byte, err error) {
 func DecodeHeartbeat(key, value []byte) (Heartbeat, error) {
 	var h Heartbeat
 	k := newParser("key", key)
-	h.Source, h.Target = k.string("source"), k.string("target")
+	h.Source = k.string("source")
+	h.Target = k.string("target")
 	if k.err != nil {
 		return Heartbeat{}, fmt.Errorf("read heartbeat: key: %w", k.err)
 	}

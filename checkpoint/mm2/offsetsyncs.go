@@ -40,7 +40,8 @@ const spacingFactor = 4
 func syncsToWrite(m *offsetsync.Map, k checkpoint.Key, last *OffsetSync) (out []OffsetSync) {
 	if last != nil && !skipsNothing(m, *last) {
 		r := resetSync(m, k)
-		out, last = append(out, r), &r
+		out = append(out, r)
+		last = &r
 	}
 	src, _ := m.End()
 	newest, ok := m.Newest(src)
@@ -110,7 +111,8 @@ func (o *offsetSyncer) load(ctx context.Context) error {
 	if bad > 0 {
 		o.log.Warn("some records of the topic are not offset syncs and were skipped; Java clients may fail to read them", "records", bad)
 	}
-	o.latest, o.synced = latest, map[checkpoint.Key]progress{}
+	o.latest = latest
+	o.synced = map[checkpoint.Key]progress{}
 	return nil
 }
 

@@ -63,12 +63,14 @@ func (r *relay) refreshTopics(ctx context.Context) error {
 		if !ok {
 			continue
 		}
-		if topics[name] = r.topics[name]; topics[name] == nil {
+		topics[name] = r.topics[name]
+		if topics[name] == nil {
 			to := &topicClient{topic: dst, cluster: r.dst.cluster, producer: r.dst.producer, log: r.dst.log.With("copy", dst)}
 			topics[name] = &relayedTopic{src: &topicClient{topic: name, cluster: r.src}, dst: to, srcNext: -1}
 		}
 	}
-	r.topics, r.listedAt = topics, time.Now()
+	r.topics = topics
+	r.listedAt = time.Now()
 	return nil
 }
 

@@ -107,7 +107,8 @@ func (w *Writer) addHeartbeats(o Options) {
 	if !o.Writes(config.HeartbeatCopies) {
 		return
 	}
-	if tc := w.addTopic(o.Names.RemoteHeartbeats(), o.Dst); o.Copies != nil {
+	tc := w.addTopic(o.Names.RemoteHeartbeats(), o.Dst)
+	if o.Copies != nil {
 		add(tc, (&relay{src: o.Src, dst: tc, copies: o.Copies}).copyAll)
 	} else {
 		add(tc, (&heartbeater{topicClient: tc, names: o.Names, copied: o.HeartbeatsCopied}).emit)
@@ -227,10 +228,12 @@ func (w *Writer) recordStatus(tc *topicClient, err error) {
 	}
 	w.status[tc] = next
 	failure := w.failures[tc]
-	switch _, reason := kafka.Classify(err); {
-	case err != nil && failure.Failed(time.Now(), string(reason), kafka.Transient(err)):
-		tc.log.Warn("topic for readers of MirrorMaker 2 is not in sync", "error", err)
-	case err == nil && failure.Ended(time.Now()) > 0:
+	_, reason := kafka.Classify(err)
+	if err != nil {
+		if failure.Failed(time.Now(), string(reason), kafka.Transient(err)) {
+			tc.log.Warn("topic for readers of MirrorMaker 2 is not in sync", "error", err)
+		}
+	} else if failure.Ended(time.Now()) > 0 {
 		tc.log.Info("topic for readers of MirrorMaker 2 is in sync again")
 	}
 	w.failures[tc] = failure

@@ -110,7 +110,8 @@ func (r *jsonReader) readDocument() error {
 			return err
 		}
 		name, _ := key.(string)
-		line, want := r.lineAt(int(r.dec.InputOffset())), "text in double quotes"
+		line := r.lineAt(int(r.dec.InputOffset()))
+		want := "text in double quotes"
 		switch strings.ToLower(name) {
 		case "schema":
 			want = fmt.Sprintf("the number %d, without quotes or a decimal point", jsonSchema)
@@ -122,7 +123,8 @@ func (r *jsonReader) readDocument() error {
 		case "cluster_id":
 			err = r.dec.Decode(&r.file.Origin.ClusterID)
 		case "positions":
-			hasOffsets, err = true, r.readPositions()
+			hasOffsets = true
+			err = r.readPositions()
 		default: // a snapshot has more fields
 			err = r.dec.Decode(&ignored{})
 		}

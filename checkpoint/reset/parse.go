@@ -55,7 +55,8 @@ func ParseFile(text []byte, group string) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	if all := len(f.Positions); group != "" {
+	if group != "" {
+		all := len(f.Positions)
 		f.Positions = slices.DeleteFunc(f.Positions, func(pos Position) bool { return pos.Group != group })
 		if len(f.Positions) == 0 {
 			return File{}, fmt.Errorf("it has no offset of group %q, but %d of other groups", group, all)
@@ -126,7 +127,8 @@ func (p *parser) parse(data []byte) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	p.file.LogEnds, p.names = map[checkpoint.Key]int64{}, map[string]string{}
+	p.file.LogEnds = map[checkpoint.Key]int64{}
+	p.names = map[string]string{}
 	if err := p.parseLines(text); err != nil {
 		return File{}, err
 	}
@@ -139,7 +141,8 @@ func (p *parser) parse(data []byte) (File, error) {
 func (p *parser) parseLines(text string) error {
 	n, start := 0, 0
 	for line := range strings.Lines(text) {
-		if n++; n > maxLines {
+		n++
+		if n > maxLines {
 			return fmt.Errorf("it has more than the limit of %d lines: split it", maxLines)
 		}
 		if p.table == nil && startsJSON(line) {
@@ -224,7 +227,8 @@ func (p *parser) addRow(r row, line int) error {
 	if r.noOffset {
 		return nil
 	}
-	group, before := r.group.text, p.file.Positions
+	group := r.group.text
+	before := p.file.Positions
 	switch {
 	case p.table.group < 0 && p.group == "" && p.needsGroup:
 		return ErrNoGroup

@@ -110,7 +110,8 @@ func (in Input) planMove(t Target) Move {
 	var err error
 	m.New, m.Note, err = t.resolve(m.Old, l)
 	if err != nil {
-		m.New, m.Refused = -1, err.Error()
+		m.New = -1
+		m.Refused = err.Error()
 		return m
 	}
 	m.Note = phrase.Clauses(t.Note, m.Note)
@@ -140,7 +141,8 @@ func refuseWholeGroups(moves []Move) {
 	}
 	for i := range moves {
 		if m := &moves[i]; m.Together && refused[m.Group] && m.Refused == "" {
-			m.New, m.Refused = -1, "another offset of the group is refused"
+			m.New = -1
+			m.Refused = "another offset of the group is refused"
 		}
 	}
 }
@@ -205,7 +207,8 @@ func (in Input) newGroupsWarning(names []string) string {
 	}
 	more := ""
 	if n := len(names) - most; n > 0 {
-		names, more = names[:most], fmt.Sprintf(" and %d more", n)
+		names = names[:most]
+		more = fmt.Sprintf(" and %d more", n)
 	}
 	return fmt.Sprintf("this creates groups that cluster %s does not have: %q%s", in.Cluster, names, more)
 }

@@ -69,7 +69,8 @@ func firstRowError(line string) error {
 		return cmp.Compare(strings.Count(line, string(a)), strings.Count(line, string(b)))
 	})
 	if !strings.Contains(line, string(separator)) {
-		if separator = blanks; len(strings.Fields(line)) > 4 {
+		separator = blanks
+		if len(strings.Fields(line)) > 4 {
 			return fmt.Errorf("%s is a row without a header above it: the start of the table is cut off", quoteShort(input.Trim(line)))
 		}
 	}
@@ -191,7 +192,9 @@ func (t *table) parseCells(cells []cell, complete bool) (r row, err error) {
 	if err := t.checkColumns(cells, complete); err != nil {
 		return row{}, err
 	}
-	topic, partition, offset := input.Trim(cells[t.topic].text), input.Trim(cells[t.partition].text), input.Trim(cells[t.offset].text)
+	topic := input.Trim(cells[t.topic].text)
+	partition := input.Trim(cells[t.partition].text)
+	offset := input.Trim(cells[t.offset].text)
 	if t.hasHeader && offset == "-" && (isDigits(partition) || partition == "-") {
 		return row{noOffset: true}, nil
 	}
@@ -229,7 +232,8 @@ func (t *table) checkColumns(cells []cell, complete bool) error {
 	// Without the column after it, the offset itself may be cut off.
 	needed := min(t.columns, 1+max(t.group, t.topic, t.partition, t.offset+1, t.logEnd))
 	if !complete {
-		if needed = t.columns; t.lastOptional {
+		needed = t.columns
+		if t.lastOptional {
 			needed = max(t.columns-1, 1+max(t.group, t.topic, t.partition, t.offset, t.logEnd))
 		}
 	}

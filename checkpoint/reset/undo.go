@@ -123,8 +123,11 @@ func splitIntoParts(ps []KeptPosition) (out [][]KeptPosition) {
 	from, size := 0, 0
 	for i, p := range ps {
 		n := 100 + 6*(len(p.Group)+len(p.Topic)+len(p.Metadata)) // JSON escapes some characters as six bytes
-		if size += n; size > partBytes && i > from {
-			out, from, size = append(out, ps[from:i]), i, n
+		size += n
+		if size > partBytes && i > from {
+			out = append(out, ps[from:i])
+			from = i
+			size = n
 		}
 	}
 	return append(out, ps[from:])
