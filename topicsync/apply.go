@@ -42,7 +42,7 @@ type Result struct {
 //
 // batch is how many topics the target takes in one request; what is found out about that is kept in it.
 func Apply(ctx context.Context, dst *kafka.Cluster, actions []Action, batch *int) []Result {
-	return creator{dst: dst, batch: batch}.apply(ctx, actions)
+	return creator{dst: dst, batchSize: batch}.apply(ctx, actions)
 }
 
 func (c creator) apply(ctx context.Context, actions []Action) []Result {
@@ -57,7 +57,7 @@ func (c creator) apply(ctx context.Context, actions []Action) []Result {
 		}
 	}
 	c.createAll(ctx, creates)
-	for chunk := range slices.Chunk(grows, *c.batch) {
+	for chunk := range slices.Chunk(grows, *c.batchSize) {
 		if c.validateOnly {
 			err := c.dst.Require(ctx, kmsg.CreatePartitions)
 			for _, r := range chunk {
@@ -65,11 +65,11 @@ func (c creator) apply(ctx context.Context, actions []Action) []Result {
 			}
 			continue
 		}
-		halving(chunk, c.batch, func(rs []*Result) { growOnce(ctx, c.dst, rs) }, func(*Result) bool { return false })
+		sendBisecting(chunk, c.batchSize, func(rs []*Result) { growOnce(ctx, c.dst, rs) }, func(*Result) bool { return false })
 	}
 	c.explainShortage(ctx, withErr(slices.Concat(creates, grows), kafka.LacksBrokers))
 	for i := range results {
-		results[i].finish(c.dst.Name())
+		results[i].finalizeError(c.dst.Name())
 	}
 	return results
 }
@@ -88,8 +88,8 @@ func (c creator) explainShortage(ctx context.Context, rs []*Result) {
 	}
 }
 
-// finish gives an error its operation and hint, and forgives what is no error.
-func (r *Result) finish(cluster string) {
+// finalizeError gives an error its operation and hint, and forgives what is no error.
+func (r *Result) finalizeError(cluster string) {
 	if r.Err == nil && r.Strict && len(r.Refused) > 0 {
 		r.Err = &TopicError{Op: "create", Topic: r.DstTopic, Cluster: cluster, Hint: "exclude them with configs.exclude, or set configs.strict to false",
 			Err: fmt.Errorf("%w: the target rejects %s, and configs.strict is set", kerr.InvalidConfig, strings.Join(r.Refused, ", "))}
@@ -99,14 +99,14 @@ func (r *Result) finish(cluster string) {
 	case errors.Is(r.Err, kerr.TopicAlreadyExists):
 		r.Existed, r.Err = true, nil
 	case r.Err != nil && r.Kind == Create:
-		r.Err = r.explain(topicError("create", r.DstTopic, cluster, "Create", r.Err))
+		r.Err = r.addHint(topicError("create", r.DstTopic, cluster, "Create", r.Err))
 	case r.Err != nil:
-		r.Err = r.explain(topicError("grow", r.DstTopic, cluster, "Alter", r.Err))
+		r.Err = r.addHint(topicError("grow", r.DstTopic, cluster, "Alter", r.Err))
 	}
 }
 
-// explain adds the remedy for a request that the target does not offer, or that its policy rejects.
-func (r *Result) explain(e *TopicError) *TopicError {
+// addHint adds the remedy for a request that the target does not offer, or that its policy rejects.
+func (r *Result) addHint(e *TopicError) *TopicError {
 	policy := errors.Is(e.Err, kerr.PolicyViolation)
 	switch {
 	case errors.Is(e.Err, kafka.ErrBrokersDown) && r.Kind == Create:
@@ -125,29 +125,29 @@ func (r *Result) explain(e *TopicError) *TopicError {
 	return e
 }
 
-// halving sends a chunk, and its halves when a broker refused all of it: some limit the topics of one request, and do
+// sendBisecting sends a chunk, and its halves when a broker refused all of it: some limit the topics of one request, and do
 // not say to how many. It returns false when the target refused every topic, alone too. A size that it takes where it
 // refused twice as many is the batch from then on. If the first and the last topic are rejected alone as well, the errors are
 // the topics' own, and halving would only cost two requests per topic.
-func halving(rs []*Result, batch *int, send func([]*Result), rejectedAlone func(*Result) bool) bool {
+func sendBisecting(rs []*Result, batch *int, send func([]*Result), rejectedAlone func(*Result) bool) bool {
 	send(rs)
-	if !slices.Equal(rs, withErr(rs, refusedWhole)) {
+	if !slices.Equal(rs, withErr(rs, mayBeRequestError)) {
 		return true
 	}
 	if len(rs) < 2 || rejectedAlone(rs[0]) && rejectedAlone(rs[len(rs)-1]) {
 		return false
 	}
 	half := len(rs) / 2
-	taken := halving(rs[:half], batch, send, rejectedAlone)
-	taken = halving(rs[half:], batch, send, rejectedAlone) || taken
-	if taken {
+	accepted := sendBisecting(rs[:half], batch, send, rejectedAlone)
+	accepted = sendBisecting(rs[half:], batch, send, rejectedAlone) || accepted
+	if accepted {
 		*batch = min(*batch, half)
 	}
-	return taken
+	return accepted
 }
 
-// refusedWhole reports whether an error may be the fault of another topic in the same request.
-func refusedWhole(err error) bool {
+// mayBeRequestError reports whether an error may be the fault of another topic in the same request.
+func mayBeRequestError(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidRequest)
 }
 
@@ -164,11 +164,11 @@ func growOnce(ctx context.Context, dst *kafka.Cluster, rs []*Result) {
 		counts[r.DstTopic] = r.Partitions
 	}
 	results, err := dst.CreatePartitions(ctx, requestTimeout, counts)
-	settle(rs, results, err)
+	assignErrors(rs, results, err)
 }
 
-// settle gives each result its topic's error, or the error of the whole request. It returns the response by topic.
-func settle(rs []*Result, response kafka.Results, err error) map[string]kafka.Result {
+// assignErrors gives each result its topic's error, or the error of the whole request. It returns the response by topic.
+func assignErrors(rs []*Result, response kafka.Results, err error) map[string]kafka.Result {
 	byTopic := make(map[string]kafka.Result, len(response))
 	for _, r := range response {
 		byTopic[r.Name] = r

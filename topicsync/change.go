@@ -9,20 +9,20 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// change plans and applies what the target needs, and looks at the changed topics again.
-func (s *Syncer) change(ctx context.Context, l *look) {
+// createAndGrow plans and applies what the target needs, and looks at the changed topics again.
+func (s *Syncer) createAndGrow(ctx context.Context, l *passState) {
 	now := time.Now()
-	s.noteBrokers(len(l.dst.Brokers))
+	s.updateBrokerCount(len(l.dst.Brokers))
 	in := Input{
-		Link: l.link, Brokers: len(l.dst.Brokers), Refused: s.refused(), Mirror: s.mirror(ctx, l),
+		Link: l.link, Brokers: len(l.dst.Brokers), Refused: s.copyUnknownConfigs(), Mirror: s.mirrorPolicy(ctx, l),
 		Lost: make(map[string]bool),
 	}
-	missing := s.missing(l, now)
-	for name, err := range in.readSource(ctx, s.o.Src, missing) {
+	missing := s.topicsToCreate(l, now)
+	for name, err := range in.readSourceConfigs(ctx, s.o.Src, missing) {
 		l.fail(name, err)
 	}
-	for _, w := range l.staying() {
-		if !s.due(w.Src.Name, now) {
+	for _, w := range l.unmoved() {
+		if !s.retryDue(w.Src.Name, now) {
 			continue
 		}
 		in.Wanted = append(in.Wanted, w)
@@ -38,32 +38,32 @@ func (s *Syncer) change(ctx context.Context, l *look) {
 	if len(actions) == 0 {
 		return
 	}
-	if err := s.intend(ctx, in, actions); err != nil {
+	if err := s.recordIntent(ctx, in, actions); err != nil {
 		for _, a := range actions {
 			l.fail(a.Topic, err)
 		}
 		return
 	}
 	var changed []string
-	results := creator{dst: s.o.Dst, batch: &s.batch, intend: func(changed []Action) error { return s.intend(ctx, in, changed) }}.apply(ctx, actions)
+	results := creator{dst: s.o.Dst, batchSize: &s.batchSize, recordIntent: func(changed []Action) error { return s.recordIntent(ctx, in, changed) }}.apply(ctx, actions)
 	for _, r := range results {
-		s.applied(l, r, now)
+		s.handleResult(l, r, now)
 		changed = append(changed, r.DstTopic)
 	}
-	s.lookAgain(ctx, l, changed)
-	s.created(ctx, l, in, results)
+	s.refreshTargetMetadata(ctx, l, changed)
+	s.recordCreated(ctx, l, in, results)
 }
 
-// mirror says what settings of new topics depend on.
-func (s *Syncer) mirror(ctx context.Context, l *look) configs.Mirror {
+// mirrorPolicy says what settings of new topics depend on.
+func (s *Syncer) mirrorPolicy(ctx context.Context, l *passState) configs.Mirror {
 	if !slices.ContainsFunc(l.wanted, func(w Wanted) bool { return !w.Exists && !l.moved[w.Src.Name] }) {
 		return configs.Mirror{}
 	}
-	return newMirror(ctx, l.link, s.o.Dst, s.defaults, s.o.Open != nil && s.o.Open())
+	return newMirrorPolicy(ctx, l.link, s.o.Dst, s.defaults, s.o.Open != nil && s.o.Open())
 }
 
-// intend notes what is about to be created. Without that nothing is: whose a topic is would not be known afterwards.
-func (s *Syncer) intend(ctx context.Context, in Input, actions []Action) error {
+// recordIntent notes what is about to be created. Without that nothing is: whose a topic is would not be known afterwards.
+func (s *Syncer) recordIntent(ctx context.Context, in Input, actions []Action) error {
 	if s.o.Journal == nil {
 		return nil
 	}
@@ -79,8 +79,8 @@ func (s *Syncer) intend(ctx context.Context, in Input, actions []Action) error {
 	return s.o.Journal.Intend(ctx, cs)
 }
 
-// created notes what was created. When that fails, the intent tells as long as nobody changed the topic's settings.
-func (s *Syncer) created(ctx context.Context, l *look, in Input, results []Result) {
+// recordCreated notes what was created. When that fails, the intent tells as long as nobody changed the topic's settings.
+func (s *Syncer) recordCreated(ctx context.Context, l *passState, in Input, results []Result) {
 	if s.o.Journal == nil {
 		return
 	}
@@ -102,48 +102,48 @@ func (s *Syncer) created(ctx context.Context, l *look, in Input, results []Resul
 	}
 }
 
-// noteBrokers makes refused topics due when the target's number of brokers changed: it may be what they waited for.
-func (s *Syncer) noteBrokers(n int) {
+// updateBrokerCount makes refused topics due when the target's number of brokers changed: it may be what they waited for.
+func (s *Syncer) updateBrokerCount(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.nodes == n {
+	if s.dstBrokers == n {
 		return
 	}
-	s.nodes = n
+	s.dstBrokers = n
 	for _, t := range s.topics {
 		t.retry = retry{}
 	}
 }
 
-// missing returns the source topics whose mirrors are to be created now.
-func (s *Syncer) missing(l *look, now time.Time) (names []string) {
-	for _, w := range l.staying() {
-		if !w.Exists && l.errs[w.Src.Name] == nil && s.due(w.Src.Name, now) {
+// topicsToCreate returns the source topics whose mirrors are to be created now.
+func (s *Syncer) topicsToCreate(l *passState, now time.Time) (names []string) {
+	for _, w := range l.unmoved() {
+		if !w.Exists && l.errs[w.Src.Name] == nil && s.retryDue(w.Src.Name, now) {
 			names = append(names, w.Src.Name)
 		}
 	}
 	return names
 }
 
-// due reports whether the target may be asked again about a topic that it refused before.
-func (s *Syncer) due(name string, now time.Time) (due bool) {
-	s.with(name, func(t *topic) { due = t.retry.due(now) })
+// retryDue reports whether the target may be asked again about a topic that it refused before.
+func (s *Syncer) retryDue(name string, now time.Time) (due bool) {
+	s.withTopic(name, func(t *trackedTopic) { due = t.retry.due(now) })
 	return due
 }
 
-// applied notes what became of an action.
-func (s *Syncer) applied(l *look, r Result, now time.Time) {
-	s.with(r.Topic, func(t *topic) {
+// handleResult notes what became of an action.
+func (s *Syncer) handleResult(l *passState, r Result, now time.Time) {
+	s.withTopic(r.Topic, func(t *trackedTopic) {
 		if r.Err != nil {
-			t.retry.failed(now, s.o.Interval)
+			t.retry.recordFailure(now, s.o.Interval)
 			return
 		}
 		t.retry = retry{}
 		if r.Kind == Create && !r.Existed {
-			t.left = r.Left
+			t.skippedConfigs = r.Left
 		}
 	})
-	s.learn(r.Unknown)
+	s.addUnknownConfigs(r.Unknown)
 	if r.Err != nil {
 		l.fail(r.Topic, r.Err)
 		return
@@ -154,14 +154,14 @@ func (s *Syncer) applied(l *look, r Result, now time.Time) {
 	}
 }
 
-// lookAgain takes the changed topics' new metadata into the pass. When that fails, the next pass sees them.
-func (s *Syncer) lookAgain(ctx context.Context, l *look, names []string) {
+// refreshTargetMetadata takes the changed topics' new metadata into the pass. When that fails, the next pass sees them.
+func (s *Syncer) refreshTargetMetadata(ctx context.Context, l *passState, names []string) {
 	meta, err := s.o.Dst.Metadata(ctx, names...)
 	if err != nil {
 		return
 	}
 	maps.Copy(l.dst.Topics, meta.Topics)
-	s.choose(l)
+	s.selectTopics(l)
 	for _, w := range l.wanted {
 		if w.Exists && w.Dst.Err != nil {
 			l.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", w.Dst.Err))
@@ -169,15 +169,15 @@ func (s *Syncer) lookAgain(ctx context.Context, l *look, names []string) {
 	}
 }
 
-// refused returns a copy of the setting names that the target does not know.
-func (s *Syncer) refused() map[string]string {
+// copyUnknownConfigs returns a copy of the setting names that the target does not know.
+func (s *Syncer) copyUnknownConfigs() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return maps.Clone(s.refuse)
+	return maps.Clone(s.unknownConfigs)
 }
 
-func (s *Syncer) learn(unknown map[string]string) {
+func (s *Syncer) addUnknownConfigs(unknown map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.Copy(s.refuse, unknown)
+	maps.Copy(s.unknownConfigs, unknown)
 }

@@ -18,7 +18,7 @@ func (s *Syncer) UseClaims(j *claims.Journal) {
 
 // Close stops following the state topics of other links. No pass may be under way; a later one starts following again.
 func (s *Syncer) Close() {
-	s.recalled = false
+	s.deletedLoaded = false
 	if s.claimer != nil {
 		s.claimer.Close()
 	}
@@ -35,9 +35,9 @@ func ClaimsOf(wanted []Wanted) []claims.Topic {
 	return topics
 }
 
-// claim claims the wanted mirrors. A topic without a claim is left alone by the rest of the pass, and the lanes of a refused
+// claimMirrors claims the wanted mirrors. A topic without a claim is left alone by the rest of the pass, and the lanes of a refused
 // one are stopped.
-func (s *Syncer) claim(ctx context.Context, l *look) {
+func (s *Syncer) claimMirrors(ctx context.Context, l *passState) {
 	if s.claimer == nil {
 		return
 	}
@@ -45,7 +45,7 @@ func (s *Syncer) claim(ctx context.Context, l *look) {
 		Selected: func(topic string) bool {
 			_, hasSource := l.src.Topics[topic]
 			_, hasMirror := l.dst.Topics[l.link.TargetTopic(topic)]
-			return stillSelects(l.link, l.next, topic) && (hasSource || hasMirror || s.hasState(topic))
+			return stillSelects(l.link, l.nextLink, topic) && (hasSource || hasMirror || s.hasState(topic))
 		}})
 	stop := make(map[model.Reason][]model.Lane)
 	for _, w := range l.wanted {
@@ -54,7 +54,7 @@ func (s *Syncer) claim(ctx context.Context, l *look) {
 			l.errs[w.Src.Name] = err
 		}
 		refusal, refused := errors.AsType[*claims.Refusal](err)
-		s.with(w.Src.Name, func(t *topic) {
+		s.withTopic(w.Src.Name, func(t *trackedTopic) {
 			if err == nil {
 				t.refused = refusedLanes{}
 			}
@@ -76,12 +76,12 @@ func (s *Syncer) claim(ctx context.Context, l *look) {
 
 // refusedLanes says how many lanes of a topic were stopped for a refusal, and for which.
 type refusedLanes struct {
-	n      int
+	count  int
 	detail string
 }
 
-// storedRefusals marks the topics that the link's service has refused, for a pass that changes nothing.
-func (s *Syncer) storedRefusals(l *look) {
+// applyStoredRefusals marks the topics that the link's service has refused, for a pass that changes nothing.
+func (s *Syncer) applyStoredRefusals(l *passState) {
 	if s.claims == nil {
 		return
 	}
@@ -92,8 +92,8 @@ func (s *Syncer) storedRefusals(l *look) {
 	}
 }
 
-// refusedClaim reports whether an error says that the target topic is not this link's to write.
-func refusedClaim(err error) bool {
+// isClaimRefusal reports whether an error says that the target topic is not this link's to write.
+func isClaimRefusal(err error) bool {
 	_, ok := errors.AsType[*claims.Refusal](err)
 	return ok
 }

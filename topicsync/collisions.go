@@ -17,37 +17,37 @@ func Colliding(link config.Link, links []config.Link, src map[string]kafka.Topic
 	if journal != nil {
 		held = journal.Held()
 	}
-	names := sorted(src)
+	names := sortedKeys(src)
 	if link.RenamesByPattern() { // the mirror of a deleted topic stays that topic's
 		names = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(names, maps.Keys(held)))))
 	}
 	found := make(map[string]string)
-	for _, meet := range config.Collisions(links, map[string][]string{link.Source: names}) {
-		for _, hop := range meet.Hops {
+	for _, collision := range config.Collisions(links, map[string][]string{link.Source: names}) {
+		for _, hop := range collision.Hops {
 			rival := func(o config.Hop) bool { return o.Link == link.Name && o != hop && held[o.Topic] == hop.Target }
-			if hop.Link == link.Name && (held[hop.Topic] != hop.Target || slices.ContainsFunc(meet.Hops, rival)) {
-				found[hop.Topic] = meet.String()
+			if hop.Link == link.Name && (held[hop.Topic] != hop.Target || slices.ContainsFunc(collision.Hops, rival)) {
+				found[hop.Topic] = collision.String()
 			}
 		}
 	}
 	return found
 }
 
-// collisions keeps the result of Colliding until the source's topics, the links or the claims change.
-type collisions struct {
-	links   []config.Link // all of them
-	topics  []string      // the names that found was made from, sorted
-	changes int           // of the claims
-	found   map[string]string
+// collisionCache keeps the result of Colliding until the source's topics, the links or the claims change.
+type collisionCache struct {
+	links        []config.Link // all of them
+	topics       []string      // the names that found was made from, sorted
+	claimChanges int           // of the claims
+	found        map[string]string
 }
 
-func (c *collisions) of(link config.Link, links []config.Link, src map[string]kafka.TopicMeta, journal *claims.Journal) map[string]string {
-	names, changes := sorted(src), 0
+func (c *collisionCache) get(link config.Link, links []config.Link, src map[string]kafka.TopicMeta, journal *claims.Journal) map[string]string {
+	names, changes := sortedKeys(src), 0
 	if journal != nil {
 		changes = journal.Changes()
 	}
-	if c.found == nil || changes != c.changes || !slices.Equal(names, c.topics) || !slices.EqualFunc(links, c.links, config.Link.Equal) {
-		*c = collisions{links, names, changes, Colliding(link, links, src, journal)}
+	if c.found == nil || changes != c.claimChanges || !slices.Equal(names, c.topics) || !slices.EqualFunc(links, c.links, config.Link.Equal) {
+		*c = collisionCache{links, names, changes, Colliding(link, links, src, journal)}
 	}
 	return c.found
 }

@@ -14,24 +14,24 @@ import (
 
 // creator creates mirrors with as many of their configs as the target accepts.
 type creator struct {
-	dst   *kafka.Cluster
-	batch *int // see Apply
+	dst       *kafka.Cluster
+	batchSize *int // see Apply
 	// validateOnly finds out what would be created.
 	validateOnly bool
-	// intend is called before topics are created with other configs than their actions have. Optional.
-	intend func([]Action) error
+	// recordIntent is called before topics are created with other configs than their actions have. Optional.
+	recordIntent func([]Action) error
 }
 
 // createAll creates topics. The rejected ones are sent again in the form that validate-only requests find, unless they are
 // strict and would lack a config of the source.
 func (c creator) createAll(ctx context.Context, rs []*Result) {
-	c.send(ctx, c.writable(ctx, rs), c.validateOnly)
+	c.send(ctx, c.checkWritable(ctx, rs), c.validateOnly)
 	rs = withErr(rs, kafka.Rejects)
 	specs, errs := make([]kafka.TopicSpec, len(rs)), make([]error, len(rs))
 	for i, r := range rs {
 		specs[i], errs[i] = r.spec(), r.Err
 	}
-	var again []*Result
+	var retries []*Result
 	var actions []Action
 	for i, f := range kafka.Fit(specs, errs, func(topics []kafka.NewTopic) []error { return c.validate(ctx, topics) }) {
 		r := rs[i]
@@ -39,24 +39,24 @@ func (c creator) createAll(ctx context.Context, rs []*Result) {
 		if r.Err != nil {
 			continue
 		}
-		if r.adopt(f); !r.Strict || len(r.Refused) == 0 {
-			again, actions = append(again, r), append(actions, r.Action)
+		if r.applyFitted(f); !r.Strict || len(r.Refused) == 0 {
+			retries, actions = append(retries, r), append(actions, r.Action)
 		}
 	}
-	if c.validateOnly || len(again) == 0 {
+	if c.validateOnly || len(retries) == 0 {
 		return
 	}
-	if c.intend != nil {
-		if err := c.intend(actions); err != nil {
-			settle(again, nil, err)
+	if c.recordIntent != nil {
+		if err := c.recordIntent(actions); err != nil {
+			assignErrors(retries, nil, err)
 			return
 		}
 	}
-	c.send(ctx, again, false)
+	c.send(ctx, retries, false)
 }
 
-// writable returns the topics that would accept writes, and gives the others their error.
-func (c creator) writable(ctx context.Context, rs []*Result) (out []*Result) {
+// checkWritable returns the topics that would accept writes, and gives the others their error.
+func (c creator) checkWritable(ctx context.Context, rs []*Result) (out []*Result) {
 	type durability struct {
 		replicas int16
 		minISR   string
@@ -87,8 +87,8 @@ func (c creator) validate(ctx context.Context, topics []kafka.NewTopic) []error 
 }
 
 func (c creator) send(ctx context.Context, rs []*Result, validateOnly bool) {
-	for chunk := range slices.Chunk(rs, *c.batch) {
-		halving(chunk, c.batch, func(rs []*Result) { createOnce(ctx, c.dst, rs, validateOnly) }, func(r *Result) bool { return c.rejectedAlone(ctx, r) })
+	for chunk := range slices.Chunk(rs, *c.batchSize) {
+		sendBisecting(chunk, c.batchSize, func(rs []*Result) { createOnce(ctx, c.dst, rs, validateOnly) }, func(r *Result) bool { return c.rejectedAlone(ctx, r) })
 	}
 }
 
@@ -117,8 +117,8 @@ func (a Action) spec() kafka.TopicSpec {
 	return s
 }
 
-// adopt changes the action to what the target accepts, and notes what it rejects.
-func (r *Result) adopt(f kafka.Fitted) {
+// applyFitted changes the action to what the target accepts, and notes what it rejects.
+func (r *Result) applyFitted(f kafka.Fitted) {
 	r.Settings, r.Replication = settingsOf(f.Configs), f.Replication
 	for _, x := range f.Rejected {
 		if x.Key == kafka.KeyReplication {
@@ -127,8 +127,8 @@ func (r *Result) adopt(f kafka.Fitted) {
 		}
 		value, replaced := f.Configs[x.Key]
 		source, opened := r.Opened[x.Key]
-		bound := x.Key == configs.KeyBeforeMax || x.Key == configs.KeyAfterMax
-		if !bound && !(opened && value == source) { // what only a standby has is not missing from the source's configs
+		isTimestampBound := x.Key == configs.KeyBeforeMax || x.Key == configs.KeyAfterMax
+		if !isTimestampBound && !(opened && value == source) { // what only a standby has is not missing from the source's configs
 			r.Refused = append(r.Refused, x.Key)
 		}
 		why := x.Err.Error()
@@ -137,7 +137,7 @@ func (r *Result) adopt(f kafka.Fitted) {
 				r.Unknown = make(map[string]string)
 			}
 			r.Unknown[x.Key] = why
-			if bound {
+			if isTimestampBound {
 				continue
 			}
 		}
@@ -161,7 +161,7 @@ func createOnce(ctx context.Context, dst *kafka.Cluster, rs []*Result, validateO
 	defer cancel()
 	topics := xslices.Map(rs, (*Result).newTopic)
 	results, err := dst.CreateTopics(ctx, requestTimeout, validateOnly, topics...)
-	byTopic := settle(rs, results, err)
+	byTopic := assignErrors(rs, results, err)
 	for _, r := range rs {
 		r.ID = byTopic[r.DstTopic].ID
 	}

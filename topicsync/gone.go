@@ -14,24 +14,24 @@ import (
 	"lockstep/internal/model"
 )
 
-// goneAfter is how many answers in a row have to lack a topic before its lanes end.
-const goneAfter = 2
+// missingThreshold is how many answers in a row have to lack a topic before its lanes end.
+const missingThreshold = 2
 
-// gone ends the lanes of topics that are gone on the source or on the target.
-func (s *Syncer) gone(ctx context.Context, l *look) {
-	s.noteAssigned(l)
-	s.endLanes(ctx, s.o.Src, s.srcMissing(l), model.ReasonSourceDeleted)
-	s.endLanes(ctx, s.o.Dst, s.dstMissing(l), model.ReasonTargetLost)
+// stopDeletedTopics ends the lanes of topics that are gone on the source or on the target.
+func (s *Syncer) stopDeletedTopics(ctx context.Context, l *passState) {
+	s.trackAssignedLanes(l)
+	s.stopMissingTopics(ctx, s.o.Src, s.missingOnSource(l), model.ReasonSourceDeleted)
+	s.stopMissingTopics(ctx, s.o.Dst, s.missingOnTarget(l), model.ReasonTargetLost)
 }
 
-// noteAssigned counts the lanes that another node has offered as offered, if the source lacks their topic: it may have been deleted
+// trackAssignedLanes counts the lanes that another node has offered as offered, if the source lacks their topic: it may have been deleted
 // before this Syncer saw it, as while the leader changed.
-func (s *Syncer) noteAssigned(l *look) {
+func (s *Syncer) trackAssignedLanes(l *passState) {
 	if s.o.Assigned == nil {
 		return
 	}
 	for _, lane := range s.o.Assigned(func(name string) bool { _, ok := l.src.Topics[name]; return !ok }) {
-		s.with(lane.Topic, func(t *topic) {
+		s.withTopic(lane.Topic, func(t *trackedTopic) {
 			if t.status.Topic == "" {
 				t.status = TopicStatus{Link: lane.Link, Topic: lane.Topic, DstTopic: l.link.TargetTopic(lane.Topic), State: TopicWaiting,
 					Detail: "the source does not list the topic", Since: time.Now()}
@@ -43,8 +43,8 @@ func (s *Syncer) noteAssigned(l *look) {
 	}
 }
 
-// srcMissing returns offered topics that the source's answer lacks, by themselves. Those that it has count anew.
-func (s *Syncer) srcMissing(l *look) map[string]string {
+// missingOnSource returns offered topics that the source's answer lacks, by themselves. Those that it has count anew.
+func (s *Syncer) missingOnSource(l *passState) map[string]string {
 	missing := make(map[string]string)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,11 +58,11 @@ func (s *Syncer) srcMissing(l *look) map[string]string {
 	return missing
 }
 
-// dstMissing returns offered topics that the target's answer lacks, by their source name.
-func (s *Syncer) dstMissing(l *look) map[string]string {
+// missingOnTarget returns offered topics that the target's answer lacks, by their source name.
+func (s *Syncer) missingOnTarget(l *passState) map[string]string {
 	missing := make(map[string]string)
 	for _, w := range l.wanted {
-		s.with(w.Src.Name, func(t *topic) {
+		s.withTopic(w.Src.Name, func(t *trackedTopic) {
 			if w.Exists {
 				t.dstMissing = 0
 			} else if len(t.offered) > 0 {
@@ -73,11 +73,11 @@ func (s *Syncer) dstMissing(l *look) map[string]string {
 	return missing
 }
 
-// endLanes counts topics that a cluster lacks, and ends their lanes when it lacked them often enough. Keys of missing
+// stopMissingTopics counts topics that a cluster lacks, and ends their lanes when it lacked them often enough. Keys of missing
 // are the cluster's names, values the source's.
-func (s *Syncer) endLanes(ctx context.Context, c *kafka.Cluster, missing map[string]string, why model.Reason) {
+func (s *Syncer) stopMissingTopics(ctx context.Context, c *kafka.Cluster, missing map[string]string, why model.Reason) {
 	var lanes []model.Lane
-	for _, name := range unknown(ctx, c, sorted(missing)) {
+	for _, name := range confirmAbsent(ctx, c, sortedKeys(missing)) {
 		lanes = append(lanes, s.countMissing(missing[name], why)...)
 	}
 	if len(lanes) == 0 {
@@ -88,9 +88,9 @@ func (s *Syncer) endLanes(ctx context.Context, c *kafka.Cluster, missing map[str
 	s.o.Lanes.Gone(ctx, lanes, why)
 }
 
-// unknown returns those of the names of which the cluster says that they do not exist. An answer with all topics is not
+// confirmAbsent returns those of the names of which the cluster says that they do not exist. An answer with all topics is not
 // enough: it leaves out those that a client may not describe any more.
-func unknown(ctx context.Context, c *kafka.Cluster, names []string) []string {
+func confirmAbsent(ctx context.Context, c *kafka.Cluster, names []string) []string {
 	if len(names) == 0 {
 		return nil // would ask for all
 	}
@@ -103,14 +103,14 @@ func unknown(ctx context.Context, c *kafka.Cluster, names []string) []string {
 	})
 }
 
-// unprovenLosses requests by name the mirrors that the target has stopped listing. It returns an error for each that may still exist,
+// unconfirmedLosses requests by name the mirrors that the target has stopped listing. It returns an error for each that may still exist,
 // such as one that an ACL hides.
-func (s *Syncer) unprovenLosses(ctx context.Context, l *look) map[string]error {
+func (s *Syncer) unconfirmedLosses(ctx context.Context, l *passState) map[string]error {
 	var names []string
-	for _, w := range l.staying() {
-		if !w.Exists && s.existed(w) {
-			s.with(w.Src.Name, func(t *topic) {
-				if !t.lost {
+	for _, w := range l.unmoved() {
+		if !w.Exists && s.mirrorExisted(w) {
+			s.withTopic(w.Src.Name, func(t *trackedTopic) {
+				if !t.mirrorLost {
 					names = append(names, w.Dst.Name)
 				}
 			})
@@ -134,34 +134,34 @@ func (s *Syncer) unprovenLosses(ctx context.Context, l *look) map[string]error {
 
 // countMissing counts one more answer without a topic, and returns the lanes that end by it.
 func (s *Syncer) countMissing(name string, why model.Reason) (lanes []model.Lane) {
-	s.with(name, func(t *topic) {
+	s.withTopic(name, func(t *trackedTopic) {
 		count := &t.srcMissing
 		if why == model.ReasonTargetLost {
 			count = &t.dstMissing
 		}
-		if *count++; *count < goneAfter {
+		if *count++; *count < missingThreshold {
 			return
 		}
 		for p := range t.offered {
 			lanes = append(lanes, model.Lane{Link: s.o.Link.Name, Topic: name, Partition: p})
 		}
-		for p := range int32(t.refused.n) {
+		for p := range int32(t.refused.count) {
 			lanes = append(lanes, model.Lane{Link: s.o.Link.Name, Topic: name, Partition: p})
 		}
 		clear(t.offered)
 		t.refused = refusedLanes{}
 		if why == model.ReasonTargetLost {
-			t.lost = true
+			t.mirrorLost = true
 			return
 		}
-		if t.status.State == TopicSkipped || len(lanes) == 0 && !t.lost {
+		if t.status.State == TopicSkipped || len(lanes) == 0 && !t.mirrorLost {
 			delete(s.topics, name)
 			return
 		}
-		t.status.sourceDeleted()
+		t.status.setSourceDeleted()
 	})
 	return lanes
 }
 
-// sorted returns a map's keys in order.
-func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+// sortedKeys returns a map's keys in order.
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

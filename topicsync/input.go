@@ -16,14 +16,14 @@ import (
 // Preview returns what a link would create and grow on the target, where that many brokers are up, and what the target would
 // reject of it. It sends only validate-only requests.
 func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wanted []Wanted, brokers int) []Result {
-	in := Input{Link: link, Wanted: wanted, Brokers: brokers, Mirror: newMirror(ctx, link, dst, configs.NewBrokerDefault(dst), true)}
+	in := Input{Link: link, Wanted: wanted, Brokers: brokers, Mirror: newMirrorPolicy(ctx, link, dst, configs.NewBrokerDefault(dst), true)}
 	var missing []string
 	for _, w := range wanted {
 		if !w.Exists && w.Src.Err == nil {
 			missing = append(missing, w.Src.Name)
 		}
 	}
-	errs := in.readSource(ctx, src, missing)
+	errs := in.readSourceConfigs(ctx, src, missing)
 	if err := in.countBrokers(ctx, src, dst); err != nil {
 		clear(in.Explicit) // so that nothing is created
 		errs = make(map[string]error, len(missing))
@@ -31,7 +31,7 @@ func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wan
 			errs[name] = err
 		}
 	}
-	results := creator{dst: dst, batch: new(topicsPerRequest), validateOnly: true}.apply(ctx, Plan(in))
+	results := creator{dst: dst, batchSize: new(topicsPerRequest), validateOnly: true}.apply(ctx, Plan(in))
 	for _, name := range missing {
 		if errs[name] != nil {
 			results = append(results, Result{Action: Action{Kind: Create, Topic: name, DstTopic: link.TargetTopic(name)}, Err: errs[name]})
@@ -55,8 +55,8 @@ func (in *Input) countBrokers(ctx context.Context, src, dst *kafka.Cluster) (err
 	src.OmitLeavingReplicas(ctx, sources)
 	most, name := 0, ""
 	for _, t := range sources {
-		if replicas(*t) > most {
-			most, name = replicas(*t), in.Link.TargetTopic(t.Name)
+		if replicationFactor(*t) > most {
+			most, name = replicationFactor(*t), in.Link.TargetTopic(t.Name)
 		}
 	}
 	if most > in.Brokers {
@@ -65,8 +65,8 @@ func (in *Input) countBrokers(ctx context.Context, src, dst *kafka.Cluster) (err
 	return err
 }
 
-// newMirror says what the configs of new topics depend on. mayTrim says that no deletion of records has been denied.
-func newMirror(ctx context.Context, link config.Link, dst *kafka.Cluster, defaults *configs.BrokerDefault, mayTrim bool) configs.Mirror {
+// newMirrorPolicy says what the configs of new topics depend on. mayTrim says that no deletion of records has been denied.
+func newMirrorPolicy(ctx context.Context, link config.Link, dst *kafka.Cluster, defaults *configs.BrokerDefault, mayTrim bool) configs.Mirror {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	initial := link.Configs
@@ -84,9 +84,9 @@ func createsWithConfigs(link config.Link) bool {
 	return link.Configs.Sync || link.MirrorMaker.HasPolicy()
 }
 
-// readSource fills in the configs of source topics whose mirrors are to be created, and returns the errors by topic. A source that
+// readSourceConfigs fills in the configs of source topics whose mirrors are to be created, and returns the errors by topic. A source that
 // does not offer DescribeConfigs is copied all the same, unless the link is strict.
-func (in *Input) readSource(ctx context.Context, src *kafka.Cluster, topics []string) map[string]error {
+func (in *Input) readSourceConfigs(ctx context.Context, src *kafka.Cluster, topics []string) map[string]error {
 	in.Explicit, in.Cleanup = make(map[string]map[string]string, len(topics)), make(map[string]string)
 	if !createsWithConfigs(in.Link) {
 		for _, name := range topics {
@@ -95,8 +95,8 @@ func (in *Input) readSource(ctx context.Context, src *kafka.Cluster, topics []st
 		return nil
 	}
 	errs := make(map[string]error)
-	for some := range slices.Chunk(topics, topicsPerRequest) { // few topics' effective configs are in memory at a time
-		for name, s := range configs.Read(ctx, src, some, nil, true) {
+	for chunk := range slices.Chunk(topics, topicsPerRequest) { // few topics' effective configs are in memory at a time
+		for name, s := range configs.Read(ctx, src, chunk, nil, true) {
 			if !in.Link.Configs.Sync && errors.Is(s.Err, kerr.TopicAuthorizationFailed) { // such a link does not need the ACL
 				in.Explicit[name] = map[string]string{}
 				continue

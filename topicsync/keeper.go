@@ -29,10 +29,10 @@ type KeeperOptions struct {
 
 // Keeper has the parts of a link look after their kinds, one pass at a time. Its methods may be called from any goroutine.
 type Keeper struct {
-	o    KeeperOptions
-	log  *slog.Logger
-	turn chan struct{} // holds an element while a pass runs
-	wake chan struct{} // holds an element when the next pass is not to be waited for
+	o        KeeperOptions
+	log      *slog.Logger
+	passLock chan struct{} // holds an element while a pass runs
+	wake     chan struct{} // holds an element when the next pass is not to be waited for
 
 	mu   sync.Mutex // guards last
 	last Report
@@ -56,22 +56,22 @@ func (r Report) Items() []drift.Item {
 }
 
 const (
-	keepEvery = 30 * time.Second
-	// restAtLeast is how long a Keeper rests even when it is woken.
-	restAtLeast = time.Second
-	// firstKeep is how soon a Keeper looks again whether there is something to look after.
-	firstKeep = 200 * time.Millisecond
-	// retryKeep is how soon a pass is repeated that failed for a reason that may be transient.
-	retryKeep = 2 * time.Second
+	defaultKeeperInterval = 30 * time.Second
+	// minKeeperPause is how long a Keeper rests even when it is woken.
+	minKeeperPause = time.Second
+	// keeperPollInterval is how soon a Keeper looks again whether there is something to look after.
+	keeperPollInterval = 200 * time.Millisecond
+	// keeperRetryInterval is how soon a pass is repeated that failed for a reason that may be transient.
+	keeperRetryInterval = 2 * time.Second
 )
 
 // NewKeeper returns a Keeper. It does no I/O.
 func NewKeeper(o KeeperOptions) *Keeper {
-	o.Interval = cmp.Or(o.Interval, keepEvery)
+	o.Interval = cmp.Or(o.Interval, defaultKeeperInterval)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Keeper{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), turn: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+	return &Keeper{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), passLock: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 }
 
 // Run makes passes until ctx ends.
@@ -79,20 +79,20 @@ func (k *Keeper) Run(ctx context.Context) {
 	failures := make(passFailures)
 	for ctx.Err() == nil {
 		wait := k.o.Interval
-		if !k.once(ctx, failures) {
-			wait = firstKeep
+		if !k.regularPass(ctx, failures) {
+			wait = keeperPollInterval
 		} else if failures.pending() {
-			wait = min(wait, retryKeep)
+			wait = min(wait, keeperRetryInterval)
 		}
-		if !k.rest(ctx, wait) {
+		if !k.waitForNextPass(ctx, wait) {
 			return
 		}
 	}
 }
 
-// rest waits for the next pass, at most until it is woken, but for restAtLeast: many new topics are looked at together.
-func (k *Keeper) rest(ctx context.Context, d time.Duration) bool {
-	return pause.For(ctx, min(d, restAtLeast)) && pause.OrWake(ctx, d-restAtLeast, k.wake)
+// waitForNextPass waits for the next pass, at most until it is woken, but for minKeeperPause: many new topics are looked at together.
+func (k *Keeper) waitForNextPass(ctx context.Context, d time.Duration) bool {
+	return pause.For(ctx, min(d, minKeeperPause)) && pause.OrWake(ctx, d-minKeeperPause, k.wake)
 }
 
 // Wake has the next pass begin at once.
@@ -105,7 +105,7 @@ func (k *Keeper) Wake() {
 
 // Once makes one pass. It returns an error when the topics were not looked at yet, or ctx ended first.
 func (k *Keeper) Once(ctx context.Context) error {
-	if !k.once(ctx, nil) {
+	if !k.regularPass(ctx, nil) {
 		return errors.Join(errNoTopics, context.Cause(ctx))
 	}
 	return nil
@@ -113,32 +113,32 @@ func (k *Keeper) Once(ctx context.Context) error {
 
 var errNoTopics = errors.New("the topics have not been checked yet")
 
-// once makes an ordinary pass, and returns false when there was nothing to go by. Without failures, every outcome is
+// regularPass makes an ordinary pass, and returns false when there was nothing to go by. Without failures, every outcome is
 // reported at once.
-func (k *Keeper) once(ctx context.Context, failures passFailures) bool {
-	if !k.take(ctx) {
+func (k *Keeper) regularPass(ctx context.Context, failures passFailures) bool {
+	if !k.lockPass(ctx) {
 		return false
 	}
-	defer k.give()
+	defer k.unlockPass()
 	scope, ok := k.o.Scope()
-	if !ok || k.held() != nil {
+	if !ok || k.checkWritesAllowed() != nil {
 		return false
 	}
-	r := k.pass(ctx, scope)
+	r := k.runParts(ctx, scope)
 	if ctx.Err() != nil {
 		return true // what was not looked at is no news
 	}
 	k.mu.Lock()
 	was := k.last
-	failures.holdBack(was, r)
+	failures.suppressTransient(was, r)
 	k.last = r
 	k.mu.Unlock()
-	k.tell(was, r)
+	k.logConditionChanges(was, r)
 	return true
 }
 
-// held returns why nothing may be written.
-func (k *Keeper) held() error {
+// checkWritesAllowed returns why nothing may be written.
+func (k *Keeper) checkWritesAllowed() error {
 	if k.o.Held == nil {
 		return nil
 	}
@@ -148,19 +148,19 @@ func (k *Keeper) held() error {
 	return nil
 }
 
-func (k *Keeper) take(ctx context.Context) bool {
+func (k *Keeper) lockPass(ctx context.Context) bool {
 	select {
-	case k.turn <- struct{}{}:
+	case k.passLock <- struct{}{}:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-func (k *Keeper) give() { <-k.turn }
+func (k *Keeper) unlockPass() { <-k.passLock }
 
-// pass has every part make a pass. One that cannot does not hold back the others.
-func (k *Keeper) pass(ctx context.Context, s drift.Scope) Report {
+// runParts has every part make a pass. One that cannot does not hold back the others.
+func (k *Keeper) runParts(ctx context.Context, s drift.Scope) Report {
 	began := k.o.Now()
 	s.Now = began
 	r := Report{Outcomes: make(map[drift.Kind]drift.Outcome)}
@@ -174,47 +174,47 @@ func (k *Keeper) pass(ctx context.Context, s drift.Scope) Report {
 	return r
 }
 
-// tell logs once what became of a kind.
-func (k *Keeper) tell(was, now Report) {
+// logConditionChanges logs once what became of a kind.
+func (k *Keeper) logConditionChanges(was, now Report) {
 	for _, kind := range slices.Sorted(maps.Keys(now.Outcomes)) {
-		a, b := was.Outcomes[kind], now.Outcomes[kind]
-		if a.Condition == b.Condition && (a.Why == b.Why || transient(a) && transient(b)) || a.Condition == "" && (b.Condition == drift.OK || b.Condition == drift.Off) {
+		before, after := was.Outcomes[kind], now.Outcomes[kind]
+		if before.Condition == after.Condition && (before.Why == after.Why || isTransientFailure(before) && isTransientFailure(after)) || before.Condition == "" && (after.Condition == drift.OK || after.Condition == drift.Off) {
 			continue
 		}
-		switch b.Condition {
+		switch after.Condition {
 		case drift.Partly, drift.Unreachable:
-			k.log.Warn("cannot keep everything in sync", "kind", kind, "condition", b.Condition, "why", b.Why, "remedy", b.Remedy)
+			k.log.Warn("cannot keep everything in sync", "kind", kind, "condition", after.Condition, "why", after.Why, "remedy", after.Remedy)
 		case drift.NotApplicable:
-			k.log.Info("nothing to sync", "kind", kind, "why", b.Why)
+			k.log.Info("nothing to sync", "kind", kind, "why", after.Why)
 		default:
-			k.log.Info("in sync again", "kind", kind, "condition", b.Condition)
+			k.log.Info("in sync again", "kind", kind, "condition", after.Condition)
 		}
 	}
-	k.tellKept(was, now)
+	k.logNewKeptItems(was, now)
 }
 
-// tellKept logs once what somebody else wrote.
-func (k *Keeper) tellKept(was, now Report) {
+// logNewKeptItems logs once what somebody else wrote.
+func (k *Keeper) logNewKeptItems(was, now Report) {
 	known := make(map[string]bool)
 	for _, i := range was.Items() {
 		if i.State == drift.Kept {
-			known[keyOf(i)] = true
+			known[itemKey(i)] = true
 		}
 	}
-	news, first := 0, drift.Item{}
+	count, first := 0, drift.Item{}
 	for _, i := range now.Items() {
-		if i.State == drift.Kept && !known[keyOf(i)] {
-			if news++; news == 1 {
+		if i.State == drift.Kept && !known[itemKey(i)] {
+			if count++; count == 1 {
 				first = i
 			}
 		}
 	}
-	if news > 0 {
-		k.log.Warn("the target differs, and what another client wrote there is kept", "count", news, "first", first.String(), "why", first.Why, "remedy", first.Remedy)
+	if count > 0 {
+		k.log.Warn("the target differs, and what another client wrote there is kept", "count", count, "first", first.String(), "why", first.Why, "remedy", first.Remedy)
 	}
 }
 
-func keyOf(i drift.Item) string { return fmt.Sprintf("%s\x00%s\x00%s", i.Kind, i.Topic, i.Name) }
+func itemKey(i drift.Item) string { return fmt.Sprintf("%s\x00%s\x00%s", i.Kind, i.Topic, i.Name) }
 
 // Report returns what the newest ordinary pass found.
 func (k *Keeper) Report() Report {
@@ -225,31 +225,31 @@ func (k *Keeper) Report() Report {
 
 // Order makes a pass as an operator asks, and returns what it found and did. It waits for a pass that is under way.
 func (k *Keeper) Order(ctx context.Context, o drift.Order) (Report, error) {
-	return k.special(ctx, &o, false)
+	return k.requestedPass(ctx, &o, false)
 }
 
 // Diff compares the topics, or all and what concerns no topic, in full, and changes nothing.
 func (k *Keeper) Diff(ctx context.Context, topics []string) (Report, error) {
-	return k.special(ctx, &drift.Order{Topics: topics, DryRun: true}, true)
+	return k.requestedPass(ctx, &drift.Order{Topics: topics, DryRun: true}, true)
 }
 
-func (k *Keeper) special(ctx context.Context, o *drift.Order, full bool) (Report, error) {
-	if !k.take(ctx) {
+func (k *Keeper) requestedPass(ctx context.Context, o *drift.Order, full bool) (Report, error) {
+	if !k.lockPass(ctx) {
 		return Report{}, context.Cause(ctx)
 	}
-	defer k.give()
+	defer k.unlockPass()
 	scope, ok := k.o.Scope()
 	if !ok {
 		return Report{}, errNoTopics
 	}
-	if err := k.held(); err != nil && !o.DryRun {
+	if err := k.checkWritesAllowed(); err != nil && !o.DryRun {
 		return Report{}, err
 	}
 	scope.Order, scope.Full = o, full
 	if len(o.Topics) > 0 {
 		scope.Topics = slices.DeleteFunc(slices.Clone(scope.Topics), func(t drift.Topic) bool { return !o.Covers(t.Src) })
 	}
-	r := k.pass(ctx, scope)
+	r := k.runParts(ctx, scope)
 	if !o.DryRun {
 		defer k.Wake() // what the ordinary pass shows is to be as new
 	}

@@ -9,7 +9,7 @@ func (s *Syncer) Look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.storedRefusals(l)
+	s.applyStoredRefusals(l)
 	for _, w := range l.wanted {
 		id, ok := w.Identity()
 		if !ok || s.o.Known == nil {
@@ -17,12 +17,12 @@ func (s *Syncer) Look(ctx context.Context) error {
 		}
 		for _, p := range w.Src.Parts {
 			if was, ok := s.o.Known(s.lane(w, p.Partition)); ok && was == id {
-				s.with(w.Src.Name, func(t *topic) { t.offered[p.Partition] = id })
+				s.withTopic(w.Src.Name, func(t *trackedTopic) { t.offered[p.Partition] = id })
 			}
 		}
 	}
-	s.recallDeleted(ctx, l)
-	s.keepScope(l)
-	s.publish(l)
+	s.loadDeletedTopics(ctx, l)
+	s.saveScope(l)
+	s.publishStatus(l)
 	return nil
 }

@@ -14,11 +14,11 @@ import (
 	"lockstep/internal/model"
 )
 
-// look is what one pass sees and finds out.
-type look struct {
+// passState is what one pass sees and finds out.
+type passState struct {
 	link     config.Link // in force in this pass
 	links    []config.Link
-	next     *config.Link // narrows link; nil: does not
+	nextLink *config.Link // narrows link; nil: does not
 	src, dst kafka.Meta
 	wanted   []Wanted
 	skipped  []Skipped
@@ -29,61 +29,61 @@ type look struct {
 }
 
 // fail notes what is wrong with a topic; the first error of a pass stays.
-func (l *look) fail(topic string, err error) {
+func (l *passState) fail(topic string, err error) {
 	if _, ok := l.errs[topic]; !ok {
 		l.errs[topic] = err
 	}
 }
 
-// staying returns the wanted topics that have not moved.
-func (l *look) staying() []Wanted {
+// unmoved returns the wanted topics that have not moved.
+func (l *passState) unmoved() []Wanted {
 	return xslices.Filter(l.wanted, func(w Wanted) bool { return !l.moved[w.Src.Name] })
 }
 
-// once makes one pass and returns how many wanted topics are neither ready nor in error.
-func (s *Syncer) once(ctx context.Context) (open int, err error) {
+// runPass makes one pass and returns how many wanted topics are neither ready nor in error.
+func (s *Syncer) runPass(ctx context.Context) (waiting int, err error) {
 	select {
-	case s.pass <- struct{}{}:
-		defer func() { <-s.pass }()
+	case s.passLock <- struct{}{}:
+		defer func() { <-s.passLock }()
 	case <-ctx.Done():
 		return 0, context.Cause(ctx)
 	}
-	s.leave(ctx)
+	s.stopDeselected(ctx)
 	l, err := s.observe(ctx)
 	if err != nil {
 		return 0, err
 	}
 	r, retires := s.o.Lanes.(Retirer)
 	if retires {
-		if err := errors.Join(s.retire(ctx, l, r), r.Abandon(ctx, l.staying(), l.dst)); err != nil {
+		if err := errors.Join(s.retire(ctx, l, r), r.Abandon(ctx, l.unmoved(), l.dst)); err != nil {
 			return 0, fmt.Errorf("retire topics: %w", err)
 		}
 	}
-	s.claim(ctx, l)
+	s.claimMirrors(ctx, l)
 	s.markLost(ctx, l)
-	s.change(ctx, l)
-	s.offer(ctx, l)
-	s.gone(ctx, l)
+	s.createAndGrow(ctx, l)
+	s.offerLanes(ctx, l)
+	s.stopDeletedTopics(ctx, l)
 	if retires {
-		r.DeletedEarlier(ctx, s.recallDeleted(ctx, l))
+		r.DeletedEarlier(ctx, s.loadDeletedTopics(ctx, l))
 	}
-	s.shrunk(ctx, l)
-	s.keepScope(l)
-	s.noteUnmatched(l)
-	return s.publish(l), ctx.Err()
+	s.stopRemovedPartitions(ctx, l)
+	s.saveScope(l)
+	s.trackUnmatched(l)
+	return s.publishStatus(l), ctx.Err()
 }
 
-// keepScope remembers what the pass saw for Scope.
-func (s *Syncer) keepScope(l *look) {
+// saveScope remembers what the pass saw for Scope.
+func (s *Syncer) saveScope(l *passState) {
 	scope := scopeOf(l)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seen = &scope
+	s.scope = &scope
 }
 
 // observe asks both clusters for all topics, at the same time.
-func (s *Syncer) observe(ctx context.Context) (*look, error) {
-	l := s.newLook()
+func (s *Syncer) observe(ctx context.Context) (*passState, error) {
+	l := s.newPassState()
 	var errs [2]error
 	var wg sync.WaitGroup
 	wg.Go(func() { l.src, errs[0] = s.o.Src.Metadata(ctx) })
@@ -94,18 +94,18 @@ func (s *Syncer) observe(ctx context.Context) (*look, error) {
 			return nil, fmt.Errorf("check topics: %w", err)
 		}
 	}
-	if err := s.sameClusters(l); err != nil {
+	if err := s.checkClusterIDs(l); err != nil {
 		return nil, err
 	}
 	if s.claims != nil && len(l.dst.Topics) == 0 { // a controller on ZooKeeper that starts announces the brokers before the topics
 		return nil, fmt.Errorf("check topics: cluster %s lists no topic, not even the link's state topic", s.o.Dst.Name())
 	}
-	s.listed.Store(countPartitions(l.src) + countPartitions(l.dst))
-	s.rememberStart(l)
+	s.partitionCount.Store(countPartitions(l.src) + countPartitions(l.dst))
+	s.recordBaseline(l)
 	if s.o.Moved != nil {
 		l.moved = s.o.Moved()
 	}
-	s.choose(l)
+	s.selectTopics(l)
 	for _, w := range l.wanted {
 		if w.Src.Err != nil {
 			l.fail(w.Src.Name, topicError("describe", w.Src.Name, s.o.Src.Name(), "Describe", w.Src.Err))
@@ -124,27 +124,27 @@ func countPartitions(m kafka.Meta) (n int64) {
 	return n
 }
 
-// sameClusters refuses to go on when another cluster answers than in the pass before.
-func (s *Syncer) sameClusters(l *look) error {
+// checkClusterIDs refuses to go on when another cluster answers than in the pass before.
+func (s *Syncer) checkClusterIDs(l *passState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, id := range []string{l.src.ClusterID, l.dst.ClusterID} {
-		if s.ids[i] != "" && id != s.ids[i] {
-			return fmt.Errorf("check topics: %w: id %s, before %s", ErrClusterChanged, id, s.ids[i])
+		if s.clusterIDs[i] != "" && id != s.clusterIDs[i] {
+			return fmt.Errorf("check topics: %w: id %s, before %s", ErrClusterChanged, id, s.clusterIDs[i])
 		}
-		s.ids[i] = id
+		s.clusterIDs[i] = id
 	}
 	return nil
 }
 
-// choose pairs what the link selects on both sides.
-func (s *Syncer) choose(l *look) {
-	l.wanted, l.skipped = Select(l.link, l.src.Topics, l.dst.Topics, s.meet.of(l.link, l.links, l.src.Topics, s.claims))
-	if l.next == nil {
+// selectTopics pairs what the link selects on both sides.
+func (s *Syncer) selectTopics(l *passState) {
+	l.wanted, l.skipped = Select(l.link, l.src.Topics, l.dst.Topics, s.collisions.get(l.link, l.links, l.src.Topics, s.claims))
+	if l.nextLink == nil {
 		return
 	}
 	l.wanted = slices.DeleteFunc(l.wanted, func(w Wanted) bool {
-		ok, why := l.next.Selects(w.Src.Name)
+		ok, why := l.nextLink.Selects(w.Src.Name)
 		if !ok {
 			l.skipped = append(l.skipped, Skipped{Topic: w.Src.Name, Why: why})
 		}
@@ -152,65 +152,65 @@ func (s *Syncer) choose(l *look) {
 	})
 }
 
-// rememberStart keeps what the first pass sees of the source, and what the first pass after SetLink sees of topics that
+// recordBaseline keeps what the first pass sees of the source, and what the first pass after SetLink sees of topics that
 // were not selected before.
-func (s *Syncer) rememberStart(l *look) {
+func (s *Syncer) recordBaseline(l *passState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first := s.start == nil
+	first := s.baseline == nil
 	if first {
-		s.start = make(map[string]seen, len(l.src.Topics))
+		s.baseline = make(map[string]baselineTopic, len(l.src.Topics))
 	}
 	for name, t := range l.src.Topics {
-		chosen := s.before != nil && !selects(*s.before, name) && selects(l.link, name)
+		chosen := s.previousLink != nil && !selects(*s.previousLink, name) && selects(l.link, name)
 		if chosen {
-			s.topicLocked(name).chosen = true
+			s.topicLocked(name).newlySelected = true
 		}
 		if first || chosen {
-			s.start[name] = seen{t.ID, len(t.Parts)}
+			s.baseline[name] = baselineTopic{t.ID, len(t.Parts)}
 		}
 	}
-	s.before = nil
+	s.previousLink = nil
 }
 
-// born reports whether a partition was not there when the first pass looked, or else whether its topic was chosen
+// compareWithBaseline reports whether a partition was not there when the first pass looked, or else whether its topic was chosen
 // since. Of a topic that could not be described then, nothing counts as new.
-func (s *Syncer) born(t kafka.TopicMeta, partition int32) (born, chosen bool) {
+func (s *Syncer) compareWithBaseline(t kafka.TopicMeta, partition int32) (born, chosen bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	was, ok := s.start[t.Name]
+	was, ok := s.baseline[t.Name]
 	known := ok && (was.parts == 0 || !was.id.Differs(t.ID) && int(partition) < was.parts)
-	return !known, known && s.topicLocked(t.Name).chosen
+	return !known, known && s.topicLocked(t.Name).newlySelected
 }
 
 // markLost notes target topics that existed and are gone. Lanes of one that vanished while nobody looked are ended too,
 // so that they are seen.
-func (s *Syncer) markLost(ctx context.Context, l *look) {
-	var ended []model.Lane
-	unproven := s.unprovenLosses(ctx, l)
-	for _, w := range l.staying() {
+func (s *Syncer) markLost(ctx context.Context, l *passState) {
+	var toStop []model.Lane
+	unconfirmed := s.unconfirmedLosses(ctx, l)
+	for _, w := range l.unmoved() {
 		if l.unclaimed[w.Src.Name] != nil {
 			continue
 		}
-		if err := unproven[w.Dst.Name]; err != nil {
+		if err := unconfirmed[w.Dst.Name]; err != nil {
 			l.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", err))
 			continue
 		}
-		lost := !w.Exists && s.existed(w)
-		s.with(w.Src.Name, func(t *topic) {
-			if lost && !t.lost && len(t.offered) == 0 {
-				ended = append(ended, s.knownLanes(w)...)
+		lost := !w.Exists && s.mirrorExisted(w)
+		s.withTopic(w.Src.Name, func(t *trackedTopic) {
+			if lost && !t.mirrorLost && len(t.offered) == 0 {
+				toStop = append(toStop, s.knownLanes(w)...)
 			}
-			t.lost = lost
+			t.mirrorLost = lost
 		})
 		if lost {
 			l.fail(w.Src.Name, errTargetLost)
-		} else if s.otherID(w) {
+		} else if s.mirrorRecreatedSmaller(w) {
 			l.fail(w.Src.Name, errTargetSmaller)
 		}
 	}
-	if len(ended) > 0 {
-		s.o.Lanes.Gone(ctx, ended, model.ReasonTargetLost)
+	if len(toStop) > 0 {
+		s.o.Lanes.Gone(ctx, toStop, model.ReasonTargetLost)
 	}
 }
 
@@ -225,26 +225,26 @@ func (s *Syncer) knownLanes(w Wanted) (lanes []model.Lane) {
 	return lanes
 }
 
-// existed reports whether the target topic was there before, in this run or, by the state topic, in an earlier one.
-func (s *Syncer) existed(w Wanted) bool {
-	if s.remade(w) {
+// mirrorExisted reports whether the target topic was there before, in this run or, by the state topic, in an earlier one.
+func (s *Syncer) mirrorExisted(w Wanted) bool {
+	if s.mayRecreate(w) {
 		return false
 	}
 	var before bool
-	s.with(w.Src.Name, func(t *topic) { before = t.lost || len(t.offered) > 0 })
+	s.withTopic(w.Src.Name, func(t *trackedTopic) { before = t.mirrorLost || len(t.offered) > 0 })
 	if before || s.o.Known == nil {
 		return before
 	}
 	return len(s.knownLanes(w)) > 0
 }
 
-// otherID reports whether lanes of the topic joined a target topic of another id, in this run or an earlier one: the
+// mirrorRecreatedSmaller reports whether lanes of the topic joined a target topic of another id, in this run or an earlier one: the
 // present one was made by somebody else, and lockstep does not change it.
-func (s *Syncer) otherID(w Wanted) (other bool) {
-	if !w.Exists || len(w.Dst.Parts) >= len(w.Src.Parts) || s.remade(w) {
+func (s *Syncer) mirrorRecreatedSmaller(w Wanted) (other bool) {
+	if !w.Exists || len(w.Dst.Parts) >= len(w.Src.Parts) || s.mayRecreate(w) {
 		return false
 	}
-	s.with(w.Src.Name, func(t *topic) {
+	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		for _, id := range t.offered {
 			other = other || id.Dst.Differs(w.Dst.ID)
 		}
@@ -260,17 +260,17 @@ func (s *Syncer) lane(w Wanted, partition int32) model.Lane {
 	return model.Lane{Link: s.o.Link.Name, Topic: w.Src.Name, Partition: partition}
 }
 
-// with runs fn on what is remembered of a source topic, under the lock.
-func (s *Syncer) with(name string, fn func(*topic)) {
+// withTopic runs fn on what is remembered of a source topic, under the lock.
+func (s *Syncer) withTopic(name string, fn func(*trackedTopic)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fn(s.topicLocked(name))
 }
 
-func (s *Syncer) topicLocked(name string) *topic {
+func (s *Syncer) topicLocked(name string) *trackedTopic {
 	t := s.topics[name]
 	if t == nil {
-		t = &topic{offered: make(map[int32]model.Identity)}
+		t = &trackedTopic{offered: make(map[int32]model.Identity)}
 		s.topics[name] = t
 	}
 	return t

@@ -8,17 +8,17 @@ import (
 // passFailures tracks, for each kind, the Keeper's passes that failed in a row.
 type passFailures map[drift.Kind]grace.Failure
 
-// transient reports whether a pass failed in a way that names nothing for an operator to do.
-func transient(o drift.Outcome) bool { return o.Blocks() && o.Remedy == "" }
+// isTransientFailure reports whether a pass failed in a way that names nothing for an operator to do.
+func isTransientFailure(o drift.Outcome) bool { return o.Blocks() && o.Remedy == "" }
 
-// holdBack replaces the transient failures in now by the outcomes of was until they have lasted for the grace period, so that a
+// suppressTransient replaces the transient failures in now by the outcomes of was until they have lasted for the grace period, so that a
 // broker's restart shows neither in the log nor in the failover verdict. A nil passFailures replaces nothing.
-func (fs passFailures) holdBack(was, now Report) {
+func (fs passFailures) suppressTransient(was, now Report) {
 	if fs == nil {
 		return
 	}
 	for kind, o := range now.Outcomes {
-		if !transient(o) {
+		if !isTransientFailure(o) {
 			delete(fs, kind)
 			continue
 		}

@@ -22,7 +22,7 @@ func TestPassFailures_HoldsBackOnlyShortTransientOnes(t *testing.T) {
 		{3 * grace.Period, ok, ok}, {4 * grace.Period, denied, denied},
 	} {
 		now := Report{At: start.Add(step.after), Outcomes: map[drift.Kind]drift.Outcome{drift.Config: step.found}}
-		failures.holdBack(last, now)
+		failures.suppressTransient(last, now)
 		if got := now.Outcomes[drift.Config]; got.Why != step.want.Why || failures.pending() != (got.Why != step.found.Why) {
 			t.Errorf("step %d: %+v, pending %t", i, got, failures.pending())
 		}

@@ -92,7 +92,7 @@ func planCreate(in Input, w Wanted) (Action, bool) {
 		explicit = maps.Clone(explicit)
 		explicit[configs.KeyCleanup] = policy
 	}
-	replication, why := planReplication(in.Link.ReplicationFactor, replicas(w.Src), in.Brokers)
+	replication, why := planReplication(in.Link.ReplicationFactor, replicationFactor(w.Src), in.Brokers)
 	mirror := in.Mirror
 	mirror.Replicas = max(0, int(replication))
 	refused := in.Refused

@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-// publish sets every topic's status, logs what changed, and returns how many wanted topics are still on their way.
-func (s *Syncer) publish(l *look) (open int) {
+// publishStatus sets every topic's status, logs what changed, and returns how many wanted topics are still on their way.
+func (s *Syncer) publishStatus(l *passState) (waiting int) {
 	now := time.Now()
 	for _, k := range l.skipped {
 		st := TopicStatus{Topic: k.Topic, DstTopic: l.link.TargetTopic(k.Topic), State: TopicSkipped, Detail: k.Why}
 		if k.Fault {
 			st.State, st.Remedy = TopicFailed, "change "+l.link.RenameKey()+", or exclude the topic with topics.exclude"
 		}
-		s.show(st, now)
+		s.setStatus(st, now)
 	}
 	for _, w := range l.wanted {
-		st := statusOf(s.o.Link.Name, w, s.ready(w), l.errs[w.Src.Name])
+		st := statusOf(s.o.Link.Name, w, s.countOffered(w), l.errs[w.Src.Name])
 		if l.moved[w.Src.Name] { // nothing that either cluster does to it is a problem of the link
 			st.State = TopicCopied
 			st.Detail = ""
 			st.Remedy = ""
 			st.Err = nil
 		}
-		if st.State == TopicWaiting && st.Err == nil && !s.due(w.Src.Name, now) {
-			st = s.previous(w.Src.Name, st)
+		if st.State == TopicWaiting && st.Err == nil && !s.retryDue(w.Src.Name, now) {
+			st = s.withLastError(w.Src.Name, st)
 		}
 		if st.State == TopicWaiting {
-			open++
+			waiting++
 		}
-		s.show(st, now)
+		s.setStatus(st, now)
 	}
-	return open
+	return waiting
 }
 
-// previous keeps the state and the error of the last attempt while the next one is still to come: this pass found out
+// withLastError keeps the state and the error of the last attempt while the next one is still to come: this pass found out
 // nothing new.
-func (s *Syncer) previous(name string, st TopicStatus) TopicStatus {
-	s.with(name, func(t *topic) {
+func (s *Syncer) withLastError(name string, st TopicStatus) TopicStatus {
+	s.withTopic(name, func(t *trackedTopic) {
 		if t.status.Err != nil {
 			st.State = t.status.State
 			st.Detail = t.status.Detail
@@ -48,15 +48,15 @@ func (s *Syncer) previous(name string, st TopicStatus) TopicStatus {
 	return st
 }
 
-// ready counts a topic's offered lanes of its present identity.
-func (s *Syncer) ready(w Wanted) (n int) {
+// countOffered counts a topic's offered lanes of its present identity.
+func (s *Syncer) countOffered(w Wanted) (n int) {
 	id, ok := w.Identity()
 	if !ok {
 		return 0
 	}
-	s.with(w.Src.Name, func(t *topic) {
+	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		for p, offered := range t.offered {
-			if covers(offered, id) && int(p) < len(w.Src.Parts) {
+			if offerIsCurrent(offered, id) && int(p) < len(w.Src.Parts) {
 				n++
 			}
 		}
@@ -64,16 +64,16 @@ func (s *Syncer) ready(w Wanted) (n int) {
 	return n
 }
 
-// show stores a status, and logs a change of state once.
-func (s *Syncer) show(st TopicStatus, now time.Time) {
+// setStatus stores a status, and logs a change of state once.
+func (s *Syncer) setStatus(st TopicStatus, now time.Time) {
 	st.Link, st.Since = s.o.Link.Name, now
 	var was TopicStatus
-	s.with(st.Topic, func(t *topic) {
+	s.withTopic(st.Topic, func(t *trackedTopic) {
 		was = t.status
 		if was.State == st.State {
 			st.Since = was.Since
 		}
-		st.Left = slices.Clone(t.left)
+		st.Left = slices.Clone(t.skippedConfigs)
 		t.status = st
 	})
 	if was.State == st.State || st.State == TopicSkipped {

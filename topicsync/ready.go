@@ -17,19 +17,19 @@ import (
 // readyTimeout bounds asking leaders in one pass: a broker that hangs must not hold back new topics on others.
 const readyTimeout = 3 * time.Second
 
-// offer hands over every lane that is new or has another identity than before and whose target leader answers. From
+// offerLanes hands over every lane that is new or has another identity than before and whose target leader answers. From
 // the moment that ListOffsets at the leader answers, produce is accepted there; metadata names a new topic's leader up
 // to 0.2 s earlier.
-func (s *Syncer) offer(ctx context.Context, l *look) {
+func (s *Syncer) offerLanes(ctx context.Context, l *passState) {
 	candidates := s.candidates(l)
 	if len(candidates) == 0 {
 		return
 	}
-	answering := s.answering(ctx, l, candidates)
-	if answering = s.prepared(ctx, l, answering); len(answering) == 0 {
+	reachable := s.checkLeaders(ctx, l, candidates)
+	if reachable = s.prepareMirrors(ctx, l, reachable); len(reachable) == 0 {
 		return
 	}
-	ready := s.withLimits(ctx, answering)
+	ready := s.withLimits(ctx, reachable)
 	// Lanes are allocated in this order, and loops that visit them in it are much kinder to the processor's caches.
 	slices.SortFunc(ready, func(a, b Ready) int { return a.Lane.Compare(b.Lane) })
 	if err := s.o.Lanes.Offer(ctx, s.o.Link.Name, ready); err != nil {
@@ -39,7 +39,7 @@ func (s *Syncer) offer(ctx context.Context, l *look) {
 		return
 	}
 	for _, r := range ready {
-		s.with(r.Lane.Topic, func(t *topic) { t.offered[r.Lane.Partition] = r.Identity })
+		s.withTopic(r.Lane.Topic, func(t *trackedTopic) { t.offered[r.Lane.Partition] = r.Identity })
 	}
 	s.log.Debug("offered lanes", "lanes", len(ready))
 }
@@ -50,9 +50,9 @@ type Preparer interface {
 	Prepare(ctx context.Context, s drift.Scope) map[string]error
 }
 
-// prepared returns the lanes whose target topics are ready for their first record. A lasting error, such as a missing ACL, does
+// prepareMirrors returns the lanes whose target topics are ready for their first record. A lasting error, such as a missing ACL, does
 // not hold a lane back: the Keeper reports it with its effect.
-func (s *Syncer) prepared(ctx context.Context, l *look, ready []Ready) []Ready {
+func (s *Syncer) prepareMirrors(ctx context.Context, l *passState, ready []Ready) []Ready {
 	p, ok := s.o.Lanes.(Preparer)
 	if !ok || len(ready) == 0 {
 		return ready
@@ -74,7 +74,7 @@ func (s *Syncer) prepared(ctx context.Context, l *look, ready []Ready) []Ready {
 }
 
 // candidates returns the lanes that both sides have and that were not offered yet, by target partition.
-func (s *Syncer) candidates(l *look) map[kafka.Part]Ready {
+func (s *Syncer) candidates(l *passState) map[kafka.Part]Ready {
 	out := make(map[kafka.Part]Ready)
 	for _, w := range l.wanted {
 		id, ok := w.Identity()
@@ -83,7 +83,7 @@ func (s *Syncer) candidates(l *look) map[kafka.Part]Ready {
 		}
 		for _, p := range s.notOffered(w, id) {
 			part := kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: p}
-			born, chosen := s.born(w.Src, p)
+			born, chosen := s.compareWithBaseline(w.Src, p)
 			out[part] = Ready{Lane: s.lane(w, p), Identity: id, BornAfterStart: born, Chosen: chosen}
 		}
 	}
@@ -92,9 +92,9 @@ func (s *Syncer) candidates(l *look) map[kafka.Part]Ready {
 
 // notOffered returns the partitions that both sides have and that were not offered with this identity.
 func (s *Syncer) notOffered(w Wanted, id model.Identity) (partitions []int32) {
-	s.with(w.Src.Name, func(t *topic) {
+	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		for _, p := range w.Src.Parts {
-			if int(p.Partition) < len(w.Dst.Parts) && !covers(t.offered[p.Partition], id) {
+			if int(p.Partition) < len(w.Dst.Parts) && !offerIsCurrent(t.offered[p.Partition], id) {
 				partitions = append(partitions, p.Partition)
 			}
 		}
@@ -102,15 +102,15 @@ func (s *Syncer) notOffered(w Wanted, id model.Identity) (partitions []int32) {
 	return partitions
 }
 
-// covers reports whether an offer says all that a later look at the topics does. While a cluster is being upgraded, only some of its
+// offerIsCurrent reports whether an offer says all that a later look at the topics does. While a cluster is being upgraded, only some of its
 // brokers report ids.
-func covers(offered, now model.Identity) bool {
+func offerIsCurrent(offered, now model.Identity) bool {
 	return offered == model.Identity{DstTopic: now.DstTopic, Src: cmp.Or(now.Src, offered.Src), Dst: cmp.Or(now.Dst, offered.Dst)}
 }
 
-// answering returns the candidates whose leader answers ListOffsets, asked by one request per leader, and those that
+// checkLeaders returns the candidates whose leader answers ListOffsets, asked by one request per leader, and those that
 // this link has copied before: they wait for their leader as lanes, which are seen and counted.
-func (s *Syncer) answering(ctx context.Context, l *look, candidates map[kafka.Part]Ready) []Ready {
+func (s *Syncer) checkLeaders(ctx context.Context, l *passState, candidates map[kafka.Part]Ready) []Ready {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	parts := slices.Collect(maps.Keys(candidates))
@@ -142,14 +142,14 @@ func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
 	for _, r := range ready {
 		names[r.Identity.DstTopic], sources[r.Lane.Topic] = struct{}{}, struct{}{}
 	}
-	var ofSource map[string]TopicLimits
+	var srcLimits map[string]TopicLimits
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 		defer cancel()
-		ofSource, _ = ReadLimits(ctx, s.o.Src, sorted(sources)) // config sync reports a source that cannot be read
+		srcLimits, _ = ReadLimits(ctx, s.o.Src, sortedKeys(sources)) // config sync reports a source that cannot be read
 	})
-	limits, errs := ReadLimits(ctx, s.o.Dst, sorted(names))
+	limits, errs := ReadLimits(ctx, s.o.Dst, sortedKeys(names))
 	wg.Wait()
 	for name, err := range errs {
 		if kafka.Transient(err) { // a lane reads them again if a batch is rejected as too large
@@ -160,7 +160,7 @@ func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
 	}
 	for i := range ready {
 		ready[i].Limits = limits[ready[i].Identity.DstTopic]
-		source := ofSource[ready[i].Lane.Topic]
+		source := srcLimits[ready[i].Lane.Topic]
 		ready[i].Limits.SourceMaxBytes, ready[i].Limits.SourceMaxDecompressed = source.MaxMessageBytes, source.MaxDecompressed
 	}
 	return ready

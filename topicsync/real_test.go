@@ -241,7 +241,7 @@ func allow(t *testing.T, c *kafkatest.Cluster, b *kadm.ACLBuilder) {
 func passes(t *testing.T, s *Syncer, n int) {
 	t.Helper()
 	for range n {
-		if _, err := s.once(context.WithoutCancel(t.Context())); err != nil {
+		if _, err := s.runPass(context.WithoutCancel(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 	}

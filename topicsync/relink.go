@@ -14,15 +14,15 @@ import (
 // pass ends the lanes then.
 func (s *Syncer) Narrow(ctx context.Context, next config.Link) error {
 	s.mu.Lock()
-	s.next, s.changed = &next, true
+	s.nextLink, s.linkChanged = &next, true
 	s.mu.Unlock()
 	select {
-	case s.pass <- struct{}{}:
-		defer func() { <-s.pass }()
+	case s.passLock <- struct{}{}:
+		defer func() { <-s.passLock }()
 	case <-ctx.Done():
 		return fmt.Errorf("wait for a pass over the topics: %w", context.Cause(ctx))
 	}
-	s.leave(ctx)
+	s.stopDeselected(ctx)
 	return nil
 }
 
@@ -30,11 +30,11 @@ func (s *Syncer) Narrow(ctx context.Context, next config.Link) error {
 // are. A pass begins at once, and asks again for what the target refused before.
 func (s *Syncer) SetLink(link config.Link, links []config.Link) {
 	s.mu.Lock()
-	if s.before == nil { // else no pass has seen the link that is replaced now
+	if s.previousLink == nil { // else no pass has seen the link that is replaced now
 		was := s.link
-		s.before = &was
+		s.previousLink = &was
 	}
-	s.link, s.links, s.next, s.changed = link, slices.Clone(links), nil, true
+	s.link, s.links, s.nextLink, s.linkChanged = link, slices.Clone(links), nil, true
 	for _, t := range s.topics {
 		t.retry = retry{}
 	}
@@ -45,16 +45,16 @@ func (s *Syncer) SetLink(link config.Link, links []config.Link) {
 	}
 }
 
-// newLook begins a pass with the settings of this moment.
-func (s *Syncer) newLook() *look {
+// newPassState begins a pass with the settings of this moment.
+func (s *Syncer) newPassState() *passState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return &look{link: s.link, links: s.links, next: s.next, errs: make(map[string]error)}
+	return &passState{link: s.link, links: s.links, nextLink: s.nextLink, errs: make(map[string]error)}
 }
 
-// leave ends the lanes of topics that are not selected any more.
-func (s *Syncer) leave(ctx context.Context) {
-	topics := s.leaving()
+// stopDeselected ends the lanes of topics that are not selected any more.
+func (s *Syncer) stopDeselected(ctx context.Context) {
+	topics := s.takeDeselected()
 	if len(topics) == 0 {
 		return
 	}
@@ -62,21 +62,21 @@ func (s *Syncer) leave(ctx context.Context) {
 	s.o.Lanes.Leave(ctx, topics)
 }
 
-// leaving returns the topics with lanes that are not selected any more, and forgets what was known of their copies.
-func (s *Syncer) leaving() (topics []string) {
+// takeDeselected returns the topics with lanes that are not selected any more, and forgets what was known of their copies.
+func (s *Syncer) takeDeselected() (topics []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.changed {
+	if !s.linkChanged {
 		return nil
 	}
-	s.changed = false
+	s.linkChanged = false
 	for name, t := range s.topics {
-		has := len(t.offered) > 0 || t.lost || t.refused.n > 0 || t.status.State == TopicSourceDeleted
-		if !has || stillSelects(s.link, s.next, name) {
+		hasLanes := len(t.offered) > 0 || t.mirrorLost || t.refused.count > 0 || t.status.State == TopicSourceDeleted
+		if !hasLanes || stillSelects(s.link, s.nextLink, name) {
 			continue
 		}
 		clear(t.offered)
-		t.lost = false
+		t.mirrorLost = false
 		t.retry = retry{}
 		t.refused = refusedLanes{}
 		t.status = TopicStatus{}

@@ -67,12 +67,12 @@ func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.I
 		}
 		topics[n], mirrors.Replicas = t, max(mirrors.Replicas, wantedReplicas(s, t))
 	}
-	state, live, brokers := z.describe(ctx, s.Link.Name, max(statelog.MinReplicas, mirrors.Replicas))
+	stateReplicas, live, brokers := z.describeTarget(ctx, s.Link.Name, max(statelog.MinReplicas, mirrors.Replicas))
 	for _, t := range topics {
 		i, differs := replicationOf(t, s.Link.ReplicationFactor)
 		switch want := wantedReplicas(s, t); {
 		case t.DstReplicas > 0 && t.DstReplicas < min(want, brokers):
-			items = append(items, tooFew(i, s.Link.Name, t.DstReplicas, min(want, brokers)))
+			items = append(items, tooFewReplicasItem(i, s.Link.Name, t.DstReplicas, min(want, brokers)))
 		case differs && t.DstReplicas == brokers && brokers < want && (s.Full || s.Promotes()):
 			i.Why, i.Effect = "the target has only "+phrase.Count(brokers, "broker"), fewerFailures
 			items = append(items, i)
@@ -80,9 +80,9 @@ func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.I
 			items = append(items, i)
 		}
 	}
-	if want := min(mirrors.StateReplicas(live), brokers); state > 0 && state < want && (s.Order.Covers("") || s.Order == nil || s.Promotes()) {
+	if want := min(mirrors.StateReplicas(live), brokers); stateReplicas > 0 && stateReplicas < want && (s.Order.Covers("") || s.Order == nil || s.Promotes()) {
 		name := statelog.Topic(s.Link.Name)
-		items = append(items, tooFew(drift.Item{Kind: drift.Replication, DstTopic: name, Name: name, Target: drift.Text(strconv.Itoa(state))}, s.Link.Name, state, want))
+		items = append(items, tooFewReplicasItem(drift.Item{Kind: drift.Replication, DstTopic: name, Name: name, Target: drift.Text(strconv.Itoa(stateReplicas))}, s.Link.Name, stateReplicas, want))
 	}
 	if len(items) > 0 && z.Target != nil && !z.Target.ReassignsReplicas(ctx) {
 		for n := range items {
@@ -104,16 +104,16 @@ func wantedReplicas(s drift.Scope, t drift.Topic) int {
 	return cmp.Or(s.Link.ReplicationFactor, t.Replicas)
 }
 
-func tooFew(i drift.Item, link string, has, want int) drift.Item {
+func tooFewReplicasItem(i drift.Item, link string, has, want int) drift.Item {
 	i.State, i.Side, i.Wanted = drift.Missing, drift.Target, drift.Text(strconv.Itoa(want))
 	i.Why, i.Effect = fmt.Sprintf("%s instead of %d", phrase.Count(has, "replica"), want), fewerFailures
 	i.Remedy, i.Advice = model.CmdRepair.With(link).In("", "").Fields()
 	return i
 }
 
-// describe returns the state topic's replication factor, the target's brokers that are up, and all of them, counted until there
+// describeTarget returns the state topic's replication factor, the target's brokers that are up, and all of them, counted until there
 // are enough. 0 is not known.
-func (z Sizes) describe(ctx context.Context, link string, enough int) (state, live, brokers int) {
+func (z Sizes) describeTarget(ctx context.Context, link string, enough int) (stateReplicas, live, brokers int) {
 	if z.Target == nil {
 		return 0, 0, 0
 	}
@@ -123,12 +123,12 @@ func (z Sizes) describe(ctx context.Context, link string, enough int) (state, li
 	if err != nil {
 		return 0, 0, 0
 	}
-	state, _ = meta.Topics[statelog.Topic(link)].Replicas()
+	stateReplicas, _ = meta.Topics[statelog.Topic(link)].Replicas()
 	if brokers = len(meta.Brokers); brokers < enough {
 		all, _ := z.Target.AllBrokers(ctx) // if that fails, those that are up count
 		brokers = max(brokers, len(all))
 	}
-	return state, len(meta.Brokers), brokers
+	return stateReplicas, len(meta.Brokers), brokers
 }
 
 // replicationOf compares a mirror's replication factor with its source's.

@@ -50,7 +50,7 @@ func TestScale_FiveThousandTopics(t *testing.T) {
 	}})
 	began := time.Now()
 	kafkatest.Eventually(t, 5*time.Minute, func() (bool, string) {
-		_, err := s.once(t.Context())
+		_, err := s.runPass(t.Context())
 		copied := len(slices.DeleteFunc(s.Topics(), func(st TopicStatus) bool { return st.State != TopicCopied }))
 		return copied == topics, fmt.Sprintf("%d topics are copied, %v", copied, err)
 	})
@@ -61,7 +61,7 @@ func TestScale_FiveThousandTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	pass := func() {
-		if open, err := s.once(ctx); err != nil || open != 0 {
+		if open, err := s.runPass(ctx); err != nil || open != 0 {
 			t.Fatalf("%d topics are open: %v", open, err)
 		}
 		if err := k.Once(ctx); err != nil {

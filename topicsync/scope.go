@@ -14,18 +14,18 @@ import (
 func (s *Syncer) Scope() (drift.Scope, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.seen == nil {
+	if s.scope == nil {
 		return drift.Scope{}, false
 	}
-	return *s.seen, true
+	return *s.scope, true
 }
 
 // scopeOf takes a scope out of a look.
-func scopeOf(l *look) drift.Scope {
+func scopeOf(l *passState) drift.Scope {
 	s := drift.Scope{Link: l.link}
-	ours := make(map[string]bool, len(l.wanted))
+	isMirror := make(map[string]bool, len(l.wanted))
 	for _, w := range l.wanted {
-		ours[w.Dst.Name] = !refusedClaim(l.errs[w.Src.Name])
+		isMirror[w.Dst.Name] = !isClaimRefusal(l.errs[w.Src.Name])
 		if !w.Exists || w.Src.Err != nil || w.Dst.Err != nil || l.errs[w.Src.Name] != nil {
 			continue
 		}
@@ -33,8 +33,8 @@ func scopeOf(l *look) drift.Scope {
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.dst.Topics)) {
 		switch {
-		case ours[name]:
-		case own(l.dst.Topics[name]):
+		case isMirror[name]:
+		case isInternalTopic(l.dst.Topics[name]):
 			s.Own = append(s.Own, name)
 		default:
 			s.Foreign = append(s.Foreign, name)
@@ -50,7 +50,7 @@ func (w Wanted) topic() drift.Topic {
 		Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts), Replicas: src, DstReplicas: dst, DstInSync: inSync}
 }
 
-// own reports whether a topic is the brokers' or lockstep's.
-func own(t kafka.TopicMeta) bool {
+// isInternalTopic reports whether a topic is the brokers' or lockstep's.
+func isInternalTopic(t kafka.TopicMeta) bool {
 	return t.Internal || strings.HasPrefix(t.Name, "__") || strings.HasPrefix(t.Name, "lockstep.")
 }

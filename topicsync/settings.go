@@ -18,14 +18,14 @@ func planSettings(explicit map[string]string, m configs.Mirror, refused map[stri
 	want, out := m.Wanted(explicit)
 	for _, key := range slices.Sorted(maps.Keys(want)) {
 		w, value := want[key], explicit[key]
-		_, asked := explicit[key]
+		_, onSource := explicit[key]
 		switch {
-		case refused[key] != "" && asked && w.State != drift.Opened:
+		case refused[key] != "" && onSource && w.State != drift.Opened:
 			left = append(left, configs.Left{Key: key, Value: value, Why: "the target does not know it: " + refused[key]})
 		case refused[key] != "":
 		default:
 			use = append(use, Setting{key, w.Value})
-			if asked && w.Why != "" {
+			if onSource && w.Why != "" {
 				left = append(left, configs.Left{Key: key, Value: value, Why: "set to " + w.Value + ": " + w.Why})
 			}
 		}

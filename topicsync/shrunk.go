@@ -6,9 +6,9 @@ import (
 	"lockstep/internal/model"
 )
 
-// shrunk ends the lanes of partitions that a topic no longer has. Kafka removes no partitions, so the topic was recreated.
+// stopRemovedPartitions ends the lanes of partitions that a topic no longer has. Kafka removes no partitions, so the topic was recreated.
 // The lanes of its other partitions find that out from its id, or from their records.
-func (s *Syncer) shrunk(ctx context.Context, l *look) {
+func (s *Syncer) stopRemovedPartitions(ctx context.Context, l *passState) {
 	for _, w := range l.wanted {
 		if _, ok := w.Identity(); !ok {
 			continue
@@ -26,7 +26,7 @@ func (s *Syncer) shrunk(ctx context.Context, l *look) {
 
 // dstShrunk reports whether a mirror without an id lacks a partition that was copied to.
 func (s *Syncer) dstShrunk(w Wanted) bool {
-	if !w.Dst.ID.IsZero() || len(w.Dst.Parts) >= len(w.Src.Parts) || s.o.Known == nil || s.remade(w) {
+	if !w.Dst.ID.IsZero() || len(w.Dst.Parts) >= len(w.Src.Parts) || s.o.Known == nil || s.mayRecreate(w) {
 		return false
 	}
 	id, ok := s.o.Known(s.lane(w, int32(len(w.Dst.Parts))))
@@ -35,7 +35,7 @@ func (s *Syncer) dstShrunk(w Wanted) bool {
 
 // countShrunk counts one more response in which a topic has only so many partitions, and returns the lanes that end by it.
 func (s *Syncer) countShrunk(w Wanted, parts int, known []model.Lane) (lanes []model.Lane) {
-	s.with(w.Src.Name, func(t *topic) {
+	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		for p, was := range t.offered {
 			stale := int(p) >= len(w.Src.Parts) && !was.Src.IsZero() && was.Src == w.Src.ID // the response is older than the partition
 			if int(p) >= parts && !stale {
@@ -51,7 +51,7 @@ func (s *Syncer) countShrunk(w Wanted, parts int, known []model.Lane) (lanes []m
 		if len(lanes) == 0 {
 			t.shrunk = 0
 		}
-		if t.shrunk != goneAfter {
+		if t.shrunk != missingThreshold {
 			lanes = nil
 		}
 		for _, id := range lanes {

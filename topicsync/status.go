@@ -73,7 +73,7 @@ func statusOf(link string, w Wanted, ready int, err error) TopicStatus {
 	return s
 }
 
-func (s *TopicStatus) sourceDeleted() {
+func (s *TopicStatus) setSourceDeleted() {
 	s.State = TopicSourceDeleted
 	s.Since = time.Now()
 	s.Ready = 0

@@ -45,7 +45,7 @@ func TestRetry_PausesGrowToABound(t *testing.T) {
 	}
 	var last time.Duration
 	for range 10 {
-		r.failed(now, time.Second)
+		r.recordFailure(now, time.Second)
 		if r.due(now) || r.pause < last || r.pause > longestRetry {
 			t.Fatalf("pause %s after %s", r.pause, last)
 		}

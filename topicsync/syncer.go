@@ -92,58 +92,58 @@ const (
 	// pausePerPartition stretches the interval on large clusters, up to longestIdlePause: every pass decodes all metadata of both.
 	pausePerPartition = 150 * time.Microsecond
 	longestIdlePause  = 3 * time.Second
-	// patience is how long Once waits for something that is expected to pass by itself.
-	patience = 30 * time.Second
+	// onceTimeout is how long Once waits for something that is expected to pass by itself.
+	onceTimeout = 30 * time.Second
 )
 
 // Syncer keeps the topics of one link in step and offers its lanes. Its methods may be called from any goroutine.
 type Syncer struct {
-	o        Options // Link and Links are those to begin with; see SetLink
-	log      *slog.Logger
-	pass     chan struct{}          // holds an element while a pass runs
-	wake     chan struct{}          // holds an element when the next pass is not to be waited for
-	meet     collisions             // used by passes only, as is what follows
-	batch    int                    // how many topics the target takes in one request
-	defaults *configs.BrokerDefault // of the target
-	claims   *claims.Journal        // nil: mirrors are not claimed; see UseClaims
-	claimer  *claims.Claimer
-	hidden   map[string]time.Time // see hiddenPause
-	recalled bool                 // recallDeleted has run
-	listed   atomic.Int64         // partitions of both clusters in the last pass
+	o              Options // Link and Links are those to begin with; see SetLink
+	log            *slog.Logger
+	passLock       chan struct{}          // holds an element while a pass runs
+	wake           chan struct{}          // holds an element when the next pass is not to be waited for
+	collisions     collisionCache         // used by passes only, as is what follows
+	batchSize      int                    // how many topics the target takes in one request
+	defaults       *configs.BrokerDefault // of the target
+	claims         *claims.Journal        // nil: mirrors are not claimed; see UseClaims
+	claimer        *claims.Claimer
+	unauthorizedAt map[string]time.Time // see unauthorizedBackoff
+	deletedLoaded  bool                 // loadDeletedTopics has run
+	partitionCount atomic.Int64         // partitions of both clusters in the last pass
 
-	mu      sync.Mutex         // guards the fields below; never held across I/O
-	link    config.Link        // in force from the next pass on
-	links   []config.Link      // all of them, link included
-	next    *config.Link       // narrows link; see Narrow
-	changed bool               // link or next, since lanes were last ended for it
-	before  *config.Link       // the link before SetLink, until a pass has seen what it did not select
-	topics  map[string]*topic  // by source name
-	start   map[string]seen    // what the first pass saw; nil before it
-	ids     [2]string          // the clusters' ids, source and target
-	refuse  map[string]string  // settings that the target does not know
-	nodes   int                // the target's brokers
-	nothing map[string]int     // patterns that match nothing, and for how many passes in a row
-	misses  []config.Unmatched // those that did so for long enough
-	seen    *drift.Scope       // by the newest pass; never changed
+	mu             sync.Mutex               // guards the fields below; never held across I/O
+	link           config.Link              // in force from the next pass on
+	links          []config.Link            // all of them, link included
+	nextLink       *config.Link             // narrows link; see Narrow
+	linkChanged    bool                     // link or next, since lanes were last ended for it
+	previousLink   *config.Link             // the link before SetLink, until a pass has seen what it did not select
+	topics         map[string]*trackedTopic // by source name
+	baseline       map[string]baselineTopic // what the first pass saw; nil before it
+	clusterIDs     [2]string                // the clusters' ids, source and target
+	unknownConfigs map[string]string        // settings that the target does not know
+	dstBrokers     int                      // the target's brokers
+	unmatchedFor   map[string]int           // patterns that match nothing, and for how many passes in a row
+	unmatched      []config.Unmatched       // those that did so for long enough
+	scope          *drift.Scope             // by the newest pass; never changed
 }
 
-// topic is what a Syncer remembers of a source topic.
-type topic struct {
-	status     TopicStatus
-	offered    map[int32]model.Identity
-	left       []configs.Left
-	chosen     bool // it was not selected before SetLink
-	lost       bool // the target topic existed, and is gone
-	remade     bool // an operator ordered that the target topic be made, or grow, whatever it was before
-	srcMissing int  // answers in a row without it
-	dstMissing int
-	shrunk     int // answers in a row with fewer partitions than it has lanes
-	retry      retry
-	refused    refusedLanes
+// trackedTopic is what a Syncer remembers of a source topic.
+type trackedTopic struct {
+	status         TopicStatus
+	offered        map[int32]model.Identity
+	skippedConfigs []configs.Left
+	newlySelected  bool // it was not selected before SetLink
+	mirrorLost     bool // the target topic existed, and is gone
+	recreate       bool // an operator ordered that the target topic be made, or grow, whatever it was before
+	srcMissing     int  // answers in a row without it
+	dstMissing     int
+	shrunk         int // answers in a row with fewer partitions than it has lanes
+	retry          retry
+	refused        refusedLanes
 }
 
-// seen is a source topic as the first pass saw it.
-type seen struct {
+// baselineTopic is a source topic as the first pass saw it.
+type baselineTopic struct {
 	id    model.TopicID
 	parts int
 }
@@ -156,10 +156,10 @@ func New(o Options) *Syncer {
 		o.Links = []config.Link{o.Link}
 	}
 	return &Syncer{
-		pass: make(chan struct{}, 1), wake: make(chan struct{}, 1),
-		link: o.Link, links: o.Links, batch: topicsPerRequest, defaults: configs.NewBrokerDefault(o.Dst),
+		passLock: make(chan struct{}, 1), wake: make(chan struct{}, 1),
+		link: o.Link, links: o.Links, batchSize: topicsPerRequest, defaults: configs.NewBrokerDefault(o.Dst),
 		o: o, log: o.Logger.With("link", o.Link.Name),
-		topics: make(map[string]*topic), refuse: make(map[string]string), hidden: make(map[string]time.Time),
+		topics: make(map[string]*trackedTopic), unknownConfigs: make(map[string]string), unauthorizedAt: make(map[string]time.Time),
 	}
 }
 
@@ -170,7 +170,7 @@ func (s *Syncer) Run(ctx context.Context) error {
 	backoff := pause.Backoff{First: firstPause, Max: s.o.Interval}
 	for {
 		began := time.Now()
-		open, err := s.once(ctx)
+		waiting, err := s.runPass(ctx)
 		if errors.Is(err, ErrClusterChanged) {
 			return err
 		}
@@ -179,8 +179,8 @@ func (s *Syncer) Run(ctx context.Context) error {
 		}
 		s.logPass(&failure, err)
 		wait := backoff.Next()
-		if open == 0 {
-			wait = max(s.o.Interval, min(time.Duration(s.listed.Load())*pausePerPartition, longestIdlePause))
+		if waiting == 0 {
+			wait = max(s.o.Interval, min(time.Duration(s.partitionCount.Load())*pausePerPartition, longestIdlePause))
 			backoff.Reset()
 		}
 		if !pause.OrWake(ctx, max(wait, min(10*time.Since(began), longestPause)), s.wake) {
@@ -203,18 +203,18 @@ func (s *Syncer) logPass(failure *grace.Failure, err error) {
 // shows. What is expected to pass by itself counts as an error after 30 s. The returned error says that the clusters
 // could not be looked at before ctx ended, or that ctx ended first.
 func (s *Syncer) Once(ctx context.Context) error {
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(onceTimeout)
 	backoff := pause.Backoff{First: firstPause, Max: s.o.Interval}
 	for {
-		open, err := s.once(ctx)
+		waiting, err := s.runPass(ctx)
 		switch {
 		case errors.Is(err, ErrClusterChanged):
 			return err
-		case err == nil && (open == 0 || time.Now().After(deadline)):
+		case err == nil && (waiting == 0 || time.Now().After(deadline)):
 			return nil
 		}
 		if !pause.OrWake(ctx, backoff.Next(), s.wake) {
-			return cmp.Or(err, fmt.Errorf("wait for %d topics: %w", open, context.Cause(ctx)))
+			return cmp.Or(err, fmt.Errorf("wait for %d topics: %w", waiting, context.Cause(ctx)))
 		}
 	}
 }
@@ -224,8 +224,8 @@ func (s *Syncer) Once(ctx context.Context) error {
 func (s *Syncer) Reset(target string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ids = [...]string{"", target}
-	s.seen = nil
+	s.clusterIDs = [...]string{"", target}
+	s.scope = nil
 	clear(s.topics)
 }
 
@@ -246,22 +246,22 @@ func (s *Syncer) Topics() []TopicStatus {
 // partitions; then all of the topic's lanes are offered. Without an order for it neither is done: what a lane had copied is
 // gone. It counts until the lanes have been offered: should the topic vanish once more, it is lost once more.
 func (s *Syncer) Remake(name string) {
-	s.with(name, func(t *topic) {
+	s.withTopic(name, func(t *trackedTopic) {
 		clear(t.offered)
-		t.remade = true
-		t.lost = false
+		t.recreate = true
+		t.mirrorLost = false
 		t.dstMissing = 0
 		t.retry = retry{}
 	})
 }
 
-// remade reports whether a topic's target is to be made again, and ends that once every lane has been offered.
-func (s *Syncer) remade(w Wanted) (remade bool) {
-	s.with(w.Src.Name, func(t *topic) {
-		t.remade = t.remade && len(t.offered) < len(w.Src.Parts)
-		remade = t.remade
+// mayRecreate reports whether a topic's target is to be made again, and ends that once every lane has been offered.
+func (s *Syncer) mayRecreate(w Wanted) (allowed bool) {
+	s.withTopic(w.Src.Name, func(t *trackedTopic) {
+		t.recreate = t.recreate && len(t.offered) < len(w.Src.Parts)
+		allowed = t.recreate
 	})
-	return remade
+	return allowed
 }
 
 // retry spaces out attempts at something that a cluster rejected.
@@ -273,8 +273,8 @@ type retry struct {
 
 const longestRetry = 10 * time.Second
 
-// failed records a rejection at a time.
-func (r *retry) failed(now time.Time, first time.Duration) {
+// recordFailure records a rejection at a time.
+func (r *retry) recordFailure(now time.Time, first time.Duration) {
 	r.pause = pause.Backoff{First: first, Max: longestRetry}.Delay(r.failures)
 	r.after, r.failures = now.Add(r.pause), r.failures+1
 }

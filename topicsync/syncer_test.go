@@ -265,7 +265,7 @@ func TestSyncer_TargetMadeAgainIsOfferedAnew(t *testing.T) {
 	}
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
 	ctx := within(t)
-	if _, err := s.once(ctx); err != nil {
+	if _, err := s.runPass(ctx); err != nil {
 		t.Fatal(err)
 	}
 	if got := b.lanes(); !slices.Equal(got, []string{"orders/0", "orders/0", "orders/1", "orders/2"}) {
@@ -278,7 +278,7 @@ func TestSyncer_TargetMadeAgainIsOfferedAnew(t *testing.T) {
 		o.Known = func(model.Lane) (model.Identity, bool) { return b.ready[0].Identity, true }
 	})
 	for _, s := range []*Syncer{s, next} {
-		if _, err := s.once(ctx); err != nil {
+		if _, err := s.runPass(ctx); err != nil {
 			t.Fatal(err)
 		}
 		if n := len(mustMeta(t, s, "orders").Parts); n != 1 {
@@ -403,7 +403,7 @@ func TestSyncer_TopicIsVisibleLate(t *testing.T) {
 	})
 	s, b := syncer(t, src, dst, nil)
 	for range 3 {
-		if open, err := s.once(within(t)); err != nil || open != 1 {
+		if open, err := s.runPass(within(t)); err != nil || open != 1 {
 			t.Fatalf("%d topics are on their way, %v", open, err)
 		}
 		if st := state(t, s, "orders"); st.State != TopicWaiting {

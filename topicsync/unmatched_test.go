@@ -16,20 +16,20 @@ func TestSyncer_PatternThatMatchesNothing(t *testing.T) {
 	src, dst := kafkatest.FakePair(t)
 	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders.v1"})
 	s, _ := syncer(t, src, dst, func(o *Options) { o.Link.Topics.Include = []string{`order\.v1`, "orders.*"} })
-	if _, err := s.once(within(t)); err != nil {
+	if _, err := s.runPass(within(t)); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.Unmatched(); len(got) != 0 {
 		t.Errorf("after one pass: %v", got)
 	}
-	if _, err := s.once(within(t)); err != nil {
+	if _, err := s.runPass(within(t)); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.Unmatched(); len(got) != 1 || got[0] != (config.Unmatched{Pattern: `order\.v1`, Hint: `there is a topic "orders.v1"`}) {
 		t.Errorf("after two passes: %+v", got)
 	}
 	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "order.v1"})
-	if _, err := s.once(within(t)); err != nil {
+	if _, err := s.runPass(within(t)); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.Unmatched(); len(got) != 0 {
@@ -47,7 +47,7 @@ func TestSyncer_WarnsOfAnEmptySelection(t *testing.T) {
 		o.Link.Topics.Include, o.Logger = []string{"order"}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	})
 	for range 3 {
-		if _, err := s.once(within(t)); err != nil {
+		if _, err := s.runPass(within(t)); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"no topic is selected", `topics.include \"order\" matches no topic`} {
@@ -63,7 +63,7 @@ func TestSelect_LongNameThatIsNotSelected(t *testing.T) {
 	t.Parallel()
 	link := config.Link{Topics: config.Topics{Include: []string{"a.*"}, Rename: "dr.{topic}"}}
 	for letter, want := range map[string]bool{"a": true, "b": false} {
-		if why, fault := leftOut(link, kafka.TopicMeta{Name: strings.Repeat(letter, config.MaxTopicName)}, nil); fault != want || why == "" {
+		if why, fault := skipReason(link, kafka.TopicMeta{Name: strings.Repeat(letter, config.MaxTopicName)}, nil); fault != want || why == "" {
 			t.Errorf("a name of %s: fault %t, %q", letter, fault, why)
 		}
 	}

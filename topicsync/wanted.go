@@ -32,7 +32,7 @@ func Select(link config.Link, src, dst map[string]kafka.TopicMeta, collisions ma
 	var wanted []Wanted
 	var skipped []Skipped
 	for _, name := range slices.Sorted(maps.Keys(src)) {
-		if why, fault := leftOut(link, src[name], collisions); why != "" {
+		if why, fault := skipReason(link, src[name], collisions); why != "" {
 			skipped = append(skipped, Skipped{name, why, fault})
 			continue
 		}
@@ -45,9 +45,9 @@ func Select(link config.Link, src, dst map[string]kafka.TopicMeta, collisions ma
 	return wanted, skipped
 }
 
-// leftOut says why a topic is not copied, "" when it is. It is a fault when the link asks for the topic all the same: its
+// skipReason says why a topic is not copied, "" when it is. It is a fault when the link asks for the topic all the same: its
 // name on the target would be too long, not allowed, or another topic's.
-func leftOut(link config.Link, t kafka.TopicMeta, collisions map[string]string) (why string, fault bool) {
+func skipReason(link config.Link, t kafka.TopicMeta, collisions map[string]string) (why string, fault bool) {
 	if t.Internal {
 		return "it belongs to the brokers and is never copied", false
 	}
@@ -57,8 +57,8 @@ func leftOut(link config.Link, t kafka.TopicMeta, collisions map[string]string) 
 	return collisions[t.Name], collisions[t.Name] != ""
 }
 
-// replicas returns the number of replicas of a topic's partitions, the largest if settled ones differ, 0 if not known.
-func replicas(t kafka.TopicMeta) int {
+// replicationFactor returns the number of replicas of a topic's partitions, the largest if settled ones differ, 0 if not known.
+func replicationFactor(t kafka.TopicMeta) int {
 	_, most := t.SettledReplicas()
 	fewest, _ := t.Replicas()
 	return cmp.Or(most, fewest)

@@ -15,24 +15,24 @@ import (
 // Fenced returns those of the topics that Fence, or somebody else in the same way, keeps writers from. A cluster without an
 // authorizer has none.
 func Fenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
-	have, err := observe(ctx, c)
+	have, err := describeACLs(ctx, c)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fenced(c, err)
+		return nil, explainError(c, err)
 	}
-	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return !slices.Contains(have, fence(t)) }), nil
+	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return !slices.Contains(have, fenceACL(t)) }), nil
 }
 
 // Barred returns those of the topics that the cluster's own user may not write to. A broker that does not tell bars nothing.
 func Barred(ctx context.Context, c *kafka.Cluster, topics []string) (barred []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	for some := range slices.Chunk(topics, perRequest) {
+	for chunk := range slices.Chunk(topics, perRequest) {
 		req := kmsg.NewPtrMetadataRequest()
 		req.IncludeTopicAuthorizedOperations = true
-		for _, t := range some {
+		for _, t := range chunk {
 			x := kmsg.NewMetadataRequestTopic()
 			x.Topic = kmsg.StringPtr(t)
 			req.Topics = append(req.Topics, x)
@@ -46,8 +46,8 @@ func Barred(ctx context.Context, c *kafka.Cluster, topics []string) (barred []st
 				barred = append(barred, *t.Topic)
 				continue
 			}
-			const untold = -2147483648
-			if ops := t.AuthorizedOperations; t.Topic != nil && ops != untold && ops&(1<<kmsg.ACLOperationWrite) == 0 {
+			const notReported = -2147483648
+			if ops := t.AuthorizedOperations; t.Topic != nil && ops != notReported && ops&(1<<kmsg.ACLOperationWrite) == 0 {
 				barred = append(barred, *t.Topic)
 			}
 		}

@@ -35,30 +35,30 @@ const (
 
 // Why the target differs although the ACL translates. It has the target's names.
 const (
-	rejected     cause = "rejected"      // the detail is the broker's error
-	revoked      cause = "revoked"       // its removal is held; the detail is the remedy
-	targetsDeny  cause = "targets_deny"  // a denial that only the target has
-	targetsAllow cause = "targets_allow" // the source has lost it, and another client created it on the target
-	movedNeeds   cause = "moved_needs"   // its removal could take access from a moved application
-	movedRevoked cause = "moved_revoked" // another client removed it on the target, where a moved application runs
-	movedDenied  cause = "moved_denied"  // its creation could take access, or that of a denial which limits it
+	rejected        cause = "rejected"      // the detail is the broker's error
+	revoked         cause = "revoked"       // its removal is held; the detail is the remedy
+	targetOnlyDeny  cause = "targets_deny"  // a denial that only the target has
+	targetOnlyAllow cause = "targets_allow" // the source has lost it, and another client created it on the target
+	neededByMoved   cause = "moved_needs"   // its removal could take access from a moved application
+	movedRevoked    cause = "moved_revoked" // another client removed it on the target, where a moved application runs
+	movedDenied     cause = "moved_denied"  // its creation could take access, or that of a denial which limits it
 )
 
 // Why the source's ACLs are not known. The detail is the error.
 const (
-	sourceOpen   cause = "source_open" // the source has no authorizer
-	sourceUnread cause = "source_unread"
-	sourceLacks  cause = "source_lacks" // the source does not offer DescribeACLs
-	groupsUnread cause = "groups_unread"
+	sourceNoAuthorizer cause = "source_open" // the source has no authorizer
+	sourceUnread       cause = "source_unread"
+	sourceUnsupported  cause = "source_lacks" // the source does not offer DescribeACLs
+	groupsUnread       cause = "groups_unread"
 )
 
-// leftOut returns the source's ACLs that matter to clients of copied topics or synced groups, and that Translate does not
+// skippedACLs returns the source's ACLs that matter to clients of copied topics or synced groups, and that Translate does not
 // carry over as they are.
-func (w World) leftOut(source []Binding, link config.Link) map[Binding]reason {
+func (w World) skippedACLs(source []Binding, link config.Link) map[Binding]reason {
 	rest := slices.DeleteFunc(slices.Clone(source), isFence)
-	w.named = w.namesOf(rest)
-	split := w.split(rest)
-	users := w.users(rest, split)
+	w.literalNames = w.literalNamesOf(rest)
+	split := w.allowsToNarrow(rest)
+	users := w.topicPrincipals(rest, split)
 	out := make(map[Binding]reason)
 	for _, b := range source {
 		var r reason
@@ -67,9 +67,9 @@ func (w World) leftOut(source []Binding, link config.Link) map[Binding]reason {
 		case isFence(b):
 			r.Cause = likeFence
 		case b.Type == kmsg.ACLResourceTypeTopic:
-			r = w.narrowed(b, split)
+			r = w.narrowingReason(b, split)
 		case b.Type == kmsg.ACLResourceTypeGroup && (users.has(b.Principal) || w.onSyncedGroup(b, link)):
-			r = w.groupLeftOut(b, split, link)
+			r = w.groupSkipReason(b, split, link)
 		case b.Type == kmsg.ACLResourceTypeCluster && users.has(b.Principal) && slices.Contains(producersOperations, b.Operation):
 			r.Cause = onCluster
 		}
@@ -105,9 +105,9 @@ func (w World) onSyncedGroup(b Binding, link config.Link) bool {
 	return link.Groups.Sync && (selected || b.resource().wide())
 }
 
-func (w World) groupLeftOut(b Binding, split map[resource]bool, link config.Link) reason {
+func (w World) groupSkipReason(b Binding, split map[resource]bool, link config.Link) reason {
 	_, selected := w.Group(b.Name)
-	switch carried := len(w.rename(b, split)) > 0; {
+	switch carried := len(w.translateOne(b, split)) > 0; {
 	case !link.Groups.Sync:
 		return reason{groupsOff, "groups.sync"}
 	case !link.ACLs.Groups:
@@ -117,16 +117,16 @@ func (w World) groupLeftOut(b Binding, split map[resource]bool, link config.Link
 	case !carried && !b.resource().wide():
 		return reason{Cause: groupTaken}
 	}
-	return w.narrowed(b, split)
+	return w.narrowingReason(b, split)
 }
 
-// narrowed says why an ACL on a prefix or on everything is written for each copy; nothing if it is not.
-func (w World) narrowed(b Binding, split map[resource]bool) reason {
+// narrowingReason says why an ACL on a prefix or on everything is written for each copy; nothing if it is not.
+func (w World) narrowingReason(b Binding, split map[resource]bool) reason {
 	if !b.resource().wide() {
 		return reason{}
 	}
-	n, _ := w.names(b.Type)
-	t, whole := n.wide(b)
+	n, _ := w.mappingFor(b.Type)
+	t, whole := n.translateWide(b)
 	if whole && (b.Deny || !split[b.resource()]) {
 		return reason{}
 	}
@@ -136,8 +136,8 @@ func (w World) narrowed(b Binding, split map[resource]bool) reason {
 	return reason{Cause: byName}
 }
 
-// targetDiffers returns, after a plan was carried out, what the target rejected and what it has beyond the source.
-func (w World) targetDiffers(in input, pl plan) map[Binding]reason {
+// targetDifferences returns, after a plan was carried out, what the target rejected and what it has beyond the source.
+func (w World) targetDifferences(in input, pl plan) map[Binding]reason {
 	out := make(map[Binding]reason)
 	for _, b := range pl.create {
 		if i := pl.items[b]; i.State == drift.Refused {
@@ -145,13 +145,13 @@ func (w World) targetDiffers(in input, pl plan) map[Binding]reason {
 		}
 	}
 	copies := map[kmsg.ACLResourceType]map[string]string{kmsg.ACLResourceTypeTopic: invert(w.Topics), kmsg.ACLResourceTypeGroup: invert(w.Groups)}
-	same := xslices.SetOf(slices.Concat(in.now, in.staged, in.source))
+	same := xslices.SetOf(slices.Concat(in.immediate, in.staged, in.source))
 	for _, b := range in.target {
 		switch i := pl.items[b]; {
 		case i != nil && i.State == drift.Held:
 			out[b] = reason{revoked, i.Remedy}
 		case i == nil && b.Deny && !same[b] && !isFence(b) && coversOneOf(b, copies[b.Type]): // a promotion removes fences
-			out[b] = reason{Cause: targetsDeny}
+			out[b] = reason{Cause: targetOnlyDeny}
 		}
 	}
 	return out
@@ -165,10 +165,10 @@ func invert(m map[string]string) map[string]string {
 	return out
 }
 
-// onTarget returns the source's ACLs under the target's names, whatever they would cover there.
-func (w World) onTarget(source []Binding, mode string) (out []Binding) {
+// withTargetNames returns the source's ACLs under the target's names, whatever they would cover there.
+func (w World) withTargetNames(source []Binding, mode string) (out []Binding) {
 	for _, b := range source {
-		if b, ok := w.renamed(b); ok {
+		if b, ok := w.withTargetName(b); ok {
 			now, later := stage(b, mode)
 			out = append(append(out, now...), later...)
 		}
@@ -176,8 +176,8 @@ func (w World) onTarget(source []Binding, mode string) (out []Binding) {
 	return out
 }
 
-// renamed returns an ACL under the target's name; false if a prefix has none.
-func (w World) renamed(b Binding) (_ Binding, ok bool) {
+// withTargetName returns an ACL under the target's name; false if a prefix has none.
+func (w World) withTargetName(b Binding) (_ Binding, ok bool) {
 	one, prefix := w.Topic, w.TopicPrefix
 	if b.Type == kmsg.ACLResourceTypeGroup {
 		one, prefix = w.Group, w.GroupPrefix
@@ -193,27 +193,27 @@ func (w World) renamed(b Binding) (_ Binding, ok bool) {
 	return b, true
 }
 
-// noteUnread stores that the source does not tell its ACLs. A source that is only unreachable leaves the findings as they are.
-func (p *Part) noteUnread(ctx context.Context, s drift.Scope, err error) {
+// storeSourceError stores that the source does not tell its ACLs. A source that is only unreachable leaves the findings as they are.
+func (p *Part) storeSourceError(ctx context.Context, s drift.Scope, err error) {
 	found := p.o.Journal.findings()
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
-		found.read, found.differs = &reason{Cause: sourceOpen}, nil
+		found.sourceRead, found.differs = &reason{Cause: sourceNoAuthorizer}, nil
 	case drift.Unsupported(err):
-		found.read = &reason{sourceLacks, err.Error()}
+		found.sourceRead = &reason{sourceUnsupported, err.Error()}
 	case drift.Denied(err):
-		found.read = &reason{sourceUnread, err.Error()}
+		found.sourceRead = &reason{sourceUnread, err.Error()}
 	default:
 		return
 	}
-	p.noteFindings(ctx, s, found)
+	p.storeFindings(ctx, s, found)
 }
 
-// noteUnenforced stores the ACLs that a target without an authorizer would otherwise get.
-func (p *Part) noteUnenforced(ctx context.Context, s drift.Scope) {
-	source, err := observe(ctx, p.o.Source)
+// storeUnenforced stores the ACLs that a target without an authorizer would otherwise get.
+func (p *Part) storeUnenforced(ctx context.Context, s drift.Scope) {
+	source, err := describeACLs(ctx, p.o.Source)
 	if err != nil {
-		p.noteUnread(ctx, s, err)
+		p.storeSourceError(ctx, s, err)
 		return
 	}
 	w, err := newWorld(s, nil, nil)
@@ -221,19 +221,19 @@ func (p *Part) noteUnenforced(ctx context.Context, s drift.Scope) {
 		return // the configuration is not from Load
 	}
 	found := p.o.Journal.findings()
-	found.read, found.differs = &reason{}, make(map[Binding]reason)
+	found.sourceRead, found.differs = &reason{}, make(map[Binding]reason)
 	w.WithGroups = false
-	users := w.users(source, nil)
+	users := w.topicPrincipals(source, nil)
 	for _, b := range source {
 		if b.Type == kmsg.ACLResourceTypeTopic && coversOneOf(b, w.Topics) || b.Type == kmsg.ACLResourceTypeGroup && w.onSyncedGroup(b, s.Link) ||
 			b.Type == kmsg.ACLResourceTypeTransactionalId && users.has(b.Principal) {
 			found.differs[b] = reason{Cause: noAuthorizer}
 		}
 	}
-	p.noteFindings(ctx, s, found)
+	p.storeFindings(ctx, s, found)
 }
 
-func (p *Part) noteFindings(ctx context.Context, s drift.Scope, found findings) {
+func (p *Part) storeFindings(ctx context.Context, s drift.Scope, found findings) {
 	if s.DryRun() || partial(s) {
 		return
 	}

@@ -7,10 +7,14 @@ import (
 )
 
 // Read returns all permissions of a cluster, sorted.
-func Read(ctx context.Context, c *kafka.Cluster) ([]Binding, error) { return observe(ctx, c) }
+func Read(ctx context.Context, c *kafka.Cluster) ([]Binding, error) { return describeACLs(ctx, c) }
 
 // Create creates permissions as they are, and returns what became of each. It is for operators: no link remembers them.
-func Create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error { return create(ctx, c, bs) }
+func Create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
+	return createACLs(ctx, c, bs)
+}
 
 // Remove removes permissions, and returns what became of each.
-func Remove(ctx context.Context, c *kafka.Cluster, bs []Binding) []error { return remove(ctx, c, bs) }
+func Remove(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
+	return deleteACLs(ctx, c, bs)
+}

@@ -14,39 +14,39 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// fence is the denial that keeps everybody but super users from writing to a topic.
-func fence(topic string) Binding {
+// fenceACL is the denial that keeps everybody but super users from writing to a topic.
+func fenceACL(topic string) Binding {
 	return Binding{Type: kmsg.ACLResourceTypeTopic, Name: topic, Pattern: kmsg.ACLResourcePatternTypeLiteral, Principal: everyUser, Host: wildcard,
 		Operation: kmsg.ACLOperationWrite, Deny: true}
 }
 
-func isFence(b Binding) bool { return b == fence(b.Name) && b.Name != wildcard }
+func isFence(b Binding) bool { return b == fenceACL(b.Name) && b.Name != wildcard }
 
 // Unfenced returns those of the topics that nothing like Fence keeps writers from yet: only what Fence adds may be taken away
 // again.
 func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
-	have, err := observe(ctx, c)
+	have, err := describeACLs(ctx, c)
 	if err == nil {
 		err = c.Require(ctx, kmsg.CreateACLs, kmsg.DeleteACLs) // a fence has to be removable
 	}
 	if err != nil {
-		return nil, fenced(c, err)
+		return nil, explainError(c, err)
 	}
-	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return slices.Contains(have, fence(t)) }), nil
+	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return slices.Contains(have, fenceACL(t)) }), nil
 }
 
 // Fence denies everybody to write to topics: a denial wins over whatever is allowed. Super users are not kept out.
 func Fence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return fenced(c, errors.Join(create(ctx, c, xslices.Map(topics, fence))...))
+	return explainError(c, errors.Join(createACLs(ctx, c, xslices.Map(topics, fenceACL))...))
 }
 
 // Unfence takes back what Fence did to topics.
 func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return fenced(c, errors.Join(remove(ctx, c, xslices.Map(topics, fence))...))
+	return explainError(c, errors.Join(deleteACLs(ctx, c, xslices.Map(topics, fenceACL))...))
 }
 
-// fenced says what an operator does about an error.
-func fenced(c *kafka.Cluster, err error) error {
+// explainError says what an operator does about an error.
+func explainError(c *kafka.Cluster, err error) error {
 	switch {
 	case err == nil:
 		return nil

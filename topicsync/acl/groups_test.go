@@ -69,7 +69,7 @@ func TestPart_NarrowingIsNotHeld(t *testing.T) {
 	r := newRig(t)
 	r.commit(0, "billing")
 	var wide, narrow []Binding
-	for i := range 2 * few {
+	for i := range 2 * maxUnconfirmedRemovals {
 		wide = append(wide, on(groupType, "*", literal, fmt.Sprint("u", i), all))
 		narrow = append(narrow, on(groupType, "billing", literal, fmt.Sprint("u", i), read))
 	}

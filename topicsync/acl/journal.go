@@ -52,7 +52,7 @@ var clusterResource = resource{kmsg.ACLResourceTypeCluster, "kafka-cluster", kms
 
 // lists returns the record's entries by mark.
 func (r *record) lists() map[mark]*[]entry {
-	return map[mark]*[]entry{created: &r.Created, pending: &r.Pending, staged: &r.Staged, away: &r.Away, inherited: &r.Inherited}
+	return map[mark]*[]entry{created: &r.Created, pending: &r.Pending, staged: &r.Staged, removedByOther: &r.Away, inherited: &r.Inherited}
 }
 
 // entry is a permission without its resource: principal, host, operation, and whether it denies.
@@ -73,12 +73,12 @@ func (b Binding) entry() entry { return entry{b.Principal, b.Host, b.Operation, 
 type mark int
 
 const (
-	created   mark = iota + 1 // it created it
-	pending                   // it was about to
-	staged                    // it holds it back until the promotion
-	away                      // it created it, and somebody else removed it
-	inherited                 // it took it over at a failback or an adoption: it is removed when the source loses it, but never staged
-	promoted                  // a wave created it; it reads back as inherited
+	created        mark = iota + 1 // it created it
+	pending                        // it was about to
+	staged                         // it holds it back until the promotion
+	removedByOther                 // it created it, and somebody else removed it
+	inherited                      // it took it over at a failback or an adoption: it is removed when the source loses it, but never staged
+	promoted                       // a wave created it; it reads back as inherited
 )
 
 // Journal keeps what lockstep wrote of permissions, in the state topic of a link. Its methods may be called from any
@@ -112,10 +112,10 @@ func resourceOf(key string) (r resource, ok bool) {
 
 // findings are what a pass learned of the source, kept for a promotion that cannot ask it.
 type findings struct {
-	read    *reason // nil: no pass has reached the source
-	differs map[Binding]reason
-	synced  map[string]bool  // groups, by their names on the source
-	shared  map[Binding]bool // see record
+	sourceRead   *reason // nil: no pass has reached the source
+	differs      map[Binding]reason
+	syncedGroups map[string]bool  // groups, by their names on the source
+	shared       map[Binding]bool // see record
 }
 
 // all returns every permission that lockstep has to do with.
@@ -144,7 +144,7 @@ func (j *Journal) promoted() map[Binding]mark {
 
 // findings returns what was stored last.
 func (j *Journal) findings() findings {
-	f := findings{differs: make(map[Binding]reason), synced: make(map[string]bool), shared: make(map[Binding]bool)}
+	f := findings{differs: make(map[Binding]reason), syncedGroups: make(map[string]bool), shared: make(map[Binding]bool)}
 	for r, rec := range j.records.All() {
 		for _, d := range rec.Differs {
 			f.differs[d.on(r)] = d.reason
@@ -153,17 +153,17 @@ func (j *Journal) findings() findings {
 			f.shared[e.on(r)] = true
 		}
 		if rec.Synced {
-			f.synced[r.Name] = true
+			f.syncedGroups[r.Name] = true
 		}
 		if r == clusterResource {
-			f.read = rec.Read
+			f.sourceRead = rec.Read
 		}
 	}
 	return f
 }
 
-// note makes changes durable and then shows them; 0 forgets a permission.
-func (j *Journal) note(ctx context.Context, changes map[Binding]mark) error {
+// storeMarks makes changes durable and then shows them; 0 forgets a permission.
+func (j *Journal) storeMarks(ctx context.Context, changes map[Binding]mark) error {
 	return j.store(ctx, changes, j.findings())
 }
 
@@ -210,11 +210,11 @@ func recordsOf(marks map[Binding]mark, f findings) map[resource]*record {
 		r := of(b.resource())
 		r.Shared = append(r.Shared, b.entry())
 	}
-	for group := range f.synced {
+	for group := range f.syncedGroups {
 		of(resource{kmsg.ACLResourceTypeGroup, group, kmsg.ACLResourcePatternTypeLiteral}).Synced = true
 	}
-	if f.read != nil {
-		of(clusterResource).Read = f.read
+	if f.sourceRead != nil {
+		of(clusterResource).Read = f.sourceRead
 	}
 	return records
 }

@@ -14,14 +14,14 @@ func TestJournal_ReadsWhatItWrote(t *testing.T) {
 	r := newRig(t)
 	odd := on(groupType, "a/b % c", prefixed, "x/y", kmsg.ACLOperationAlterConfigs)
 	want := map[Binding]mark{odd: pending, deny(odd): created, on(topicType, "*", literal, "*", all): staged}
-	if err := r.node.note(t.Context(), want); err != nil {
+	if err := r.node.storeMarks(t.Context(), want); err != nil {
 		t.Fatal(err)
 	}
 	next := startNode(t, r.o.Target)
 	if !maps.Equal(r.node.all(), want) || !maps.Equal(next.all(), want) {
 		t.Errorf("%v, and in the next process %v; want %v", r.node.all(), next.all(), want)
 	}
-	if err := r.node.note(t.Context(), map[Binding]mark{odd: 0, deny(odd): 0}); err != nil {
+	if err := r.node.storeMarks(t.Context(), map[Binding]mark{odd: 0, deny(odd): 0}); err != nil {
 		t.Fatal(err)
 	}
 	if next.CatchUp(t); len(r.node.all()) != 1 || len(next.all()) != 1 {
@@ -43,7 +43,7 @@ func TestJournal_ReadsReleasedRecords(t *testing.T) {
 	r.put("acl/2/3/orders", `{"v":1,"created":[{"p":"User:a","h":"*","o":"READ"}],"pending":[{"p":"User:b","h":"*","o":"READ","d":true}],`+
 		`"staged":[{"p":"User:c","h":"*","o":"WRITE"}],"away":[{"p":"User:d","h":"*","o":"READ"}]}`)
 	want := map[Binding]mark{on(topicType, "orders", literal, "a", read): created, deny(on(topicType, "orders", literal, "b", read)): pending,
-		on(topicType, "orders", literal, "c", write): staged, on(topicType, "orders", literal, "d", read): away}
+		on(topicType, "orders", literal, "c", write): staged, on(topicType, "orders", literal, "d", read): removedByOther}
 	if r.node.CatchUp(t); !maps.Equal(r.node.all(), want) {
 		t.Errorf("%v, want %v", r.node.all(), want)
 	}

@@ -19,8 +19,8 @@ const (
 	perRequest = 500
 )
 
-// observe returns all permissions of a cluster.
-func observe(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
+// describeACLs returns all permissions of a cluster.
+func describeACLs(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	resources, err := c.DescribeACLs(ctx, kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny, nil)
@@ -38,15 +38,15 @@ func observe(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
 	return out, nil
 }
 
-func permission(b Binding) kmsg.ACLPermissionType {
+func permissionType(b Binding) kmsg.ACLPermissionType {
 	if b.Deny {
 		return kmsg.ACLPermissionTypeDeny
 	}
 	return kmsg.ACLPermissionTypeAllow
 }
 
-// create creates permissions, and returns what became of each.
-func create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
+// createACLs creates permissions, and returns what became of each.
+func createACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return inChunks(bs, func(bs []Binding, errs []error) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
@@ -56,7 +56,7 @@ func create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 			x.ResourceType = b.Type
 			x.ResourceName = b.Name
 			x.ResourcePatternType = b.Pattern
-			x.Principal, x.Host, x.Operation, x.PermissionType = b.Principal, b.Host, b.Operation, permission(b)
+			x.Principal, x.Host, x.Operation, x.PermissionType = b.Principal, b.Host, b.Operation, permissionType(b)
 			req.Creations = append(req.Creations, x)
 		}
 		resp, err := req.RequestWith(ctx, c.Controller())
@@ -70,8 +70,8 @@ func create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	})
 }
 
-// remove removes permissions, and returns what became of each.
-func remove(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
+// deleteACLs removes permissions, and returns what became of each.
+func deleteACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return inChunks(bs, func(bs []Binding, errs []error) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
@@ -79,7 +79,7 @@ func remove(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 		for _, b := range bs {
 			f := kmsg.NewDeleteACLsRequestFilter()
 			f.ResourceType, f.ResourceName, f.ResourcePatternType = b.Type, kmsg.StringPtr(b.Name), b.Pattern
-			f.Principal, f.Host, f.Operation, f.PermissionType = kmsg.StringPtr(b.Principal), kmsg.StringPtr(b.Host), b.Operation, permission(b)
+			f.Principal, f.Host, f.Operation, f.PermissionType = kmsg.StringPtr(b.Principal), kmsg.StringPtr(b.Host), b.Operation, permissionType(b)
 			req.Filters = append(req.Filters, f)
 		}
 		resp, err := req.RequestWith(ctx, c.Controller())

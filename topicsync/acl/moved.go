@@ -50,14 +50,14 @@ func (b Binding) stagedOwner(moved ownership.Applications) ownership.Owner {
 	return b.owner(moved)
 }
 
-// leaveMoved takes out of the input what belongs to moved applications, and the changes that could take access from them. It
+// excludeMoved takes out of the input what belongs to moved applications, and the changes that could take access from them. It
 // returns those changes. before are the differences of the last pass: a removal stays held after the moved topic was deleted, since
 // its application may create it again.
-func (in *input) leaveMoved(moved ownership.Applications, before map[Binding]reason) map[Binding]reason {
-	held := in.withheld(moved)
-	wanted, now, there := xslices.SetOf(slices.Concat(in.now, in.staged)), xslices.SetOf(in.now), xslices.SetOf(in.target)
+func (in *input) excludeMoved(moved ownership.Applications, before map[Binding]reason) map[Binding]reason {
+	held := in.heldCreations(moved)
+	wanted, now, onTarget := xslices.SetOf(slices.Concat(in.immediate, in.staged)), xslices.SetOf(in.immediate), xslices.SetOf(in.target)
 	replaced := func(b Binding) bool {
-		return b.Deny && slices.ContainsFunc(sortedBindings(held), func(o Binding) bool { return o.Deny && o.replaces(b) })
+		return b.Deny && slices.ContainsFunc(sortedBindings(held), func(o Binding) bool { return o.Deny && o.includes(b) })
 	}
 	removals := make(map[Binding]reason)
 	for b, m := range in.marks {
@@ -65,11 +65,11 @@ func (in *input) leaveMoved(moved ownership.Applications, before map[Binding]rea
 		if wanted[b] && !now[b] {
 			owner = b.stagedOwner(moved)
 		}
-		goes := there[b] && m != staged && m != away && !now[b] && (!wanted[b] || m != inherited)
-		if goes && (owner != ownership.Source || before[b].Cause == movedNeeds || replaced(b)) {
-			removals[b] = reason{Cause: movedNeeds}
+		wouldRemove := onTarget[b] && m != staged && m != removedByOther && !now[b] && (!wanted[b] || m != inherited)
+		if wouldRemove && (owner != ownership.Source || before[b].Cause == neededByMoved || replaced(b)) {
+			removals[b] = reason{Cause: neededByMoved}
 		}
-		revoked := owner == ownership.Both && !there[b] && m != staged && (!wanted[b] || m != pending) // its mark keeps it from being created again
+		revoked := owner == ownership.Both && !onTarget[b] && m != staged && (!wanted[b] || m != pending) // its mark keeps it from being created again
 		if revoked && wanted[b] {
 			removals[b] = reason{Cause: movedRevoked}
 		}
@@ -78,16 +78,16 @@ func (in *input) leaveMoved(moved ownership.Applications, before map[Binding]rea
 		}
 	}
 	maps.Copy(held, removals)
-	left := func(b Binding) bool { _, isHeld := held[b]; return isHeld || b.owner(moved) == ownership.Target }
-	in.now, in.staged = slices.DeleteFunc(in.now, left), slices.DeleteFunc(in.staged, left)
+	excluded := func(b Binding) bool { _, isHeld := held[b]; return isHeld || b.owner(moved) == ownership.Target }
+	in.immediate, in.staged = slices.DeleteFunc(in.immediate, excluded), slices.DeleteFunc(in.staged, excluded)
 	return held
 }
 
-// withheld returns the new DENYs that could hit a moved application, and the new ALLOWs that would allow too much without them.
-func (in *input) withheld(moved ownership.Applications) map[Binding]reason {
-	there := xslices.SetOf(in.target)
-	fresh := xslices.Filter(in.now, func(b Binding) bool {
-		return !there[b] && (in.marks[b] == 0 || in.marks[b] == pending) && b.owner(moved) != ownership.Target
+// heldCreations returns the new DENYs that could hit a moved application, and the new ALLOWs that would allow too much without them.
+func (in *input) heldCreations(moved ownership.Applications) map[Binding]reason {
+	onTarget := xslices.SetOf(in.target)
+	fresh := xslices.Filter(in.immediate, func(b Binding) bool {
+		return !onTarget[b] && (in.marks[b] == 0 || in.marks[b] == pending) && b.owner(moved) != ownership.Target
 	})
 	denials := xslices.Filter(fresh, func(b Binding) bool { return b.Deny && b.owner(moved) == ownership.Both })
 	held := make(map[Binding]reason)
@@ -106,8 +106,8 @@ func (b Binding) limits(allow Binding) bool {
 		(r.covers(o.Name) || o.covers(r.Name))
 }
 
-// stillFollowing returns an item for each ACL of a wave's applications that keeps following the source.
-func (p *Part) stillFollowing(wave ownership.Applications) (items []drift.Item) {
+// stillSyncedItems returns an item for each ACL of a wave's applications that keeps following the source.
+func (p *Part) stillSyncedItems(wave ownership.Applications) (items []drift.Item) {
 	for _, b := range sortedBindings(p.o.Journal.all()) {
 		if b.owner(wave) == ownership.Both {
 			items = append(items, drift.Item{Kind: drift.ACL, Name: b.String(), State: drift.InSync})
@@ -126,11 +126,11 @@ func (p *Part) Demote(ctx context.Context, discarded, moved ownership.Applicatio
 		}
 	}
 	found := p.o.Journal.findings()
-	found.release(func(b Binding) bool { return b.owner(discarded) != ownership.Source })
+	found.releaseHolds(func(b Binding) bool { return b.owner(discarded) != ownership.Source })
 	return p.o.Journal.store(ctx, changes, found)
 }
 
-// release forgets some holds. The next pass holds again what a moved application still needs.
-func (f findings) release(match func(Binding) bool) {
-	maps.DeleteFunc(f.differs, func(b Binding, r reason) bool { return r.Cause == movedNeeds && match(b) })
+// releaseHolds forgets some holds. The next pass holds again what a moved application still needs.
+func (f findings) releaseHolds(match func(Binding) bool) {
+	maps.DeleteFunc(f.differs, func(b Binding, r reason) bool { return r.Cause == neededByMoved && match(b) })
 }

@@ -15,12 +15,12 @@ func TestLeaveMoved_HoldsANewDenialWithTheGrantsThatItLimits(t *testing.T) {
 	t.Parallel()
 	denial, limited := deny(on(topicType, "ord", prefixed, "a", read)), on(topicType, "ordinals", literal, "*", read)
 	free := []Binding{on(topicType, "ordinals", literal, "b", read), on(topicType, "logs", literal, "a", read), deny(on(topicType, "logs", literal, "b", read))}
-	in := input{marks: map[Binding]mark{}, now: append([]Binding{denial, limited, on(topicType, "orders", literal, "c", read)}, free...)}
-	held := in.leaveMoved(ownership.Usage{}.Of(map[string]bool{"orders": true}), nil)
+	in := input{marks: map[Binding]mark{}, immediate: append([]Binding{denial, limited, on(topicType, "orders", literal, "c", read)}, free...)}
+	held := in.excludeMoved(ownership.Usage{}.Of(map[string]bool{"orders": true}), nil)
 	if want := (map[Binding]reason{denial: {Cause: movedDenied}, limited: {Cause: movedDenied}}); !maps.Equal(held, want) {
 		t.Errorf("held: %v", held)
 	}
-	if diff := cmp.Diff(texts(free), texts(in.now)); diff != "" {
+	if diff := cmp.Diff(texts(free), texts(in.immediate)); diff != "" {
 		t.Errorf("what is synced: %s", diff)
 	}
 }
@@ -30,7 +30,7 @@ func TestAdopt_LeavesAdministratorsAndOtherTopics(t *testing.T) {
 	want := []Binding{on(topicType, "orders", literal, "a", read), on(groupType, "billing", literal, "a", read)}
 	equal := append([]Binding{on(topicType, "logs", literal, "a", read), on(topicType, "orders", literal, "admin", read)}, want...)
 	own := []Binding{on(kmsg.ACLResourceTypeCluster, "kafka-cluster", literal, "admin", kmsg.ACLOperationAlter), on(topicType, "orders", literal, "b", read)}
-	in := input{marks: map[Binding]mark{}, source: equal, now: equal, target: slices.Concat(equal, own)}
+	in := input{marks: map[Binding]mark{}, source: equal, immediate: equal, target: slices.Concat(equal, own)}
 	if taken := in.adopt(nil); len(taken) > 0 {
 		t.Errorf("without an adopted topic it takes %v", taken)
 	}

@@ -16,18 +16,18 @@ import (
 
 // adopt takes over such ACLs, if they are on adopted mirrors or on other resources than topics. It returns their new marks.
 func (in *input) adopt(mirrors map[string]string) map[Binding]mark {
-	taken := make(map[Binding]mark)
+	adopted := make(map[Binding]mark)
 	if len(mirrors) == 0 {
-		return taken
+		return adopted
 	}
 	admins := in.admins()
 	for b := range in.shared() {
 		if in.marks[b] == 0 && !admins[b.Principal] && (b.Type != kmsg.ACLResourceTypeTopic || coversOneOf(b, mirrors)) {
-			taken[b] = inherited
+			adopted[b] = inherited
 		}
 	}
-	maps.Copy(in.marks, taken)
-	return taken
+	maps.Copy(in.marks, adopted)
+	return adopted
 }
 
 // admins returns the principals that may change the target's ACLs. Lockstep's user is one of them, and needs its ACLs there
@@ -53,18 +53,18 @@ func (p *Part) adoptedMirrors(s drift.Scope) map[string]string {
 	return out
 }
 
-// outlived returns those of the ACLs that were shared at the last pass which stay so although the source may have lost them: the
+// stillShared returns those of the ACLs that were shared at the last pass which stay so although the source may have lost them: the
 // ones of moved topics, and the ALLOWs that only the target has now. The latter have a cause.
-func (in *input) outlived(shared map[Binding]bool, moved ownership.Applications) map[Binding]reason {
+func (in *input) stillShared(shared map[Binding]bool, moved ownership.Applications) map[Binding]reason {
 	out := make(map[Binding]reason)
-	there, wanted, admins := xslices.SetOf(in.target), xslices.SetOf(slices.Concat(in.now, in.staged)), in.admins()
+	onTarget, wanted, admins := xslices.SetOf(in.target), xslices.SetOf(slices.Concat(in.immediate, in.staged)), in.admins()
 	for b := range shared {
 		switch {
 		case b.owner(moved) == ownership.Target:
 			out[b] = reason{}
-		case !there[b], wanted[b], b.Deny, in.marks[b] != 0, admins[b.Principal]:
-		case !slices.ContainsFunc(in.source, func(o Binding) bool { return o.replaces(b) }):
-			out[b] = reason{Cause: targetsAllow}
+		case !onTarget[b], wanted[b], b.Deny, in.marks[b] != 0, admins[b.Principal]:
+		case !slices.ContainsFunc(in.source, func(o Binding) bool { return o.includes(b) }):
+			out[b] = reason{Cause: targetOnlyAllow}
 		}
 	}
 	return out

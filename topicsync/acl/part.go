@@ -46,21 +46,21 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if !s.Link.ACLs.Sync {
 		return drift.Outcome{Condition: drift.Off}
 	}
-	target, err := observe(ctx, p.o.Target)
-	open := errors.Is(err, kerr.SecurityDisabled)
+	target, err := describeACLs(ctx, p.o.Target)
+	authorizerOff := errors.Is(err, kerr.SecurityDisabled)
 	switch {
-	case open && s.Promotes():
-		o := cannot(p.o.Target, err)
-		o.Items = p.unenforced(s)
+	case authorizerOff && s.Promotes():
+		o := unavailableOutcome(p.o.Target, err)
+		o.Items = p.unenforcedItems(s)
 		return o
-	case open:
-		p.noteUnenforced(ctx, s)
-		return cannot(p.o.Target, err)
+	case authorizerOff:
+		p.storeUnenforced(ctx, s)
+		return unavailableOutcome(p.o.Target, err)
 	case err != nil:
-		return cannot(p.o.Target, err)
+		return unavailableOutcome(p.o.Target, err)
 	}
 	if err := p.o.Target.Require(ctx, kmsg.CreateACLs); err != nil {
-		return cannot(p.o.Target, err)
+		return unavailableOutcome(p.o.Target, err)
 	}
 	in := input{link: s.Link.Name, target: target, marks: p.o.Journal.all(), topicOf: topicOf(s)}
 	if s.Order != nil {
@@ -69,76 +69,76 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if s.Promotes() {
 		return p.promote(ctx, s, in)
 	}
-	return p.follow(ctx, s, in)
+	return p.syncFromSource(ctx, s, in)
 }
 
 // Check returns why the ACLs of src cannot be synced to dst. It does not check for ALTER on dst.
 func Check(ctx context.Context, src, dst *kafka.Cluster) error {
 	for _, c := range []*kafka.Cluster{dst, src} {
-		_, err := observe(ctx, c)
+		_, err := describeACLs(ctx, c)
 		if err == nil && c == dst {
 			err = c.Require(ctx, kmsg.CreateACLs, kmsg.DeleteACLs)
 		}
 		if err != nil {
-			return errors.New(cannot(c, err).Why)
+			return errors.New(unavailableOutcome(c, err).Why)
 		}
 	}
 	return nil
 }
 
-// follow makes the target's ACLs follow the source's, and stores where they cannot.
-func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcome {
+// syncFromSource makes the target's ACLs follow the source's, and stores where they cannot.
+func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	found := p.o.Journal.findings()
-	source, err := observe(ctx, p.o.Source)
+	source, err := describeACLs(ctx, p.o.Source)
 	if err != nil {
-		p.noteUnread(ctx, s, err)
-		return cannot(p.o.Source, err)
+		p.storeSourceError(ctx, s, err)
+		return unavailableOutcome(p.o.Source, err)
 	}
-	w, synced, fault := p.world(ctx, s, found.synced)
-	if fault != nil {
+	w, synced, groupsErr := p.loadWorld(ctx, s, found.syncedGroups)
+	if groupsErr != nil {
 		w.WithGroups = false
 		in.keepGroups()
 	}
-	in.none, in.source = len(source) == 0, w.onTarget(source, s.Link.ACLs.Mode)
-	in.now, in.staged = Translate(source, w, s.Link.ACLs.Mode)
+	in.sourceEmpty, in.source = len(source) == 0, w.withTargetNames(source, s.Link.ACLs.Mode)
+	in.immediate, in.staged = Translate(source, w, s.Link.ACLs.Mode)
 	in.keepInherited(w, source)
-	outlived := in.outlived(found.shared, s.Moved)
-	left := in.leaveMoved(s.Moved, found.differs)
-	maps.Copy(left, outlived)
-	maps.DeleteFunc(left, func(_ Binding, r reason) bool { return r.Cause == "" })
+	stillShared := in.stillShared(found.shared, s.Moved)
+	untouched := in.excludeMoved(s.Moved, found.differs)
+	maps.Copy(untouched, stillShared)
+	maps.DeleteFunc(untouched, func(_ Binding, r reason) bool { return r.Cause == "" })
 	in.keepOrphans(slices.Concat(s.Orphans, p.justDeleted(ctx, in)))
 	if partial(s) {
 		in.keepOtherTopics()
 	}
-	taken := in.adopt(p.adoptedMirrors(s))
+	adopted := in.adopt(p.adoptedMirrors(s))
 	pl := in.plan()
-	maps.Copy(pl.notes, taken)
-	for b, r := range left {
+	maps.Copy(pl.newMarks, adopted)
+	for b, r := range untouched {
 		if !b.onOneOf(s.Orphans) && b.owner(s.Moved) != ownership.Target {
 			pl.items[b] = new(r.item(s.Link.Name, b))
 			pl.items[b].Topic = in.topicOf(b)
 		}
 	}
 	if s.DryRun() {
-		return outcome(s, pl, fault)
+		return outcome(s, pl, groupsErr)
 	}
-	if err := p.o.Journal.note(ctx, pl.notes); err != nil {
+	if err := p.o.Journal.storeMarks(ctx, pl.newMarks); err != nil {
 		return outcome(s, pl, err)
 	}
-	done, err := p.carryOut(ctx, pl)
+	done, err := p.apply(ctx, pl)
 	switch {
 	case partial(s):
-	case fault != nil:
-		found.read = &reason{Cause: groupsUnread, Detail: fault.Error()}
+	case groupsErr != nil:
+		found.sourceRead = &reason{Cause: groupsUnread, Detail: groupsErr.Error()}
 	default:
-		found = findings{read: &reason{}, differs: w.leftOut(source, s.Link), synced: synced, shared: in.shared()}
-		maps.Copy(found.differs, w.targetDiffers(in, pl))
-		maps.Copy(found.differs, left)
-		for b := range outlived {
+		found = findings{sourceRead: &reason{}, differs: w.skippedACLs(source, s.Link), syncedGroups: synced, shared: in.shared()}
+		maps.Copy(found.differs, w.targetDifferences(in, pl))
+		maps.Copy(found.differs, untouched)
+		for b := range stillShared {
 			found.shared[b] = true
 		}
 	}
-	return outcome(s, pl, cmp.Or(errors.Join(err, p.o.Journal.store(ctx, done, found)), fault))
+	return outcome(s, pl, cmp.Or(errors.Join(err, p.o.Journal.store(ctx, done, found)), groupsErr))
 }
 
 // partial reports whether the scope holds only some of the link's topics.
@@ -146,7 +146,7 @@ func partial(s drift.Scope) bool { return s.Order != nil && len(s.Order.Topics) 
 
 // keepOtherTopics removes no ACL but those of the topics in the scope: what the others need is not known.
 func (in *input) keepOtherTopics() {
-	wanted := xslices.SetOf(slices.Concat(in.now, in.staged))
+	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
 	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return !wanted[b] && in.topicOf(b) == "" })
 }
 
@@ -158,7 +158,7 @@ func (in *input) keepGroups() {
 // keepOrphans leaves permissions as they are that somebody removed together with their source topic: the copy is kept, and so
 // is who may use it.
 func (in *input) keepOrphans(orphans []string) {
-	wanted := xslices.SetOf(slices.Concat(in.now, in.staged))
+	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
 	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return b.onOneOf(orphans) && !wanted[b] })
 }
 
@@ -166,7 +166,7 @@ func (in *input) keepOrphans(orphans []string) {
 // removes its permissions at the same moment, before anybody has noticed that it is gone. Of a source that does not answer it is
 // all of them: they can wait for the next pass.
 func (p *Part) justDeleted(ctx context.Context, in input) (copies []string) {
-	wanted, of := xslices.SetOf(slices.Concat(in.now, in.staged)), make(map[string]string)
+	wanted, of := xslices.SetOf(slices.Concat(in.immediate, in.staged)), make(map[string]string)
 	for b := range in.marks {
 		if src := in.topicOf(b); src != "" && !wanted[b] {
 			of[src] = b.Name
@@ -190,38 +190,38 @@ func (b Binding) onOneOf(topics []string) bool {
 }
 
 // outcome reports a plan and what became of it.
-func outcome(s drift.Scope, pl plan, fault error) drift.Outcome {
-	o := drift.Outcome{Condition: drift.OK, Items: ofTopics(pl.sorted(), s.Order)}
-	if fault != nil {
-		o.Condition, o.Why, o.Lasting = drift.Partly, fault.Error(), drift.Unsupported(fault)
-		if drift.Denied(fault) {
+func outcome(s drift.Scope, pl plan, err error) drift.Outcome {
+	o := drift.Outcome{Condition: drift.OK, Items: requestedItems(pl.sortedItems(), s.Order)}
+	if err != nil {
+		o.Condition, o.Why, o.Lasting = drift.Partly, err.Error(), drift.Unsupported(err)
+		if drift.Denied(err) {
 			o.Remedy, o.Advice = grants.Advice("Alter", "--cluster").Fields()
 		}
 	}
 	return o
 }
 
-// ofTopics leaves what an order is about. A promotion plans nothing else.
-func ofTopics(items []drift.Item, o *drift.Order) []drift.Item {
+// requestedItems leaves what an order is about. A promotion plans nothing else.
+func requestedItems(items []drift.Item, o *drift.Order) []drift.Item {
 	return xslices.Filter(items, func(i drift.Item) bool { return o == nil || o.Promote || o.Covers(i.Topic) })
 }
 
-// carryOut does what a plan says, and returns the marks of what was done.
-func (p *Part) carryOut(ctx context.Context, pl plan) (map[Binding]mark, error) {
-	denials, rest := split(pl.create)
-	denied, grants := split(pl.remove)
+// apply does what a plan says, and returns the marks of what was done.
+func (p *Part) apply(ctx context.Context, pl plan) (map[Binding]mark, error) {
+	newDenies, newAllows := splitDenies(pl.create)
+	oldDenies, oldAllows := splitDenies(pl.remove)
 	done := make(map[Binding]mark)
 	err := errors.Join(
-		p.create(ctx, pl, denials, done), p.remove(ctx, pl, grants, done),
-		p.create(ctx, pl, rest, done), p.remove(ctx, pl, denied, done))
+		p.create(ctx, pl, newDenies, done), p.remove(ctx, pl, oldAllows, done),
+		p.create(ctx, pl, newAllows, done), p.remove(ctx, pl, oldDenies, done))
 	if len(done) > 0 {
 		p.log.Info("changed ACLs on the target", "count", len(done))
 	}
 	return done, err
 }
 
-// split parts denials from the rest.
-func split(bs []Binding) (denials, rest []Binding) {
+// splitDenies parts denials from the rest.
+func splitDenies(bs []Binding) (denials, rest []Binding) {
 	for _, b := range bs {
 		if b.Deny {
 			denials = append(denials, b)
@@ -233,15 +233,15 @@ func split(bs []Binding) (denials, rest []Binding) {
 }
 
 func (p *Part) create(ctx context.Context, pl plan, bs []Binding, done map[Binding]mark) error {
-	return p.each(pl, bs, create(ctx, p.o.Target, bs), done, func(Binding) mark { return created })
+	return p.recordResults(pl, bs, createACLs(ctx, p.o.Target, bs), done, func(Binding) mark { return created })
 }
 
 func (p *Part) remove(ctx context.Context, pl plan, bs []Binding, done map[Binding]mark) error {
-	return p.each(pl, bs, remove(ctx, p.o.Target, bs), done, pl.removed)
+	return p.recordResults(pl, bs, deleteACLs(ctx, p.o.Target, bs), done, pl.markAfterRemoval)
 }
 
-// each notes what became of permissions, and returns the first error.
-func (p *Part) each(pl plan, bs []Binding, errs []error, done map[Binding]mark, after func(Binding) mark) error {
+// recordResults notes what became of permissions, and returns the first error.
+func (p *Part) recordResults(pl plan, bs []Binding, errs []error, done map[Binding]mark, after func(Binding) mark) error {
 	var first error
 	for n, b := range bs {
 		i := pl.items[b]
@@ -261,8 +261,8 @@ func (p *Part) each(pl plan, bs []Binding, errs []error, done map[Binding]mark, 
 	return first
 }
 
-// cannot says why permissions cannot be looked after.
-func cannot(c *kafka.Cluster, err error) drift.Outcome {
+// unavailableOutcome says why permissions cannot be looked after.
+func unavailableOutcome(c *kafka.Cluster, err error) drift.Outcome {
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return drift.Outcome{Condition: drift.NotApplicable, Why: fmt.Sprintf("cluster %s has no authorizer", c.Name())}
@@ -276,9 +276,9 @@ func cannot(c *kafka.Cluster, err error) drift.Outcome {
 	return drift.Outcome{Condition: drift.Unreachable, Why: fmt.Sprintf("read the ACLs of cluster %s: %v", c.Name(), err)}
 }
 
-// world says what the link copies now, and which groups of the target are copies, by their names on the source. A group
+// loadWorld says what the link copies now, and which groups of the target are copies, by their names on the source. A group
 // that was a copy stays one when it expires on the source, or is excluded for a time.
-func (p *Part) world(ctx context.Context, s drift.Scope, were map[string]bool) (w World, synced map[string]bool, err error) {
+func (p *Part) loadWorld(ctx context.Context, s drift.Scope, syncedBefore map[string]bool) (w World, synced map[string]bool, err error) {
 	if !s.Link.ACLs.Groups || !s.Link.Groups.Sync {
 		w, err = newWorld(s, nil, nil)
 		return w, nil, err
@@ -291,11 +291,11 @@ func (p *Part) world(ctx context.Context, s drift.Scope, were map[string]bool) (
 	}
 	onTarget := func(group string) bool {
 		name, selected := w.Group(group)
-		_, there := slices.BinarySearch(target, name)
-		return there && (selected || were[group])
+		_, exists := slices.BinarySearch(target, name)
+		return exists && (selected || syncedBefore[group])
 	}
 	synced = make(map[string]bool)
-	for _, g := range slices.AppendSeq(slices.Clone(source), maps.Keys(were)) {
+	for _, g := range slices.AppendSeq(slices.Clone(source), maps.Keys(syncedBefore)) {
 		if onTarget(g) {
 			synced[g] = true
 		}

@@ -12,66 +12,66 @@ import (
 
 // input is what a plan is made from.
 type input struct {
-	link        string
-	now, staged []Binding        // what the target is to have, see Translate
-	source      []Binding        // what the source has, under the target's names
-	target      []Binding        // what it has
-	marks       map[Binding]mark // what lockstep has to do with
-	takeover    bool             // make what somebody removed on the target anew
-	confirm     int              // removals that an operator agrees to
-	none        bool             // the source has no permissions at all, which is believed only when an operator says so
-	topicOf     func(Binding) string
+	link              string
+	immediate, staged []Binding        // what the target is to have, see Translate
+	source            []Binding        // what the source has, under the target's names
+	target            []Binding        // what it has
+	marks             map[Binding]mark // what lockstep has to do with
+	takeover          bool             // make what somebody removed on the target anew
+	confirm           int              // removals that an operator agrees to
+	sourceEmpty       bool             // the source has no permissions at all, which is believed only when an operator says so
+	topicOf           func(Binding) string
 }
 
 // plan is what has to be done, and how permissions stand.
 type plan struct {
 	create, remove []Binding
-	notes          map[Binding]mark // to be stored before anything is created
-	later          map[Binding]bool // what is staged
-	broad          broad            // of the target
+	newMarks       map[Binding]mark // to be stored before anything is created
+	isStaged       map[Binding]bool // what is staged
+	broad          broadACLs        // of the target
 	items          map[Binding]*drift.Item
 }
 
-// few removals are done without anybody's word: more than that, and more than one in ten, may be a source that answers
+// maxUnconfirmedRemovals removals are done without anybody's word: more than that, and more than one in ten, may be a source that answers
 // with less than it has.
-const few = 10
+const maxUnconfirmedRemovals = 10
 
 // plan compares. It is pure, and a plan made after all of it was done is empty.
 func (in input) plan() plan {
-	p := plan{notes: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
-	there, wanted := xslices.SetOf(in.target), xslices.SetOf(in.now)
-	for _, b := range in.now {
-		p.wanted(in, b, there[b])
+	p := plan{newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
+	onTarget, wanted := xslices.SetOf(in.target), xslices.SetOf(in.immediate)
+	for _, b := range in.immediate {
+		p.addWanted(in, b, onTarget[b])
 	}
 	for _, b := range in.staged {
 		if !wanted[b] {
-			p.staged(in, b, there[b])
+			p.addStaged(in, b, onTarget[b])
 		}
 	}
 	later := xslices.SetOf(in.staged)
-	p.later = later
+	p.isStaged = later
 	var gone []Binding
 	for b, m := range in.marks {
 		switch {
 		case wanted[b]:
-		case m == staged && !later[b], m == away && !later[b]:
-			p.notes[b] = 0
-		case m == staged, m == away, later[b] && (!there[b] || m == inherited):
-		case there[b]:
+		case m == staged && !later[b], m == removedByOther && !later[b]:
+			p.newMarks[b] = 0
+		case m == staged, m == removedByOther, later[b] && (!onTarget[b] || m == inherited):
+		case onTarget[b]:
 			gone = append(gone, b)
 		default:
-			p.notes[b] = 0
+			p.newMarks[b] = 0
 		}
 	}
-	p.removals(in, gone)
-	order(p.create, true)
-	order(p.remove, false)
+	p.addRemovals(in, gone)
+	sortForWrite(p.create, true)
+	sortForWrite(p.remove, false)
 	return p
 }
 
-func (p *plan) wanted(in input, b Binding, there bool) {
+func (p *plan) addWanted(in input, b Binding, onTarget bool) {
 	m := in.marks[b]
-	if m == inherited && !there {
+	if m == inherited && !onTarget {
 		if _, covered := p.broad.covering(b); covered { // a copy would outlive the revocation of the broader one
 			return
 		}
@@ -79,16 +79,16 @@ func (p *plan) wanted(in input, b Binding, there bool) {
 	i := in.item(b)
 	i.Source, i.Wanted = drift.Text("set"), drift.Text("set")
 	switch {
-	case there:
+	case onTarget:
 		if m == pending {
-			p.notes[b] = created
-		} else if m == staged || m == away {
-			p.notes[b] = 0 // somebody else made it: it is theirs
+			p.newMarks[b] = created
+		} else if m == staged || m == removedByOther {
+			p.newMarks[b] = 0 // somebody else made it: it is theirs
 		}
 		return
-	case (m == created || m == inherited || m == away) && !in.takeover:
-		if m != away {
-			p.notes[b] = away
+	case (m == created || m == inherited || m == removedByOther) && !in.takeover:
+		if m != removedByOther {
+			p.newMarks[b] = removedByOther
 		}
 		i.State = drift.Kept
 		i.Side = drift.Target
@@ -97,30 +97,30 @@ func (p *plan) wanted(in input, b Binding, there bool) {
 	default:
 		i.State, i.Does = drift.Pending, "create it"
 		p.create = append(p.create, b)
-		p.notes[b] = pending
+		p.newMarks[b] = pending
 	}
 	p.items[b] = i
 }
 
-// removed is what is noted of a permission that was removed.
-func (p plan) removed(b Binding) mark {
-	if p.later[b] {
+// markAfterRemoval is what is noted of a permission that was removed.
+func (p plan) markAfterRemoval(b Binding) mark {
+	if p.isStaged[b] {
 		return staged
 	}
 	return 0
 }
 
-// staged plans a permission that waits for the promotion. One that lockstep created before it had to wait is removed.
-func (p *plan) staged(in input, b Binding, there bool) {
-	if there {
+// addStaged plans a permission that waits for the promotion. One that lockstep created before it had to wait is removed.
+func (p *plan) addStaged(in input, b Binding, onTarget bool) {
+	if onTarget {
 		return
 	}
-	if m := in.marks[b]; (m == inherited || m == away) && !in.takeover { // or the promotion would grant what was revoked
-		p.wanted(in, b, there)
+	if m := in.marks[b]; (m == inherited || m == removedByOther) && !in.takeover { // or the promotion would grant what was revoked
+		p.addWanted(in, b, onTarget)
 		return
 	}
 	if in.marks[b] != staged {
-		p.notes[b] = staged
+		p.newMarks[b] = staged
 	}
 	i := in.item(b)
 	i.Source = drift.Text("set")
@@ -129,22 +129,22 @@ func (p *plan) staged(in input, b Binding, there bool) {
 	p.items[b] = i
 }
 
-// removals plans what the source does not have any more, or holds it back.
-func (p *plan) removals(in input, gone []Binding) {
+// addRemovals plans what the source does not have any more, or holds it back.
+func (p *plan) addRemovals(in input, gone []Binding) {
 	lost, narrowed := 0, make(map[Binding]bool)
 	for _, b := range gone {
-		replaces := func(o Binding) bool { return o.replaces(b) }
-		if narrowed[b] = slices.ContainsFunc(in.source, replaces) || slices.ContainsFunc(in.now, replaces); !narrowed[b] {
+		includesIt := func(o Binding) bool { return o.includes(b) }
+		if narrowed[b] = slices.ContainsFunc(in.source, includesIt) || slices.ContainsFunc(in.immediate, includesIt); !narrowed[b] {
 			lost++
 		}
 	}
-	ours := 0
+	owned := 0
 	for _, m := range in.marks {
 		if m == created || m == pending || m == inherited {
-			ours++
+			owned++
 		}
 	}
-	held := (lost > max(few, ours/10) || in.none && lost > 0) && in.confirm < lost
+	held := (lost > max(maxUnconfirmedRemovals, owned/10) || in.sourceEmpty && lost > 0) && in.confirm < lost
 	for _, b := range gone {
 		i := in.item(b)
 		i.Target = drift.Text("set")
@@ -158,7 +158,7 @@ func (p *plan) removals(in input, gone []Binding) {
 			i.State = drift.Held
 			i.Does = ""
 			i.Side = drift.Source
-			i.Why = fmt.Sprintf("the source lost %d of %d ACLs at once", lost, ours)
+			i.Why = fmt.Sprintf("the source lost %d of %d ACLs at once", lost, owned)
 			i.Remedy, i.Advice = model.RemovalAdvice(in.link, string(drift.ACL), lost).Fields()
 		} else {
 			p.remove = append(p.remove, b)
@@ -167,8 +167,8 @@ func (p *plan) removals(in input, gone []Binding) {
 	}
 }
 
-// replaces reports whether a permission covers everything that another one does.
-func (b Binding) replaces(o Binding) bool {
+// includes reports whether a permission covers everything that another one does.
+func (b Binding) includes(o Binding) bool {
 	if b.Type != o.Type || b.entry() != o.entry() {
 		return false
 	}
@@ -182,9 +182,9 @@ func (in input) item(b Binding) *drift.Item {
 	return &drift.Item{Kind: drift.ACL, Topic: in.topicOf(b), Name: b.String()}
 }
 
-// order sorts permissions so that nobody is allowed too much while they are being written: denials first when they are
+// sortForWrite sorts permissions so that nobody is allowed too much while they are being written: denials first when they are
 // created, last when they are removed.
-func order(bs []Binding, deniesFirst bool) {
+func sortForWrite(bs []Binding, deniesFirst bool) {
 	slices.SortFunc(bs, func(a, b Binding) int {
 		if a.Deny != b.Deny {
 			if a.Deny == deniesFirst {
@@ -196,8 +196,8 @@ func order(bs []Binding, deniesFirst bool) {
 	})
 }
 
-// sorted returns the items in order.
-func (p plan) sorted() []drift.Item {
+// sortedItems returns the items in order.
+func (p plan) sortedItems() []drift.Item {
 	var items []drift.Item
 	for _, b := range slices.SortedFunc(maps.Keys(p.items), Binding.compare) {
 		items = append(items, *p.items[b])

@@ -36,7 +36,7 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 			s := scope(l, []string{"a", "ab"}, "b")
 			now, staged := Translate(source, world(t, s, []string{"a"}, []string{"b"}), l.ACLs.Mode)
 			in := func() input {
-				return input{link: "dr", now: now, staged: staged, target: slices.Collect(maps.Keys(target)), marks: marks, confirm: 1000, topicOf: topicOf(s)}
+				return input{link: "dr", immediate: now, staged: staged, target: slices.Collect(maps.Keys(target)), marks: marks, confirm: 1000, topicOf: topicOf(s)}
 			}
 			p := in().plan()
 			crash := rapid.Bool().Draw(t, "crash")
@@ -45,8 +45,8 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 				carryOut(marks, in().plan(), target, false)
 			}
 			again := in().plan()
-			if len(again.create)+len(again.remove)+len(again.notes) > 0 {
-				t.Fatalf("round %d: a second plan: create %v, remove %v, notes %v", round, texts(again.create), texts(again.remove), again.notes)
+			if len(again.create)+len(again.remove)+len(again.newMarks) > 0 {
+				t.Fatalf("round %d: a second plan: create %v, remove %v, notes %v", round, texts(again.create), texts(again.remove), again.newMarks)
 			}
 			for x := range foreign {
 				if !target[x] {
@@ -68,11 +68,11 @@ func carryOut(marks map[Binding]mark, p plan, target map[Binding]bool, crash boo
 		maps.Copy(marks, changes)
 		maps.DeleteFunc(marks, func(_ Binding, m mark) bool { return m == 0 })
 	}
-	note(p.notes)
+	note(p.newMarks)
 	done := map[Binding]mark{}
 	for _, b := range p.remove {
 		delete(target, b)
-		done[b] = p.removed(b)
+		done[b] = p.markAfterRemoval(b)
 	}
 	for i, b := range p.create {
 		if crash && i%2 == 1 {
@@ -114,7 +114,7 @@ func TestPlan_ManyRemovalsWait(t *testing.T) {
 	if p := in.plan(); len(p.remove) != 100 {
 		t.Errorf("%d removals after 100 were agreed to", len(p.remove))
 	}
-	in.confirm, in.now = 0, []Binding{on(topicType, "*", literal, "a", read)} // nothing is lost: one for all
+	in.confirm, in.immediate = 0, []Binding{on(topicType, "*", literal, "a", read)} // nothing is lost: one for all
 	if p := in.plan(); len(p.remove) != 100 || len(p.create) != 1 {
 		t.Errorf("%d removals, %d created: what is replaced is not lost", len(p.remove), len(p.create))
 	}

@@ -21,48 +21,48 @@ import (
 // source that remains afterwards.
 func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	if partial(s) {
-		in.onlyFor(s.Topics)
+		in.restrictTo(s.Topics)
 	}
-	earlier := in.without(s.Orphans)
+	earlier := in.excludePromoted(s.Orphans)
 	in.promote()
 	pl := in.plan()
 	if s.DryRun() {
-		remaining := p.remaining(ctx, s, in, pl)
+		remaining := p.remainingDifferences(ctx, s, in, pl)
 		o := outcome(s, pl, nil)
-		o.Items = slices.Concat(o.Items, remaining, p.stillFollowing(s.Moved))
+		o.Items = slices.Concat(o.Items, remaining, p.stillSyncedItems(s.Moved))
 		return o
 	}
 	if partial(s) { // not noted as created: the link keeps running, and would stage them again
-		done, err := p.carryOut(ctx, pl)
+		done, err := p.apply(ctx, pl)
 		for b := range done {
 			done[b] = promoted
 		}
-		return outcome(s, pl, errors.Join(err, p.o.Journal.note(ctx, done)))
+		return outcome(s, pl, errors.Join(err, p.o.Journal.storeMarks(ctx, done)))
 	}
 	found := p.o.Journal.findings()
 	maps.Copy(found.shared, in.shared())
 	maps.Copy(found.shared, earlier)
-	if err := p.o.Journal.store(ctx, pl.notes, found); err != nil {
+	if err := p.o.Journal.store(ctx, pl.newMarks, found); err != nil {
 		return outcome(s, pl, err)
 	}
-	done, err := p.carryOut(ctx, pl)
-	return outcome(s, pl, errors.Join(err, p.o.Journal.note(ctx, done)))
+	done, err := p.apply(ctx, pl)
+	return outcome(s, pl, errors.Join(err, p.o.Journal.storeMarks(ctx, done)))
 }
 
 // promote has the plan create what is staged, and leave the rest as it is.
 func (in *input) promote() {
 	in.takeover = false
 	for b, m := range in.marks {
-		in.now = append(in.now, b)
+		in.immediate = append(in.immediate, b)
 		if m == staged {
 			in.marks[b] = 0
 		}
 	}
 }
 
-// without leaves out the ACLs on topics that were promoted earlier, since they may have been revoked there. It returns those that
+// excludePromoted leaves out the ACLs on topics that were promoted earlier, since they may have been revoked there. It returns those that
 // the earlier promotion created.
-func (in *input) without(topics []string) map[Binding]bool {
+func (in *input) excludePromoted(topics []string) map[Binding]bool {
 	made := make(map[Binding]bool)
 	for b, m := range in.marks {
 		if b.onOneOf(topics) {
@@ -74,9 +74,9 @@ func (in *input) without(topics []string) map[Binding]bool {
 	return made
 }
 
-// onlyFor limits a promotion to some topics. A staged ACL on many topics is created for these by name, since the others are
+// restrictTo limits a promotion to some topics. A staged ACL on many topics is created for these by name, since the others are
 // still mirrors.
-func (in *input) onlyFor(topics []drift.Topic) {
+func (in *input) restrictTo(topics []drift.Topic) {
 	marks := make(map[Binding]mark)
 	for b, m := range in.marks {
 		if b.Type != kmsg.ACLResourceTypeTopic {
@@ -95,8 +95,8 @@ func (in *input) onlyFor(topics []drift.Topic) {
 	in.marks = marks
 }
 
-// remaining gives the plan's items that a promotion will not fix their effect, and returns items for the stored differences.
-func (p *Part) remaining(ctx context.Context, s drift.Scope, in input, pl plan) []drift.Item {
+// remainingDifferences gives the plan's items that a promotion will not fix their effect, and returns items for the stored differences.
+func (p *Part) remainingDifferences(ctx context.Context, s drift.Scope, in input, pl plan) []drift.Item {
 	found := p.o.Journal.findings()
 	denied := len(pl.create) > 0 && p.mayNotAlter(ctx)
 	for b, i := range pl.items {
@@ -115,9 +115,9 @@ func (p *Part) remaining(ctx context.Context, s drift.Scope, in input, pl plan) 
 		default:
 			continue
 		}
-		i.Effect = lacking(b)
+		i.Effect = effectIfMissing(b)
 	}
-	return append(p.unknown(s, found.read), differences(s, found, xslices.SetOf(in.target))...)
+	return append(p.incompleteItems(s, found.sourceRead), differences(s, found, xslices.SetOf(in.target))...)
 }
 
 // mayNotAlter reports whether the target says that Lockstep's user lacks ALTER on the cluster.
@@ -135,17 +135,17 @@ func (p *Part) mayNotAlter(ctx context.Context) bool {
 	return ops&(1<<kmsg.ACLOperationDescribe) != 0 && ops&(1<<kmsg.ACLOperationAlter) == 0
 }
 
-// unenforced returns the items of a promotion's dry run on a target without an authorizer.
-func (p *Part) unenforced(s drift.Scope) []drift.Item {
+// unenforcedItems returns the items of a promotion's dry run on a target without an authorizer.
+func (p *Part) unenforcedItems(s drift.Scope) []drift.Item {
 	found := p.o.Journal.findings()
-	if !s.DryRun() || found.read != nil && found.read.Cause == sourceOpen {
+	if !s.DryRun() || found.sourceRead != nil && found.sourceRead.Cause == sourceNoAuthorizer {
 		return nil
 	}
-	return append(p.unknown(s, found.read), differences(s, found, nil)...)
+	return append(p.incompleteItems(s, found.sourceRead), differences(s, found, nil)...)
 }
 
-// unknown returns an item if the stored differences are not the whole truth.
-func (p *Part) unknown(s drift.Scope, read *reason) []drift.Item {
+// incompleteItems returns an item if the stored differences are not the whole truth.
+func (p *Part) incompleteItems(s drift.Scope, read *reason) []drift.Item {
 	i := drift.Item{Kind: drift.ACL, State: drift.Unavailable, Side: drift.Source, Effect: "applications may lack ACLs on the target"}
 	i.Remedy, i.Advice = model.CmdSync.With(s.Link.Name, string(drift.ACL)).In("while the source is up: ", "").Fields()
 	switch {
@@ -153,12 +153,12 @@ func (p *Part) unknown(s drift.Scope, read *reason) []drift.Item {
 		i.Why = "no comparison with the source's ACLs is stored"
 	case read.Cause == "":
 		return nil
-	case read.Cause == sourceOpen:
+	case read.Cause == sourceNoAuthorizer:
 		i.State = drift.Excluded
 		i.Side = drift.Target
 		i.Why = "the source has no authorizer, and the target has one"
 		i.Effect, i.Remedy = "applications need ACLs on the target that they did not need on the source", "create their ACLs on the target"
-	case read.Cause == sourceLacks:
+	case read.Cause == sourceUnsupported:
 		i.Why, i.Remedy = "the source's ACLs could not be read: "+read.Detail, "create the applications' ACLs on the target"
 	case read.Cause == groupsUnread:
 		i.Why, i.Effect = "the last pass could not list groups: "+read.Detail, "group ACLs on the target may be out of date"
@@ -175,9 +175,9 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 	sources := invert(w.Topics)
 	for _, b := range sortedBindings(found.differs) {
 		r, topics, topic := found.differs[b], w.Topics, b.Name
-		renamed, _ := w.renamed(b)
+		renamed, _ := w.withTargetName(b)
 		settled := target[renamed] || r.Cause == rejected // the plan has its item
-		if slices.Contains([]cause{revoked, targetsDeny, targetsAllow, movedNeeds, movedDenied, movedRevoked}, r.Cause) {
+		if slices.Contains([]cause{revoked, targetOnlyDeny, targetOnlyAllow, neededByMoved, movedDenied, movedRevoked}, r.Cause) {
 			topics, topic, settled = sources, sources[b.Name], target[b] == (r.Cause == movedDenied || r.Cause == movedRevoked)
 		}
 		if settled || b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, topics) {
@@ -194,7 +194,7 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 
 // item puts a difference into words.
 func (r reason) item(link string, b Binding) drift.Item {
-	i := drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: drift.Excluded, Side: drift.Target, Effect: lacking(b),
+	i := drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: drift.Excluded, Side: drift.Target, Effect: effectIfMissing(b),
 		Remedy: "create it on the target if applications need it"}
 	kind := strings.ToLower(b.Type.String())
 	switch r.Cause {
@@ -222,15 +222,15 @@ func (r reason) item(link string, b Binding) drift.Item {
 		i.Effect = "every client has full access to " + b.subject()
 	case revoked:
 		i.Source, i.Target, i.State, i.Side = nil, i.Source, drift.Held, drift.Source
-		i.Why, i.Effect, i.Remedy = "the source no longer has it, and its removal is held", having(b), r.Detail
+		i.Why, i.Effect, i.Remedy = "the source no longer has it, and its removal is held", effectIfExtra(b), r.Detail
 		i.Advice = new(model.RemovalAdvice(link, string(drift.ACL), int(model.NumberAfter("--confirm", r.Detail))))
-	case targetsDeny:
+	case targetOnlyDeny:
 		i.Source, i.Target, i.State = nil, i.Source, drift.Kept
-		i.Why, i.Effect, i.Remedy = "only the target has it", having(b), "remove it on the target at the failover"
-	case targetsAllow:
+		i.Why, i.Effect, i.Remedy = "only the target has it", effectIfExtra(b), "remove it on the target at the failover"
+	case targetOnlyAllow:
 		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Kept, true, ""
 		i.Why, i.Remedy = "the source no longer has it, but another client created it on the target", "if it was revoked, remove it on the target too"
-	case movedNeeds:
+	case neededByMoved:
 		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Held, true, ""
 		i.Why, i.Remedy = "its removal could take access from an application that has moved", "if no application on the target needs it, remove it there"
 	case movedRevoked:
@@ -249,16 +249,16 @@ func (r reason) item(link string, b Binding) drift.Item {
 	return i
 }
 
-// lacking is the effect of an ACL that the target does not have.
-func lacking(b Binding) string {
+// effectIfMissing is the effect of an ACL that the target does not have.
+func effectIfMissing(b Binding) string {
 	if b.Deny {
 		return fmt.Sprintf("%s is no longer denied %s on %s", b.Principal, b.Operation, b.subject())
 	}
 	return fmt.Sprintf("%s loses %s on %s", b.Principal, b.Operation, b.subject())
 }
 
-// having is the effect of an ACL that only the target has.
-func having(b Binding) string {
+// effectIfExtra is the effect of an ACL that only the target has.
+func effectIfExtra(b Binding) string {
 	if b.Deny {
 		return fmt.Sprintf("%s is denied %s on %s", b.Principal, b.Operation, b.subject())
 	}

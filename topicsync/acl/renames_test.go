@@ -33,7 +33,7 @@ func TestTranslate_Renames(t *testing.T) {
 		if diff := cmp.Diff(texts(c.want), texts(now)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
-		if got := w.leftOut(c.source, c.link); len(got) != c.reported {
+		if got := w.skippedACLs(c.source, c.link); len(got) != c.reported {
 			t.Errorf("%s: reported %v, want %d", name, got, c.reported)
 		}
 	}

@@ -19,17 +19,17 @@ func (p *Part) Restore(ctx context.Context, c *kafka.Cluster, topics map[string]
 	if err != nil || len(missing) == 0 {
 		return 0, err
 	}
-	return len(missing), fenced(c, errors.Join(create(ctx, c, missing)...))
+	return len(missing), explainError(c, errors.Join(createACLs(ctx, c, missing)...))
 }
 
 // ToRestore returns the ACLs that Restore would create.
 func (p *Part) ToRestore(ctx context.Context, c *kafka.Cluster, topics map[string]string) ([]Binding, error) {
-	have, err := observe(ctx, c)
+	have, err := describeACLs(ctx, c)
 	if errors.Is(err, kerr.SecurityDisabled) || kafka.Unsupported(err) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fenced(c, err)
+		return nil, explainError(c, err)
 	}
 	copies := slices.Collect(maps.Keys(topics))
 	var missing []Binding
@@ -48,6 +48,6 @@ func (p *Part) ToRestore(ctx context.Context, c *kafka.Cluster, topics map[strin
 		whole.Operation = kmsg.ACLOperationAll
 		return b.Operation == kmsg.ACLOperationRead && slices.Contains(all, whole)
 	})
-	order(missing, true)
+	sortForWrite(missing, true)
 	return missing, nil
 }

@@ -43,7 +43,7 @@ func TestPart_RestoresPermissionsOfALostTopic(t *testing.T) {
 			}
 		}
 	})
-	has, err := observe(t.Context(), r.o.Source)
+	has, err := describeACLs(t.Context(), r.o.Source)
 	if err != nil {
 		t.Fatal(err)
 	}

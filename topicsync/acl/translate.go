@@ -24,9 +24,9 @@ type World struct {
 	TopicPrefix, GroupPrefix func(string) (string, bool)
 	WithGroups               bool // permissions of groups are carried over
 
-	// named are names that permissions of the source are on, by themselves, whether they are there or not: what is given
+	// literalNames are names that permissions of the source are on, by themselves, whether they are there or not: what is given
 	// or denied for each copy alone is so for them too.
-	named map[kmsg.ACLResourceType]map[string]string
+	literalNames map[kmsg.ACLResourceType]map[string]string
 	// orphans are copies that no longer follow a source topic, by their names on the target. They keep their ACLs.
 	orphans []string
 	// groupExcluded says why a group is not synced.
@@ -43,11 +43,11 @@ type World struct {
 // nobody at all may write to, as a planned failover leaves it on the source: the target would refuse lockstep, and then its new writers.
 func Translate(source []Binding, w World, mode string) (now, staged []Binding) {
 	source = slices.DeleteFunc(slices.Clone(source), isFence)
-	w.named = w.namesOf(source)
-	split := w.split(source)
-	users := w.users(source, split)
+	w.literalNames = w.literalNamesOf(source)
+	split := w.allowsToNarrow(source)
+	users := w.topicPrincipals(source, split)
 	for _, b := range source {
-		renamed := w.rename(b, split)
+		renamed := w.translateOne(b, split)
 		if b.Type == kmsg.ACLResourceTypeTransactionalId && users.has(b.Principal) {
 			renamed = []Binding{b}
 		}
@@ -70,10 +70,10 @@ func (ps principals) has(principal string) bool {
 	return ps[principal] || ps[everyUser] || principal == everyUser && len(ps) > 0
 }
 
-func (w World) users(source []Binding, split map[resource]bool) principals {
+func (w World) topicPrincipals(source []Binding, split map[resource]bool) principals {
 	users := make(principals)
 	for _, b := range source {
-		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny && !users[b.Principal] && len(w.rename(b, split)) > 0 {
+		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny && !users[b.Principal] && len(w.translateOne(b, split)) > 0 {
 			users[b.Principal] = true
 		}
 	}
@@ -103,26 +103,26 @@ func stage(b Binding, mode string) (now, later []Binding) {
 	return nil, []Binding{b}
 }
 
-// names returns what concerns a type of resource; false where the link does not carry its permissions over.
-func (w World) names(t kmsg.ACLResourceType) (names, bool) {
+// mappingFor returns what concerns a type of resource; false where the link does not carry its permissions over.
+func (w World) mappingFor(t kmsg.ACLResourceType) (nameMapping, bool) {
 	switch {
 	case t == kmsg.ACLResourceTypeTopic:
-		return names{copies: w.Topics, named: w.named[t], foreign: w.ForeignTopics, orphans: w.orphans, of: w.Topic, prefix: w.TopicPrefix, contested: w.contested}, true
+		return nameMapping{copies: w.Topics, literalNames: w.literalNames[t], foreign: w.ForeignTopics, orphans: w.orphans, targetName: w.Topic, targetPrefix: w.TopicPrefix, contested: w.contested}, true
 	case t == kmsg.ACLResourceTypeGroup && w.WithGroups:
-		return names{copies: w.Groups, named: w.named[t], foreign: w.ForeignGroups, of: w.Group, prefix: w.GroupPrefix, transient: true}, true
+		return nameMapping{copies: w.Groups, literalNames: w.literalNames[t], foreign: w.ForeignGroups, targetName: w.Group, targetPrefix: w.GroupPrefix, transient: true}, true
 	}
-	return names{}, false
+	return nameMapping{}, false
 }
 
-// namesOf returns the names that permissions are on by themselves, with those of the target.
-func (w World) namesOf(source []Binding) map[kmsg.ACLResourceType]map[string]string {
+// literalNamesOf returns the names that permissions are on by themselves, with those of the target.
+func (w World) literalNamesOf(source []Binding) map[kmsg.ACLResourceType]map[string]string {
 	named := make(map[kmsg.ACLResourceType]map[string]string)
 	for _, b := range source {
-		n, ok := w.names(b.Type)
+		n, ok := w.mappingFor(b.Type)
 		if !ok || b.resource().wide() {
 			continue
 		}
-		for _, t := range n.one(b) {
+		for _, t := range n.translateLiteral(b) {
 			if named[b.Type] == nil {
 				named[b.Type] = make(map[string]string)
 			}
@@ -132,16 +132,16 @@ func (w World) namesOf(source []Binding) map[kmsg.ACLResourceType]map[string]str
 	return named
 }
 
-// split returns the wide resources that the target gets for each copy alone, because of a denial: what is denied for each
+// allowsToNarrow returns the wide resources that the target gets for each copy alone, because of a denial: what is denied for each
 // copy alone must not be allowed as a whole, or a new copy would be allowed until the next pass.
-func (w World) split(source []Binding) map[resource]bool {
+func (w World) allowsToNarrow(source []Binding) map[resource]bool {
 	var narrow []resource
 	for _, b := range source {
-		n, ok := w.names(b.Type)
+		n, ok := w.mappingFor(b.Type)
 		if !ok || !b.Deny || !b.resource().wide() {
 			continue
 		}
-		if _, whole := n.wide(b); !whole {
+		if _, whole := n.translateWide(b); !whole {
 			narrow = append(narrow, b.resource())
 		}
 	}
@@ -155,56 +155,56 @@ func (w World) split(source []Binding) map[resource]bool {
 	return split
 }
 
-// rename returns a permission of the source on a topic or a group as the target is to have it, none where it does not
+// translateOne returns a permission of the source on a topic or a group as the target is to have it, none where it does not
 // concern what the link copies. split are wide resources that are to be given for each copy alone.
-func (w World) rename(b Binding, split map[resource]bool) []Binding {
-	n, ok := w.names(b.Type)
+func (w World) translateOne(b Binding, split map[resource]bool) []Binding {
+	n, ok := w.mappingFor(b.Type)
 	if !ok {
 		return nil
 	}
 	if !b.resource().wide() {
-		return n.one(b)
+		return n.translateLiteral(b)
 	}
-	if wide, ok := n.wide(b); ok && (b.Deny || !split[b.resource()]) {
+	if wide, ok := n.translateWide(b); ok && (b.Deny || !split[b.resource()]) {
 		return []Binding{wide}
 	}
-	return n.each(b)
+	return n.expandToLiterals(b)
 }
 
-// names are those of one type of resource; see World.
-type names struct {
-	copies    map[string]string
-	named     map[string]string
-	foreign   []string
-	of        func(string) (string, bool)
-	prefix    func(string) (string, bool)
-	orphans   []string
-	contested func(string) bool
+// nameMapping are those of one type of resource; see World.
+type nameMapping struct {
+	copies       map[string]string
+	literalNames map[string]string
+	foreign      []string
+	targetName   func(string) (string, bool)
+	targetPrefix func(string) (string, bool)
+	orphans      []string
+	contested    func(string) bool
 	// transient names, those of groups, come and go with their clients: a prefix counts while no name has it.
 	transient bool
 }
 
-// one returns a permission on a single name. A name that stands for something else on the target gets none.
-func (n names) one(b Binding) []Binding {
-	name, ok := n.of(b.Name)
-	if !ok || slices.Contains(n.foreign, name) || n.waits(b, b.Name) {
+// translateLiteral returns a permission on a single name. A name that stands for something else on the target gets none.
+func (n nameMapping) translateLiteral(b Binding) []Binding {
+	name, ok := n.targetName(b.Name)
+	if !ok || slices.Contains(n.foreign, name) || n.waitsForCopy(b, b.Name) {
 		return nil
 	}
 	b.Name = name
 	return []Binding{b}
 }
 
-// waits reports whether an ACL is written for a name only once that has a copy: before, it could allow access to another's.
-func (n names) waits(b Binding, src string) bool {
+// waitsForCopy reports whether an ACL is written for a name only once that has a copy: before, it could allow access to another's.
+func (n nameMapping) waitsForCopy(b Binding, src string) bool {
 	return !b.Deny && n.contested != nil && n.contested(src)
 }
 
-// wide returns a permission on a prefix or on everything with the target's names, if it covers the same there as on the source: no
+// translateWide returns a permission on a prefix or on everything with the target's names, if it covers the same there as on the source: no
 // name that is no copy, and every copy of a name that it covers.
-func (n names) wide(b Binding) (Binding, bool) {
+func (n nameMapping) translateWide(b Binding) (Binding, bool) {
 	t := b
 	if b.Name != wildcard || b.Pattern == kmsg.ACLResourcePatternTypePrefixed {
-		name, ok := n.prefix(b.Name)
+		name, ok := n.targetPrefix(b.Name)
 		if !ok || name == "" {
 			return t, false
 		}
@@ -214,25 +214,25 @@ func (n names) wide(b Binding) (Binding, bool) {
 	if slices.ContainsFunc(n.foreign, to.covers) {
 		return t, false
 	}
-	some := slices.ContainsFunc(n.orphans, to.covers)
+	relevant := slices.ContainsFunc(n.orphans, to.covers)
 	if n.transient {
-		_, some = n.of(from.prefix() + "x") // whether a name with that prefix would be synced
+		_, relevant = n.targetName(from.prefix() + "x") // whether a name with that prefix would be synced
 	}
 	for src, dst := range n.copies {
 		if from.covers(src) != to.covers(dst) {
 			return t, false
 		}
-		some = some || from.covers(src)
+		relevant = relevant || from.covers(src)
 	}
-	return t, some
+	return t, relevant
 }
 
-// each returns a permission for every copy that it covers, and every name that others are on.
-func (n names) each(b Binding) (out []Binding) {
+// expandToLiterals returns a permission for every copy that it covers, and every name that others are on.
+func (n nameMapping) expandToLiterals(b Binding) (out []Binding) {
 	from := b.resource()
-	for _, of := range []map[string]string{n.copies, n.named} {
+	for _, of := range []map[string]string{n.copies, n.literalNames} {
 		for src, dst := range of {
-			if from.covers(src) && !n.waits(b, src) {
+			if from.covers(src) && !n.waitsForCopy(b, src) {
 				one := b
 				one.Name, one.Pattern = dst, kmsg.ACLResourcePatternTypeLiteral
 				out = append(out, one)
@@ -255,7 +255,7 @@ func newWorld(s drift.Scope, source, target []string) (World, error) {
 	}
 	srcTopic, dstTopic := link.TopicTemplates()
 	srcGroup, dstGroup := link.Groups.Templates()
-	w := World{Topics: topics, ForeignTopics: foreign(s), Groups: make(map[string]string), WithGroups: link.ACLs.Groups && link.Groups.Sync,
+	w := World{Topics: topics, ForeignTopics: foreignTopics(s), Groups: make(map[string]string), WithGroups: link.ACLs.Groups && link.Groups.Sync,
 		orphans: s.Orphans, groupExcluded: groups.Excludes,
 		Topic: func(name string) (string, bool) {
 			ok, _ := link.Selects(name)
@@ -266,7 +266,7 @@ func newWorld(s drift.Scope, source, target []string) (World, error) {
 		GroupPrefix: func(p string) (string, bool) { return renamePrefix(srcGroup, dstGroup, "{group}", p) },
 	}
 	if link.RenamesByPattern() {
-		w.followPatterns(link)
+		w.applyRenamePatterns(link)
 	}
 	copies := make(map[string]bool)
 	for _, g := range source {
@@ -280,8 +280,8 @@ func newWorld(s drift.Scope, source, target []string) (World, error) {
 	return w, nil
 }
 
-// followPatterns adapts the world to topics.renames, which can give several topics one name and split up a prefix.
-func (w *World) followPatterns(link config.Link) {
+// applyRenamePatterns adapts the world to topics.renames, which can give several topics one name and split up a prefix.
+func (w *World) applyRenamePatterns(link config.Link) {
 	copies, sources := w.Topics, invert(w.Topics)
 	w.TopicPrefix = link.TargetPrefix
 	w.Topic = func(name string) (string, bool) {
@@ -299,9 +299,9 @@ func (w *World) followPatterns(link config.Link) {
 	}
 }
 
-// foreign returns the topics that a permission on many names must not reach. On a standby lockstep's own and the brokers'
+// foreignTopics returns the topics that a permission on many names must not reach. On a standby lockstep's own and the brokers'
 // are among them; a migration carries everything over as it is.
-func foreign(s drift.Scope) []string {
+func foreignTopics(s drift.Scope) []string {
 	if s.Link.ACLs.Mode == "migrate" {
 		return s.Foreign
 	}

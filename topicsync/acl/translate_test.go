@@ -158,8 +158,8 @@ func TestTranslate_FenceStaysOnTheSource(t *testing.T) {
 	users := on(topicType, "a", literal, "u", write)
 	for _, b := range []Binding{deny(on(topicType, "a", literal, "*", read)), deny(on(topicType, "a", literal, "u", write)), deny(on(topicType, "a", prefixed, "*", write)),
 		deny(on(topicType, "*", literal, "*", write))} {
-		now, _ := Translate([]Binding{users, fence("a"), b}, world(t, scope(link(".*"), []string{"a"}), nil, nil), "dr")
-		if slices.Contains(now, fence("a")) || !slices.Contains(now, b) {
+		now, _ := Translate([]Binding{users, fenceACL("a"), b}, world(t, scope(link(".*"), []string{"a"}), nil, nil), "dr")
+		if slices.Contains(now, fenceACL("a")) || !slices.Contains(now, b) {
 			t.Errorf("with %s the target gets %v", b, texts(now))
 		}
 	}

@@ -21,8 +21,8 @@ const (
 	// readTimeout bounds reading state topics in one pass, writeTimeout storing claims.
 	readTimeout  = 3 * time.Second
 	writeTimeout = 10 * time.Second
-	// patience is how long a link waits for another link's pending claim, and for a state topic of its source.
-	patience = 15 * time.Second
+	// waitTimeout is how long a link waits for another link's pending claim, and for a state topic of its source.
+	waitTimeout = 15 * time.Second
 	// retryEvery is how often a refused topic or a failed check is tried again, checkEvery how often all others are checked.
 	retryEvery = 5 * time.Second
 	checkEvery = 30 * time.Second
@@ -38,21 +38,21 @@ type Claimer struct {
 	log            *slog.Logger
 	source, target peers
 
-	claims  map[string]claim     // of this link, by source topic; nil before the first check
-	changes int                  // of the journal when claims were taken from it
-	waiting map[string]time.Time // since when a topic has waited for its claim
-	unread  bool                 // a state topic of the target could not be read, and is expected to be later
-	logged  []Warning
-	// next is when to check again if nothing changes, nextTarget when that check reads the target's state topics too.
-	next, nextTarget time.Time
+	claims       map[string]claim     // of this link, by source topic; nil before the first check
+	changes      int                  // of the journal when claims were taken from it
+	waitingSince map[string]time.Time // since when a topic has waited for its claim
+	targetUnread bool                 // a state topic of the target could not be read, and is expected to be later
+	logged       []Warning
+	// nextCheck is when to check again if nothing changes, nextTargetRead when that check reads the target's state topics too.
+	nextCheck, nextTargetRead time.Time
 }
 
 // New returns the claimer of the journal's link. It does no I/O. The caller closes it.
 func New(journal *Journal, src, dst *kafka.Cluster, log *slog.Logger) *Claimer {
 	return &Claimer{
-		journal: journal, log: cmp.Or(log, slog.New(slog.DiscardHandler)), waiting: make(map[string]time.Time),
-		source: peers{cluster: src, of: make(map[string]*peer)},
-		target: peers{cluster: dst, except: journal.log.Link(), of: make(map[string]*peer)},
+		journal: journal, log: cmp.Or(log, slog.New(slog.DiscardHandler)), waitingSince: make(map[string]time.Time),
+		source: peers{cluster: src, byLink: make(map[string]*peer)},
+		target: peers{cluster: dst, ownLink: journal.log.Link(), byLink: make(map[string]*peer)},
 	}
 }
 
@@ -61,9 +61,9 @@ func (c *Claimer) Close() {
 	c.source.close()
 	c.target.close()
 	c.claims = nil
-	c.next = time.Time{}
-	c.nextTarget = time.Time{}
-	clear(c.waiting)
+	c.nextCheck = time.Time{}
+	c.nextTargetRead = time.Time{}
+	clear(c.waitingSince)
 }
 
 // Request is what a pass over the topics has found.
@@ -80,41 +80,41 @@ type Request struct {
 // held and nothing changes, most calls send no request.
 func (c *Claimer) Claim(ctx context.Context, r Request) map[string]error {
 	c.load()
-	f := c.facts(r)
-	unused := c.unused(r)
-	open, refused := c.tally(r, f.stops)
-	news := open > 0 || c.target.changed(r.Dst)
-	if !news && len(unused) == 0 && time.Now().Before(c.next) && !c.source.changed(r.Src) {
+	f := c.newInput(r)
+	unused := c.releaseUnused(r)
+	undecided, refused := c.countUndecided(r, f.failovers)
+	mayConflict := undecided > 0 || c.target.changed(r.Dst)
+	if !mayConflict && len(unused) == 0 && time.Now().Before(c.nextCheck) && !c.source.changed(r.Src) {
 		return refused
 	}
-	c.read(ctx, r.Src, r.Dst, news || len(refused) > 0 || c.unread || time.Now().After(c.nextTarget), readTimeout)
-	blocked, err := c.round(ctx, r, f, unused)
+	c.readPeers(ctx, r.Src, r.Dst, mayConflict || len(refused) > 0 || c.targetUnread || time.Now().After(c.nextTargetRead), readTimeout)
+	blocked, err := c.decideAndStore(ctx, r, f, unused)
 	if err == nil && slices.ContainsFunc(r.Topics, func(t Topic) bool { return c.claims[t.Name].State == pending }) {
-		if err = c.readAgain(ctx); err == nil {
+		if err = c.rereadPeers(ctx); err == nil {
 			f.announced = true
-			blocked, err = c.round(ctx, r, f, nil)
+			blocked, err = c.decideAndStore(ctx, r, f, nil)
 		}
 	}
-	if err != nil || len(blocked) > 0 || c.unread {
-		c.next = time.Now().Add(retryEvery)
+	if err != nil || len(blocked) > 0 || c.targetUnread {
+		c.nextCheck = time.Now().Add(retryEvery)
 		return blocked
 	}
 	c.target.close() // a held claim wins against new ones, so there is nothing to follow
-	c.next = time.Now().Add(checkEvery)
+	c.nextCheck = time.Now().Add(checkEvery)
 	return blocked
 }
 
 // Preview returns what Claim would refuse, by source topic, and warn about. It stores nothing, and reads for at most timeout.
 func (c *Claimer) Preview(ctx context.Context, r Request, timeout time.Duration) (map[string]Refusal, []Warning) {
 	c.load()
-	c.read(ctx, r.Src, r.Dst, true, timeout)
-	f := c.surveyed(c.facts(r), 0, 0)
+	c.readPeers(ctx, r.Src, r.Dst, true, timeout)
+	f := c.withPeerClaims(c.newInput(r), 0, 0)
 	refusals, warnings := make(map[string]Refusal), slices.Concat(f.source.warnings, f.target.warnings)
 	for _, t := range r.Topics {
-		next, why := f.judge(t, c.claims[t.Name], false)
+		next, why := f.decide(t, c.claims[t.Name], false)
 		if next.State == released && next.Refusal != nil {
 			refusals[t.Name] = *next.Refusal
-		} else if w, ok := f.ignoredBy(t); ok && why == nil {
+		} else if w, ok := f.secondWriterWarning(t); ok && why == nil {
 			warnings = append(warnings, w)
 		}
 	}
@@ -132,14 +132,14 @@ func (c *Claimer) load() {
 	}
 }
 
-func (c *Claimer) facts(r Request) facts {
-	stops, _ := c.journal.stops()
-	return facts{link: r.Link.Name, reverse: r.Link.ReverseOf != "", stops: stops,
+func (c *Claimer) newInput(r Request) input {
+	failovers, _ := c.journal.failovers()
+	return input{link: r.Link.Name, reverse: r.Link.ReverseOf != "", failovers: failovers,
 		srcID: r.Src.ClusterID, dstID: r.Dst.ClusterID, srcName: c.source.cluster.Name(), dstName: c.target.cluster.Name()}
 }
 
-// unused returns the releases of claims that the link has no use for. The mirror of a deleted source topic stays claimed.
-func (c *Claimer) unused(r Request) map[string]claim {
+// releaseUnused returns the releases of claims that the link has no use for. The mirror of a deleted source topic stays claimed.
+func (c *Claimer) releaseUnused(r Request) map[string]claim {
 	wanted := xslices.Set(r.Topics, func(t Topic) string { return t.Name })
 	out := make(map[string]claim)
 	for topic, was := range c.claims {
@@ -149,44 +149,44 @@ func (c *Claimer) unused(r Request) map[string]claim {
 		case (was.State == held || was.State == released && exists) && r.Selected(topic):
 		default:
 			out[topic] = claim{Mirror: was.Mirror, State: released}
-			delete(c.waiting, topic)
+			delete(c.waitingSince, topic)
 		}
 	}
 	return out
 }
 
-// tally counts the topics that are neither held nor refused, and returns the refused ones.
-func (c *Claimer) tally(r Request, stops int) (open int, refused map[string]error) {
+// countUndecided counts the topics that are neither held nor refused, and returns the refused ones.
+func (c *Claimer) countUndecided(r Request, failovers int) (undecided int, refused map[string]error) {
 	refused = make(map[string]error)
 	for _, t := range r.Topics {
 		switch was := c.claims[t.Name]; {
-		case was.holds(t, stops):
+		case was.holds(t, failovers):
 		case was.Mirror == t.Mirror && was.State == released && was.Refusal != nil:
 			refused[t.Name] = was.Refusal
 		default:
-			open++
+			undecided++
 		}
 	}
-	return open, refused
+	return undecided, refused
 }
 
-func (c claim) holds(t Topic, stops int) bool {
-	return c.State == held && c.Mirror == t.Mirror && c.Stops == stops
+func (c claim) holds(t Topic, failovers int) bool {
+	return c.State == held && c.Mirror == t.Mirror && c.Stops == failovers
 }
 
-// read reads the state topics of the source, and those of the target if asked to.
-func (c *Claimer) read(ctx context.Context, src, dst kafka.Meta, target bool, timeout time.Duration) {
+// readPeers reads the state topics of the source, and those of the target if asked to.
+func (c *Claimer) readPeers(ctx context.Context, src, dst kafka.Meta, withTarget bool, timeout time.Duration) {
 	var reading sync.WaitGroup
-	if target {
-		c.nextTarget = time.Now().Add(targetEvery)
+	if withTarget {
+		c.nextTargetRead = time.Now().Add(targetEvery)
 		reading.Go(func() { c.target.read(ctx, dst, timeout) })
 	}
 	c.source.read(ctx, src, timeout)
 	reading.Wait()
 }
 
-// readAgain lists and reads the state topics after pending claims were stored.
-func (c *Claimer) readAgain(ctx context.Context) error {
+// rereadPeers lists and reads the state topics after pending claims were stored.
+func (c *Claimer) rereadPeers(ctx context.Context) error {
 	var src kafka.Meta
 	var srcErr error
 	var listing sync.WaitGroup
@@ -196,51 +196,51 @@ func (c *Claimer) readAgain(ctx context.Context) error {
 	if err = cmp.Or(err, srcErr); err != nil {
 		return err
 	}
-	c.read(ctx, src, dst, true, readTimeout)
+	c.readPeers(ctx, src, dst, true, readTimeout)
 	return nil
 }
 
-// surveyed adds what was read last. source and target say for how long an unreadable state topic there holds up new claims
+// withPeerClaims adds what was read last. source and target say for how long an unreadable state topic there holds up new claims
 // before it is only a warning.
-func (c *Claimer) surveyed(f facts, source, target time.Duration) facts {
+func (c *Claimer) withPeerClaims(f input, srcTimeout, dstTimeout time.Duration) input {
 	f.now = time.Now()
-	f.source = c.source.survey(source, "a cycle of links would not be detected")
-	f.target = c.target.survey(target, "a second link writing a mirror would not be detected")
+	f.source = c.source.summarize(srcTimeout, "a cycle of links would not be detected")
+	f.target = c.target.summarize(dstTimeout, "a second link writing a mirror would not be detected")
 	if f.reverse {
 		f.source.warnings, f.source.err = nil, nil
 	}
 	return f
 }
 
-// round judges every claim by what was read last, and stores the result together with the given changes. A pending claim is
+// decideAndStore judges every claim by what was read last, and stores the result together with the given changes. A pending claim is
 // stored again before each reading: an earlier write with an unknown outcome may have replaced it.
-func (c *Claimer) round(ctx context.Context, r Request, f facts, changes map[string]claim) (map[string]error, error) {
-	f = c.surveyed(f, patience, math.MaxInt64) // another writer's claim may be in any state topic of the target
+func (c *Claimer) decideAndStore(ctx context.Context, r Request, f input, changes map[string]claim) (map[string]error, error) {
+	f = c.withPeerClaims(f, waitTimeout, math.MaxInt64) // another writer's claim may be in any state topic of the target
 	blocked, write := make(map[string]error), make(map[string]claim, len(changes))
 	maps.Copy(write, changes)
 	warnings := slices.Concat(f.source.warnings, f.target.warnings)
 	for _, t := range r.Topics {
 		was := c.claims[t.Name]
-		since, waits := c.waiting[t.Name]
-		next, why := f.judge(t, was, waits && f.now.Sub(since) > patience)
+		since, waits := c.waitingSince[t.Name]
+		next, why := f.decide(t, was, waits && f.now.Sub(since) > waitTimeout)
 		if !was.Stored || !next.equal(was) || next.State == pending && !f.announced {
 			write[t.Name] = next
 		}
 		if _, refused := errors.AsType[*Refusal](why); why == nil || refused {
-			delete(c.waiting, t.Name)
+			delete(c.waitingSince, t.Name)
 		} else if !waits {
-			c.waiting[t.Name] = f.now
+			c.waitingSince[t.Name] = f.now
 		}
 		if why != nil {
 			blocked[t.Name] = why
-		} else if w, ok := f.ignoredBy(t); ok {
+		} else if w, ok := f.secondWriterWarning(t); ok {
 			warnings = append(warnings, w)
 		}
 	}
-	c.unread = f.target.err != nil
+	c.targetUnread = f.target.err != nil
 	if err := c.store(ctx, write, warnings); err != nil {
 		for _, t := range r.Topics {
-			if blocked[t.Name] == nil && !c.claims[t.Name].holds(t, f.stops) || errors.Is(blocked[t.Name], errAnnouncing) {
+			if blocked[t.Name] == nil && !c.claims[t.Name].holds(t, f.failovers) || errors.Is(blocked[t.Name], errAnnouncing) {
 				blocked[t.Name] = fmt.Errorf("claim target topic %s: %w", t.Mirror, err)
 			}
 		}

@@ -107,15 +107,15 @@ func (j *Journal) all() map[string]claim {
 	return out
 }
 
-// stops counts the failovers of the whole link, and reports whether one is active.
-func (j *Journal) stops() (n int, inForce bool) {
+// failovers counts the failovers of the whole link, and reports whether one is active.
+func (j *Journal) failovers() (n int, active bool) {
 	for _, s := range j.view.Stops() {
 		if len(s.Topics) == 0 {
 			n++
-			inForce = inForce || !s.Lifted
+			active = active || !s.Lifted
 		}
 	}
-	return n, inForce
+	return n, active
 }
 
 // put stores claims, and the warnings if they have changed. It returns when the journal shows them.

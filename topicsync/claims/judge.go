@@ -21,37 +21,37 @@ type Topic struct {
 	Exists       bool // the mirror does
 }
 
-// facts are what a claim is judged by.
-type facts struct {
+// input are what a claim is judged by.
+type input struct {
 	link             string
 	reverse          bool // the link has reverse_of, and may copy back
 	srcID, dstID     string
 	srcName, dstName string
-	stops            int
-	source, target   survey
+	failovers        int
+	source, target   peerClaims
 	now              time.Time
 	// announced says that the pending claims were stored before the state topics were read.
 	announced bool
 }
 
-// judge returns what becomes of a link's claim, and why the link may not write the mirror: a *Refusal, or what it waits for.
+// decide returns what becomes of a link's claim, and why the link may not write the mirror: a *Refusal, or what it waits for.
 // overdue says that it has waited long enough for other pending claims. It is pure.
-func (f facts) judge(t Topic, was claim, overdue bool) (claim, error) {
+func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
 	own := hop{Cluster: f.srcID, Link: f.link, Pending: true, Since: f.now.UnixMilli()}
-	continued := was.State != released && was.Mirror == t.Mirror && was.Stops == f.stops
+	continued := was.State != released && was.Mirror == t.Mirror && was.Stops == f.failovers
 	if continued {
-		own.Pending, own.Since = was.State == pending, was.last().Since
+		own.Pending, own.Since = was.State == pending, was.lastHop().Since
 	}
 	upstream := f.upstream(t, was)
-	origins, cycle := f.cut(append(slices.Clone(upstream), own))
-	next := claim{Mirror: t.Mirror, State: held, Stops: f.stops, Origins: origins}
-	rival, contested := first(f.target.claims[t.Mirror])
+	origins, cycle := f.splitCycle(append(slices.Clone(upstream), own))
+	next := claim{Mirror: t.Mirror, State: held, Stops: f.failovers, Origins: origins}
+	rival, contested := winningClaim(f.target.claims[t.Mirror])
 	if !own.Pending {
 		switch {
-		case contested && rival.State == held && older(rival.last(), own):
-			return refuse(t, f.otherWriter(t, rival))
+		case contested && rival.State == held && older(rival.lastHop(), own):
+			return refuse(t, f.otherWriterRefusal(t, rival))
 		case len(cycle) > 0 && !slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending }):
-			return refuse(t, f.cycle(t, cycle))
+			return refuse(t, f.cycleRefusal(t, cycle))
 		}
 		return next, nil
 	}
@@ -59,11 +59,11 @@ func (f facts) judge(t Topic, was claim, overdue bool) (claim, error) {
 	overdue = overdue || was.State == released && was.Refusal != nil
 	switch {
 	case contested && (rival.State == held || overdue || was.Refusal != nil && rival.link < f.link):
-		return refuse(t, f.otherWriter(t, rival))
+		return refuse(t, f.otherWriterRefusal(t, rival))
 	case len(cycle) > 0 && (overdue || !slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending && older(own, h) })):
-		return refuse(t, f.cycle(t, cycle))
+		return refuse(t, f.cycleRefusal(t, cycle))
 	case len(cycle) > 0:
-		return next, fmt.Errorf("links %s claim a cycle at the same time; the last one withdraws", names(cycle))
+		return next, fmt.Errorf("links %s claim a cycle at the same time; the last one withdraws", linkNames(cycle))
 	case contested && rival.link < f.link:
 		return claim{Mirror: t.Mirror, State: released}, fmt.Errorf("link %s claims target topic %s at the same time", rival.link, t.Mirror)
 	case contested:
@@ -82,8 +82,8 @@ func (f facts) judge(t Topic, was claim, overdue bool) (claim, error) {
 
 // upstream returns the links that a source topic came through. While a state topic of the source cannot be read, those that
 // were stored still count.
-func (f facts) upstream(t Topic, was claim) []hop {
-	if c, ok := first(f.source.claims[t.Name]); ok {
+func (f input) upstream(t Topic, was claim) []hop {
+	if c, ok := winningClaim(f.source.claims[t.Name]); ok {
 		return c.Origins
 	}
 	if (f.source.err != nil || len(f.source.warnings) > 0) && len(was.Origins) > 0 {
@@ -92,26 +92,26 @@ func (f facts) upstream(t Topic, was claim) []hop {
 	return nil
 }
 
-// cut splits a topic's way where it left the link's target. The origins to store start after that hop, so that they do not
+// splitCycle splits a topic's way where it left the link's target. The origins to store start after that hop, so that they do not
 // grow while links pass them round.
-func (f facts) cut(way []hop) (origins, cycle []hop) {
-	for i, h := range slices.Backward(way) {
+func (f input) splitCycle(path []hop) (origins, cycle []hop) {
+	for i, h := range slices.Backward(path) {
 		if h.Cluster != f.dstID {
 			continue
 		}
-		origins = slices.Clone(way[min(i+1, len(way)-1):])
+		origins = slices.Clone(path[min(i+1, len(path)-1):])
 		if f.reverse {
 			return origins, nil
 		}
-		return origins, way[i:]
+		return origins, path[i:]
 	}
-	return way, nil
+	return path, nil
 }
 
-// first returns the claim that counts among several on one mirror: the oldest held one, else that of the first link.
-func first(cs []linkClaim) (best linkClaim, ok bool) {
+// winningClaim returns the claim that counts among several on one mirror: the oldest held one, else that of the first link.
+func winningClaim(cs []linkClaim) (best linkClaim, ok bool) {
 	for _, c := range cs {
-		if !ok || c.State == held && (best.State != held || older(c.last(), best.last())) {
+		if !ok || c.State == held && (best.State != held || older(c.lastHop(), best.lastHop())) {
 			best, ok = c, true
 		}
 	}
@@ -127,7 +127,7 @@ func refuse(t Topic, r *Refusal) (claim, error) {
 	return claim{Mirror: t.Mirror, State: released, Refusal: r}, r
 }
 
-func (f facts) otherWriter(t Topic, rival linkClaim) *Refusal {
+func (f input) otherWriterRefusal(t Topic, rival linkClaim) *Refusal {
 	detail := fmt.Sprintf("link %s already writes target topic %s", rival.link, t.Mirror)
 	if rival.State == pending {
 		detail = fmt.Sprintf("link %s has claimed target topic %s and has not started to write it; it may not be running", rival.link, t.Mirror)
@@ -137,18 +137,18 @@ func (f facts) otherWriter(t Topic, rival linkClaim) *Refusal {
 		f.link, rival.link, f.dstName)}
 }
 
-func (f facts) cycle(t Topic, cycle []hop) *Refusal {
+func (f input) cycleRefusal(t Topic, cycle []hop) *Refusal {
 	detail := fmt.Sprintf("topic %s came from cluster %s (id %s) through link %s; link %s would copy it back there",
-		t.Name, f.dstName, f.dstID, names(cycle[:len(cycle)-1]), f.link)
+		t.Name, f.dstName, f.dstID, linkNames(cycle[:len(cycle)-1]), f.link)
 	if len(cycle) == 1 {
 		detail = fmt.Sprintf("clusters %s and %s share the cluster id %s; separate clusters each need their own (CLUSTER_ID)", f.srcName, f.dstName, f.dstID)
 	}
 	return &Refusal{Reason: model.ReasonCycle, Detail: detail, Remedy: fmt.Sprintf("add %s to topics.exclude of link %s", t.Name, f.link)}
 }
 
-// ignoredBy returns a warning if another link writes a mirror that this link has held for longer.
-func (f facts) ignoredBy(t Topic) (Warning, bool) {
-	rival, ok := first(f.target.claims[t.Mirror])
+// secondWriterWarning returns a warning if another link writes a mirror that this link has held for longer.
+func (f input) secondWriterWarning(t Topic) (Warning, bool) {
+	rival, ok := winningClaim(f.target.claims[t.Mirror])
 	if !ok || rival.State != held {
 		return Warning{}, false
 	}
@@ -158,7 +158,7 @@ func (f facts) ignoredBy(t Topic) (Warning, bool) {
 	}, true
 }
 
-func names(hops []hop) string {
+func linkNames(hops []hop) string {
 	out := xslices.Map(hops, func(h hop) string { return h.Link })
 	return strings.Join(out, ", then ")
 }

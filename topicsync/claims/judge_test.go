@@ -14,13 +14,13 @@ import (
 type simLink struct {
 	name, src, dst string
 	stored         claim
-	seen           facts
+	seen           input
 	step           int
 }
 
 // visible returns the claims in the state topics on a cluster, but for one link's.
-func visible(links []*simLink, cluster string, except *simLink) survey {
-	s := survey{claims: map[string][]linkClaim{}}
+func visible(links []*simLink, cluster string, except *simLink) peerClaims {
+	s := peerClaims{claims: map[string][]linkClaim{}}
 	for _, l := range links {
 		if l != except && l.dst == cluster && (l.stored.State == held || l.stored.State == pending) {
 			s.claims["t"] = append(s.claims["t"], linkClaim{l.name, l.stored})
@@ -32,11 +32,11 @@ func visible(links []*simLink, cluster string, except *simLink) survey {
 // advance does the next of four steps: read, store, read again, store.
 func (l *simLink) advance(links []*simLink, now time.Time) {
 	if l.step%2 == 0 {
-		l.seen = facts{link: l.name, srcID: l.src, dstID: l.dst, announced: l.step%4 == 2,
+		l.seen = input{link: l.name, srcID: l.src, dstID: l.dst, announced: l.step%4 == 2,
 			source: visible(links, l.src, l), target: visible(links, l.dst, l)}
 	} else {
 		l.seen.now = now
-		l.stored, _ = l.seen.judge(Topic{Name: "t", Mirror: "t", Exists: true}, l.stored, false)
+		l.stored, _ = l.seen.decide(Topic{Name: "t", Mirror: "t", Exists: true}, l.stored, false)
 	}
 	l.step++
 }
@@ -107,28 +107,30 @@ func TestJudge_Cases(t *testing.T) {
 	of := func(link, cluster string, s state, since int64) claim {
 		return claim{Stored: true, Mirror: "t", State: s, Origins: []hop{{Cluster: cluster, Link: link, Pending: s == pending, Since: since}}}
 	}
-	only := func(c claim) survey { return survey{claims: map[string][]linkClaim{"t": {{c.last().Link, c}}}} }
-	unreadable := survey{err: errors.New("no leader")}
+	only := func(c claim) peerClaims {
+		return peerClaims{claims: map[string][]linkClaim{"t": {{c.lastHop().Link, c}}}}
+	}
+	unreadable := peerClaims{err: errors.New("no leader")}
 	for name, c := range map[string]struct {
 		was     claim
-		f       facts
+		f       input
 		overdue bool
 		want    state
 		reason  model.Reason
 	}{
-		"held against a later holder":       {was: of("m", "A", held, 5), f: facts{target: only(of("a", "C", held, 9))}, want: held},
-		"held against an earlier holder":    {was: of("m", "A", held, 5), f: facts{target: only(of("z", "C", held, 0))}, want: released, reason: model.ReasonOtherLink},
-		"held, and failed over since":       {was: of("m", "A", held, 5), f: facts{stops: 1, target: only(of("z", "C", held, 9))}, want: released, reason: model.ReasonOtherLink},
-		"held while the target is unread":   {was: of("m", "A", held, 5), f: facts{target: unreadable}, want: held},
-		"pending while the target is":       {was: of("m", "A", pending, 5), f: facts{target: unreadable}, want: pending},
-		"against a claim that stays":        {was: of("m", "A", pending, 5), f: facts{target: only(of("z", "C", pending, 1))}, overdue: true, want: released, reason: model.ReasonOtherLink},
-		"held, and a cycle is complete":     {was: of("m", "A", held, 5), f: facts{source: only(of("z", "B", held, 9))}, want: released, reason: model.ReasonCycle},
-		"reverse_of may copy back":          {was: of("m", "A", pending, now.UnixMilli()), f: facts{reverse: true, source: only(of("z", "B", held, 1))}, want: held},
-		"reverse_of has one writer as well": {f: facts{reverse: true, target: only(of("z", "C", held, 1))}, want: released, reason: model.ReasonOtherLink},
+		"held against a later holder":       {was: of("m", "A", held, 5), f: input{target: only(of("a", "C", held, 9))}, want: held},
+		"held against an earlier holder":    {was: of("m", "A", held, 5), f: input{target: only(of("z", "C", held, 0))}, want: released, reason: model.ReasonOtherLink},
+		"held, and failed over since":       {was: of("m", "A", held, 5), f: input{failovers: 1, target: only(of("z", "C", held, 9))}, want: released, reason: model.ReasonOtherLink},
+		"held while the target is unread":   {was: of("m", "A", held, 5), f: input{target: unreadable}, want: held},
+		"pending while the target is":       {was: of("m", "A", pending, 5), f: input{target: unreadable}, want: pending},
+		"against a claim that stays":        {was: of("m", "A", pending, 5), f: input{target: only(of("z", "C", pending, 1))}, overdue: true, want: released, reason: model.ReasonOtherLink},
+		"held, and a cycle is complete":     {was: of("m", "A", held, 5), f: input{source: only(of("z", "B", held, 9))}, want: released, reason: model.ReasonCycle},
+		"reverse_of may copy back":          {was: of("m", "A", pending, now.UnixMilli()), f: input{reverse: true, source: only(of("z", "B", held, 1))}, want: held},
+		"reverse_of has one writer as well": {f: input{reverse: true, target: only(of("z", "C", held, 1))}, want: released, reason: model.ReasonOtherLink},
 	} {
 		f := c.f
 		f.link, f.srcID, f.dstID, f.now, f.announced = "m", "A", "B", now, true
-		got, why := f.judge(Topic{Name: "t", Mirror: "t", Exists: true}, c.was, c.overdue)
+		got, why := f.decide(Topic{Name: "t", Mirror: "t", Exists: true}, c.was, c.overdue)
 		var reason model.Reason
 		if r, ok := errors.AsType[*Refusal](why); ok {
 			reason = r.Reason

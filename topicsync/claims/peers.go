@@ -24,11 +24,11 @@ const probeEvery = 5 * time.Minute
 // peers reads the state topics of other links on one cluster. It is used by one goroutine at a time.
 type peers struct {
 	cluster *kafka.Cluster
-	except  string // the link whose state topic is left out
+	ownLink string // the link whose state topic is left out
 
-	of     map[string]*peer // by link
-	hidden bool             // the user may not describe the state topics of other links
-	probed time.Time
+	byLink   map[string]*peer // by link
+	hidden   bool             // the user may not describe the state topics of other links
+	probedAt time.Time
 }
 
 // peer is the state topic of another link.
@@ -38,10 +38,10 @@ type peer struct {
 	running context.Context
 	stop    func()
 
-	claims  map[string]claim // as last read
-	changes int              // of the journal at that time
-	err     error            // of the last read
-	failing time.Time        // since when reads fail
+	claims       map[string]claim // as last read
+	changes      int              // of the journal at that time
+	err          error            // of the last read
+	failingSince time.Time        // since when reads fail
 }
 
 // linkClaim is a claim of another link.
@@ -50,18 +50,18 @@ type linkClaim struct {
 	claim
 }
 
-// survey is what the state topics of a cluster say.
-type survey struct {
+// peerClaims is what the state topics of a cluster say.
+type peerClaims struct {
 	claims   map[string][]linkClaim // by mirror, in the order of link names; none is released
 	warnings []Warning
 	err      error // a state topic cannot be read now, and is expected to be later
 }
 
-// links returns the state topics in a cluster's metadata, by link.
-func (ps *peers) links(meta kafka.Meta) map[string]kafka.TopicMeta {
+// stateTopics returns the state topics in a cluster's metadata, by link.
+func (ps *peers) stateTopics(meta kafka.Meta) map[string]kafka.TopicMeta {
 	out := make(map[string]kafka.TopicMeta)
 	for name, t := range meta.Topics {
-		if link, ok := statelog.LinkOf(name); ok && link != ps.except && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+		if link, ok := statelog.LinkOf(name); ok && link != ps.ownLink && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 			out[link] = t
 		}
 	}
@@ -70,8 +70,8 @@ func (ps *peers) links(meta kafka.Meta) map[string]kafka.TopicMeta {
 
 // changed reports, without a request, whether a state topic is new or a followed one has other claims than were read.
 func (ps *peers) changed(meta kafka.Meta) bool {
-	for link, t := range ps.links(meta) {
-		p := ps.of[link]
+	for link, t := range ps.stateTopics(meta) {
+		p := ps.byLink[link]
 		if p == nil || p.id != t.ID || p.journal != nil && p.journal.Changes() != p.changes {
 			return true
 		}
@@ -84,20 +84,20 @@ func (ps *peers) changed(meta kafka.Meta) bool {
 func (ps *peers) read(ctx context.Context, meta kafka.Meta, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	links := ps.links(meta)
-	for link, p := range ps.of {
+	links := ps.stateTopics(meta)
+	for link, p := range ps.byLink {
 		if t, ok := links[link]; !ok || t.ID != p.id {
 			p.close()
-			delete(ps.of, link)
+			delete(ps.byLink, link)
 		}
 	}
 	var reading sync.WaitGroup
 	for link, t := range links {
-		if ps.of[link] == nil {
-			ps.of[link] = &peer{id: t.ID}
+		if ps.byLink[link] == nil {
+			ps.byLink[link] = &peer{id: t.ID}
 		}
-		p := ps.of[link]
-		reading.Go(func() { p.note(p.read(ctx, ps.cluster, link, t)) })
+		p := ps.byLink[link]
+		reading.Go(func() { p.recordReadResult(p.read(ctx, ps.cluster, link, t)) })
 	}
 	ps.probe(ctx)
 	reading.Wait()
@@ -105,12 +105,12 @@ func (ps *peers) read(ctx context.Context, meta kafka.Meta, timeout time.Duratio
 
 // probe finds out whether state topics can be seen at all: metadata leaves out topics that the user may not describe.
 func (ps *peers) probe(ctx context.Context) {
-	if time.Since(ps.probed) < probeEvery {
+	if time.Since(ps.probedAt) < probeEvery {
 		return
 	}
 	name := statelog.Topic("any-other-link")
 	if meta, err := ps.cluster.Metadata(ctx, name); err == nil {
-		ps.hidden, ps.probed = errors.Is(meta.Topics[name].Err, kerr.TopicAuthorizationFailed), time.Now()
+		ps.hidden, ps.probedAt = errors.Is(meta.Topics[name].Err, kerr.TopicAuthorizationFailed), time.Now()
 	}
 }
 
@@ -137,14 +137,14 @@ func (p *peer) read(ctx context.Context, c *kafka.Cluster, link string, t kafka.
 	}
 	p.changes = p.journal.Changes()
 	p.claims = p.journal.all()
-	stops, failedOver := p.journal.stops()
-	maps.DeleteFunc(p.claims, func(_ string, c claim) bool { return failedOver || c.Stored && c.Stops != stops })
+	failovers, failedOver := p.journal.failovers()
+	maps.DeleteFunc(p.claims, func(_ string, c claim) bool { return failedOver || c.Stored && c.Stops != failovers })
 	return nil
 }
 
-func (p *peer) note(err error) {
+func (p *peer) recordReadResult(err error) {
 	if p.err == nil {
-		p.failing = time.Now()
+		p.failingSince = time.Now()
 	}
 	p.err = err
 	if err != nil && p.journal != nil {
@@ -177,23 +177,23 @@ func (p *peer) close() {
 
 // close stops following. What was read is kept.
 func (ps *peers) close() {
-	for _, p := range ps.of {
+	for _, p := range ps.byLink {
 		p.close()
 	}
 }
 
-// survey sums up the last read. A state topic that has failed for patience, or fails for good, is a warning with the given
+// summarize sums up the last read. A state topic that has failed for patience, or fails for good, is a warning with the given
 // consequence; what was read of it earlier still counts.
-func (ps *peers) survey(patience time.Duration, consequence string) survey {
-	s := survey{claims: make(map[string][]linkClaim)}
+func (ps *peers) summarize(timeout time.Duration, consequence string) peerClaims {
+	s := peerClaims{claims: make(map[string][]linkClaim)}
 	if ps.hidden {
 		s.warnings = append(s.warnings, Warning{
 			Detail: fmt.Sprintf("the user may not describe the state topics of other links on cluster %s: %s", ps.cluster.Name(), consequence),
 			Remedy: "none if no other link copies to that cluster; else allow reading their state topics: " + readGrant(grants.Name{Text: "lockstep.", Prefixed: true}),
 		})
 	}
-	for _, link := range slices.Sorted(maps.Keys(ps.of)) {
-		p, topic := ps.of[link], statelog.Topic(link)
+	for _, link := range slices.Sorted(maps.Keys(ps.byLink)) {
+		p, topic := ps.byLink[link], statelog.Topic(link)
 		for _, c := range p.claims {
 			if c.State != released {
 				s.claims[c.Mirror] = append(s.claims[c.Mirror], linkClaim{link, c})
@@ -204,10 +204,10 @@ func (ps *peers) survey(patience time.Duration, consequence string) survey {
 		case p.err == nil:
 		case errors.Is(p.err, kerr.TopicAuthorizationFailed):
 			s.warnings = append(s.warnings, Warning{what + " by this user: " + consequence, "allow it: " + readGrant(grants.Name{Text: topic})})
-		case lasting(p.err):
+		case isPermanent(p.err):
 			s.warnings = append(s.warnings, Warning{fmt.Sprintf("%s (%v): %s", what, p.err, consequence),
 				"run the same release for both links, or delete the topic if no link uses it"})
-		case time.Since(p.failing) >= patience:
+		case time.Since(p.failingSince) >= timeout:
 			s.warnings = append(s.warnings, Warning{what + " at present: " + consequence, "check that all of its partitions have a leader; lockstep retries"})
 		case s.err == nil:
 			s.err = fmt.Errorf("%s yet: %w", what, p.err)
@@ -216,8 +216,8 @@ func (ps *peers) survey(patience time.Duration, consequence string) survey {
 	return s
 }
 
-// lasting reports whether reading again would fail again.
-func lasting(err error) bool {
+// isPermanent reports whether reading again would fail again.
+func isPermanent(err error) bool {
 	_, settings := errors.AsType[*statelog.SettingsError](err)
 	_, newer := errors.AsType[*offsetsync.NewerFormatError](err)
 	return settings || newer || errors.Is(err, offsetsync.ErrMalformed) || errors.Is(err, errNoStateTopic)

@@ -54,15 +54,15 @@ type Warning struct {
 	Remedy string `json:"remedy"`
 }
 
-// last returns the hop of the claiming link.
-func (c claim) last() hop {
+// lastHop returns the hop of the claiming link.
+func (c claim) lastHop() hop {
 	if len(c.Origins) == 0 {
 		return hop{}
 	}
 	return c.Origins[len(c.Origins)-1]
 }
 
-func (c claim) age(now time.Time) time.Duration { return now.Sub(time.UnixMilli(c.last().Since)) }
+func (c claim) age(now time.Time) time.Duration { return now.Sub(time.UnixMilli(c.lastHop().Since)) }
 
 func (c claim) equal(o claim) bool {
 	sameRefusal := c.Refusal == o.Refusal || c.Refusal != nil && o.Refusal != nil && *c.Refusal == *o.Refusal

@@ -17,7 +17,7 @@ type ConsumerRate struct {
 
 // ConsumerRates returns a cluster's consumer quotas, the lowest first.
 func ConsumerRates(ctx context.Context, c *kafka.Cluster) ([]ConsumerRate, error) {
-	quotas, err := observe(ctx, c)
+	quotas, err := describeQuotas(ctx, c)
 	var out []ConsumerRate
 	for l, rate := range quotas {
 		if l.key != "consumer_byte_rate" {
@@ -25,9 +25,9 @@ func ConsumerRates(ctx context.Context, c *kafka.Cluster) ([]ConsumerRate, error
 		}
 		r := ConsumerRate{Entity: l.entity.String(), Rate: rate}
 		for _, part := range l.entity {
-			if part.isOther {
+			if part.isDefault {
 				r.Names = append(r.Names, "<default>")
-			} else if part.has {
+			} else if part.present {
 				r.Names = append(r.Names, part.name)
 			}
 		}

@@ -35,7 +35,7 @@ func (l Limit) limit() (out limit) {
 
 // Read returns all quotas of a cluster, sorted.
 func Read(ctx context.Context, c *kafka.Cluster) ([]Limit, error) {
-	has, err := observe(ctx, c)
+	has, err := describeQuotas(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -50,10 +50,10 @@ func Read(ctx context.Context, c *kafka.Cluster) ([]Limit, error) {
 func (e entity) components() (out []Component) {
 	for i, l := range e {
 		switch {
-		case l.isOther:
-			out = append(out, Component{Type: types[i]})
-		case l.has:
-			out = append(out, Component{Type: types[i], Name: &l.name})
+		case l.isDefault:
+			out = append(out, Component{Type: entityTypes[i]})
+		case l.present:
+			out = append(out, Component{Type: entityTypes[i], Name: &l.name})
 		}
 	}
 	return out
@@ -62,12 +62,12 @@ func (e entity) components() (out []Component) {
 // Write sets and removes quotas as they are, and returns what became of each. It is for operators: no link remembers them.
 func Write(ctx context.Context, c *kafka.Cluster, ls []Limit) []error {
 	ws := xslices.Map(ls, func(l Limit) write { return write{limit: l.limit(), value: l.Value} })
-	return alter(ctx, c, ws)
+	return alterQuotas(ctx, c, ws)
 }
 
 // ReadUsers returns the SCRAM users of a cluster with their mechanisms, sorted. No broker tells more of them.
 func ReadUsers(ctx context.Context, c *kafka.Cluster) (map[string][]string, error) {
-	has, err := observeUsers(ctx, c)
+	has, err := describeUsers(ctx, c)
 	if err != nil {
 		return nil, err
 	}

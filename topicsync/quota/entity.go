@@ -16,18 +16,18 @@ const (
 	typeIP     = "ip"
 )
 
-var types = []string{typeUser, typeClient, typeIP}
+var entityTypes = []string{typeUser, typeClient, typeIP}
 
-// limb is one component of an entity. The zero limb is one that the entity does not have.
-type limb struct {
-	has     bool
-	isOther bool // the default: for every name without a limit of its own
-	name    string
+// entityPart is one component of an entity. The zero limb is one that the entity does not have.
+type entityPart struct {
+	present   bool
+	isDefault bool // the default: for every name without a limit of its own
+	name      string
 }
 
 // entity is whom a quota is for: a user, a client id, a user's client id, an address, or the default of those. It has
 // one limb for each of types.
-type entity [3]limb
+type entity [3]entityPart
 
 // limit is one value of an entity.
 type limit struct {
@@ -43,64 +43,64 @@ func (e entity) String() string {
 	var out []string
 	for i, l := range e {
 		switch {
-		case l.isOther:
-			out = append(out, types[i]+" <default>")
-		case l.has:
-			out = append(out, types[i]+" "+l.name)
+		case l.isDefault:
+			out = append(out, entityTypes[i]+" <default>")
+		case l.present:
+			out = append(out, entityTypes[i]+" "+l.name)
 		}
 	}
 	return strings.Join(out, ", ")
 }
 
 // user returns the user that the entity names, if it names one.
-func (e entity) user() (string, bool) { return e[0].name, e[0].has && !e[0].isOther }
+func (e entity) user() (string, bool) { return e[0].name, e[0].present && !e[0].isDefault }
 
 func (e entity) owner(moved ownership.Applications) ownership.Owner { return moved.Quota(e[0].name) }
 
-// of reports whether the entity is a client id of one of the given clients: theirs are these ids, and these with a dash
+// matchesClient reports whether the entity is a client id of one of the given clients: theirs are these ids, and these with a dash
 // and more behind.
-func (e entity) of(clients []string) bool {
+func (e entity) matchesClient(clients []string) bool {
 	c := e[1]
-	return c.has && !c.isOther && slices.ContainsFunc(clients, func(own string) bool {
+	return c.present && !c.isDefault && slices.ContainsFunc(clients, func(own string) bool {
 		return own != "" && (c.name == own || strings.HasPrefix(c.name, own+"-"))
 	})
 }
 
 // limbKeys of a state record's key tell an absent limb, the default and a name apart.
 const (
-	limbAbsent  = "-"
-	limbDefault = "*"
-	limbName    = "="
+	keyAbsent     = "-"
+	keyDefault    = "*"
+	keyNamePrefix = "="
 )
 
 func (e entity) recordKey() string {
 	parts := []string{kindQuota}
 	for _, l := range e {
 		switch {
-		case !l.has:
-			parts = append(parts, limbAbsent)
-		case l.isOther:
-			parts = append(parts, limbDefault)
+		case !l.present:
+			parts = append(parts, keyAbsent)
+		case l.isDefault:
+			parts = append(parts, keyDefault)
 		default:
-			parts = append(parts, limbName+l.name)
+			parts = append(parts, keyNamePrefix+l.name)
 		}
 	}
 	return statelog.Key(parts...)
 }
 
-func entityOf(key string) (e entity, ok bool) {
+func parseRecordKey(key string) (e entity, ok bool) {
 	parts, ok := statelog.SplitKey(key)
 	if !ok || len(parts) != len(e)+1 {
 		return e, false
 	}
 	for i, p := range parts[1:] {
-		name, named := strings.CutPrefix(p, limbName)
+		name, named := strings.CutPrefix(p, keyNamePrefix)
 		switch {
 		case named:
-			e[i] = limb{has: true, name: name}
-		case p == limbDefault:
-			e[i] = limb{has: true, isOther: true}
-		case p != limbAbsent:
+			e[i] = entityPart{present: true, name: name}
+		case p == keyDefault:
+			e[i] = entityPart{present: true, isDefault: true}
+		case p != keyAbsent:
 			return e, false
 		}
 	}

@@ -15,9 +15,9 @@ import (
 
 const (
 	producerRate = "producer_byte_rate"
-	// trickle is the rate that writers are left, in bytes a second: a broker takes one request of each connection and then
+	// fenceRate is the rate that writers are left, in bytes a second: a broker takes one request of each connection and then
 	// does not listen to it for hours.
-	trickle = 1
+	fenceRate = 1
 )
 
 // Slowed is a limit that Slow has changed, and what it was.
@@ -31,7 +31,7 @@ func (s Slowed) limit() limit {
 	var e entity
 	for i, name := range []*string{s.User, s.Client} {
 		if name != nil {
-			e[i] = limb{has: true, isOther: *name == "", name: *name}
+			e[i] = entityPart{present: true, isDefault: *name == "", name: *name}
 		}
 	}
 	return limit{e, producerRate}
@@ -43,23 +43,23 @@ func Slowing(ctx context.Context, c *kafka.Cluster) ([]Slowed, error) {
 	if err := c.Require(ctx, kmsg.DescribeClientQuotas, kmsg.AlterClientQuotas); err != nil {
 		return nil, fmt.Errorf("throttle producers: %w; stop them yourself, and leave out --fence", err)
 	}
-	have, err := observe(ctx, c)
+	have, err := describeQuotas(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	out := defaults()
+	out := defaultProducerQuotas()
 	for i := range out {
 		if was, ok := have[out[i].limit()]; ok {
 			out[i].Was = &was
 		}
 	}
 	for l, was := range have {
-		if l.key != producerRate || l.entity[2].has || l == out[0].limit() || l == out[1].limit() {
+		if l.key != producerRate || l.entity[2].present || l == out[0].limit() || l == out[1].limit() {
 			continue
 		}
 		s := Slowed{Was: &was}
 		for i, to := range []**string{&s.User, &s.Client} {
-			if part := l.entity[i]; part.has {
+			if part := l.entity[i]; part.present {
 				*to = &part.name
 			}
 		}
@@ -68,26 +68,26 @@ func Slowing(ctx context.Context, c *kafka.Cluster) ([]Slowed, error) {
 	return out, nil
 }
 
-// isSlowed reports whether Slow is in force: it leaves both defaults at a trickle, which nobody else would.
-func isSlowed(have map[limit]float64) bool {
-	for _, l := range defaults() {
-		if have[l.limit()] != trickle {
+// isFenced reports whether Slow is in force: it leaves both defaults at a trickle, which nobody else would.
+func isFenced(have map[limit]float64) bool {
+	for _, l := range defaultProducerQuotas() {
+		if have[l.limit()] != fenceRate {
 			return false
 		}
 	}
 	return true
 }
 
-// defaults are the limits of whoever has none of his own.
-func defaults() []Slowed {
+// defaultProducerQuotas are the limits of whoever has none of his own.
+func defaultProducerQuotas() []Slowed {
 	none := ""
 	return []Slowed{{User: &none}, {Client: &none}}
 }
 
 // Slow leaves writers a trickle.
 func Slow(ctx context.Context, c *kafka.Cluster, limits []Slowed) error {
-	rate := float64(trickle)
-	return change(ctx, c, limits, func(Slowed) *float64 { return &rate })
+	rate := float64(fenceRate)
+	return setProducerRates(ctx, c, limits, func(Slowed) *float64 { return &rate })
 }
 
 // Original reduces the changes of several fences, the oldest first, to one for each quota: the last value that no fence had set.
@@ -96,7 +96,7 @@ func Original(changes []Slowed) (out []Slowed) {
 	for _, s := range changes {
 		if i, seen := index[s.limit()]; !seen {
 			index[s.limit()], out = len(out), append(out, s)
-		} else if s.Was == nil || *s.Was != trickle {
+		} else if s.Was == nil || *s.Was != fenceRate {
 			out[i] = s
 		}
 	}
@@ -105,20 +105,20 @@ func Original(changes []Slowed) (out []Slowed) {
 
 // Unslow restores the quotas that Slow changed. One that an operator has given another value since stays.
 func Unslow(ctx context.Context, c *kafka.Cluster, limits []Slowed) error {
-	have, err := observe(ctx, c)
+	have, err := describeQuotas(ctx, c)
 	if err != nil {
 		return err
 	}
 	limits = slices.DeleteFunc(slices.Clone(limits), func(s Slowed) bool {
 		now, set := have[s.limit()]
-		return set && now != trickle && !same(&now, s.Was) // a broker may not show Slow's change yet
+		return set && now != fenceRate && !same(&now, s.Was) // a broker may not show Slow's change yet
 	})
-	return change(ctx, c, limits, func(s Slowed) *float64 { return s.Was })
+	return setProducerRates(ctx, c, limits, func(s Slowed) *float64 { return s.Was })
 }
 
-func change(ctx context.Context, c *kafka.Cluster, limits []Slowed, to func(Slowed) *float64) error {
+func setProducerRates(ctx context.Context, c *kafka.Cluster, limits []Slowed, to func(Slowed) *float64) error {
 	ws := xslices.Map(limits, func(s Slowed) write { return write{limit: s.limit(), value: to(s)} })
-	err := errors.Join(alter(ctx, c, ws)...)
+	err := errors.Join(alterQuotas(ctx, c, ws)...)
 	if drift.Denied(err) {
 		return fmt.Errorf("change quotas on cluster %s: %w; %s, or name another user with failover.fence_as", c.Name(), err, drift.Grant("AlterConfigs", "--cluster"))
 	}

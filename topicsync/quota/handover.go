@@ -13,27 +13,27 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal, slow
 	if !h.Forth.Quotas.Sync && !h.Back.Quotas.Sync {
 		return nil, nil
 	}
-	old, oldErr := observe(ctx, p.o.Source)
-	live, liveErr := observe(ctx, p.o.Target)
+	onOldSource, oldErr := describeQuotas(ctx, p.o.Source)
+	onNewSource, liveErr := describeQuotas(ctx, p.o.Target)
 	if err := errors.Join(oldErr, liveErr); err != nil {
 		return nil, err
 	}
 	for _, s := range slowed {
-		if l := s.limit(); old[l] == trickle {
-			if delete(old, l); s.Was != nil {
-				old[l] = *s.Was
+		if l := s.limit(); onOldSource[l] == fenceRate {
+			if delete(onOldSource, l); s.Was != nil {
+				onOldSource[l] = *s.Was
 			}
 		}
 	}
-	in := input{link: h.Back.Name, source: live, target: old, own: p.o.Own, confirm: len(old), bases: make(map[limit]base)}
+	in := input{link: h.Back.Name, source: onNewSource, target: onOldSource, ownClients: p.o.Own, confirm: len(onOldSource), written: make(map[limit]lastWrite)}
 	if to != nil {
-		in.bases = to.all()
+		in.written = to.all()
 	}
-	var notes map[limit]*base
+	var updates map[limit]*lastWrite
 	if h.Forth.Quotas.Sync && !h.Replaced {
-		notes = in.inherit(p.o.Journal.all())
+		updates = in.inherit(p.o.Journal.all())
 	}
-	items := in.plan().sorted()
+	items := in.plan().sortedItems()
 	for n, i := range items {
 		if i.State == drift.Pending && !h.Back.Quotas.Sync {
 			items[n].State = drift.Excluded
@@ -42,27 +42,27 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal, slow
 	if h.DryRun {
 		return items, nil
 	}
-	return items, to.note(ctx, notes)
+	return items, to.store(ctx, updates)
 }
 
 // inherit replaces the bases by the values that both clusters had last, and returns the changes to store.
-func (in input) inherit(synced map[limit]base) map[limit]*base {
-	notes := make(map[limit]*base)
+func (in input) inherit(synced map[limit]lastWrite) map[limit]*lastWrite {
+	updates := make(map[limit]*lastWrite)
 	for _, l := range in.limits() {
 		switch old, was := value(in.target, l), synced[l]; {
-		case l.entity.of(in.own):
+		case l.entity.matchesClient(in.ownClients):
 		case old != nil && same(old, value(in.source, l)):
-			notes[l] = &base{Value: old, Found: in.bases[l].Found}
+			updates[l] = &lastWrite{Value: old, Found: in.written[l].Found}
 		case was.Value != nil && !was.Pending:
-			notes[l] = &base{Value: was.Value, Found: in.bases[l].Found}
+			updates[l] = &lastWrite{Value: was.Value, Found: in.written[l].Found}
 		case old == nil:
-			notes[l] = nil
+			updates[l] = nil
 		}
 	}
-	for l, b := range notes {
-		if delete(in.bases, l); b != nil {
-			in.bases[l] = *b
+	for l, b := range updates {
+		if delete(in.written, l); b != nil {
+			in.written[l] = *b
 		}
 	}
-	return notes
+	return updates
 }

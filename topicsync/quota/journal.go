@@ -15,13 +15,13 @@ const recordVersion = 1
 
 // record is what the state topic holds of one entity.
 type record struct {
-	V       int             `json:"v"`
-	Written map[string]base `json:"written"` // by key
+	V       int                  `json:"v"`
+	Written map[string]lastWrite `json:"written"` // by key
 }
 
-// base is a limit that lockstep wrote. While a write is under way Was is what stood there before: whether the write took
+// lastWrite is a limit that lockstep wrote. While a write is under way Was is what stood there before: whether the write took
 // effect is not known after a crash.
-type base struct {
+type lastWrite struct {
 	Value   *float64 `json:"value"` // nil: it is being removed
 	Was     *float64 `json:"was,omitempty"`
 	Pending bool     `json:"pending,omitempty"`
@@ -31,9 +31,9 @@ type base struct {
 	Held bool `json:"held,omitempty"`
 }
 
-// is reports whether what the target has is what lockstep left there.
-func (b base) is(theirs *float64) bool {
-	return same(b.Value, theirs) || b.Pending && same(b.Was, theirs)
+// matches reports whether what the target has is what lockstep left there.
+func (b lastWrite) matches(current *float64) bool {
+	return same(b.Value, current) || b.Pending && same(b.Was, current)
 }
 
 func same(a, b *float64) bool { return a == b || a != nil && b != nil && *a == *b }
@@ -49,12 +49,12 @@ func NewJournal(view drift.StateReader, log *statelog.Log) *Journal { return new
 
 func newJournal(view drift.StateReader, log drift.StateWriter) *Journal {
 	return &Journal{drift.NewJournal[entity, record](view, log, drift.Format[entity]{Kind: kindQuota, Shape: "USER/CLIENT/IP", Version: recordVersion,
-		Key: func(e entity) (string, int32) { return e.recordKey(), statelog.PartitionOf(e.recordKey(), 0) }, Parse: entityOf})}
+		Key: func(e entity) (string, int32) { return e.recordKey(), statelog.PartitionOf(e.recordKey(), 0) }, Parse: parseRecordKey})}
 }
 
 // all returns every limit that lockstep wrote.
-func (j *Journal) all() map[limit]base {
-	out := make(map[limit]base)
+func (j *Journal) all() map[limit]lastWrite {
+	out := make(map[limit]lastWrite)
 	for e, r := range j.records.All() {
 		for key, b := range r.Written {
 			out[limit{e, key}] = b
@@ -63,14 +63,14 @@ func (j *Journal) all() map[limit]base {
 	return out
 }
 
-// note makes changes durable and then shows them; a nil base is forgotten. Nothing that builds upon them may be written
+// store makes changes durable and then shows them; a nil base is forgotten. Nothing that builds upon them may be written
 // before.
-func (j *Journal) note(ctx context.Context, changes map[limit]*base) error {
+func (j *Journal) store(ctx context.Context, changes map[limit]*lastWrite) error {
 	after := make(map[entity]*record)
 	for l, b := range changes {
 		if after[l.entity] == nil {
 			was, _ := j.records.Get(l.entity)
-			after[l.entity] = &record{V: recordVersion, Written: make(map[string]base)}
+			after[l.entity] = &record{V: recordVersion, Written: make(map[string]lastWrite)}
 			maps.Copy(after[l.entity].Written, was.Written)
 		}
 		if b == nil {

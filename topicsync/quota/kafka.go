@@ -12,8 +12,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// observe returns all quotas of a cluster. Entities of types that this lockstep does not know are left out.
-func observe(ctx context.Context, c *kafka.Cluster) (map[limit]float64, error) {
+// describeQuotas returns all quotas of a cluster. Entities of types that this lockstep does not know are left out.
+func describeQuotas(ctx context.Context, c *kafka.Cluster) (map[limit]float64, error) {
 	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, c.Admin())
 	if err == nil {
 		err = drift.BrokerError(resp.ErrorCode, resp.ErrorMessage)
@@ -40,33 +40,33 @@ func observe(ctx context.Context, c *kafka.Cluster) (map[limit]float64, error) {
 
 // add gives an entity a component; a nil name is the default. It reports false for a type that is not known.
 func (e *entity) add(kind string, name *string) bool {
-	i := slices.Index(types, kind)
+	i := slices.Index(entityTypes, kind)
 	if i < 0 {
 		return false
 	}
-	e[i] = limb{has: true, isOther: name == nil}
+	e[i] = entityPart{present: true, isDefault: name == nil}
 	if name != nil {
 		e[i].name = *name
 	}
 	return true
 }
 
-// chunk is how many entities one request changes.
-const chunk = 500
+// entitiesPerRequest is how many entities one request changes.
+const entitiesPerRequest = 500
 
 // errOmitted says that an answer does not tell what became of a change.
 var errOmitted = errors.New("the quota is missing from the broker's response")
 
-// alter carries out changes of the target, and returns what became of each. Changes of one entity stand or fall together
+// alterQuotas carries out changes of the target, and returns what became of each. Changes of one entity stand or fall together
 // in Kafka: those of a refused one are tried one by one.
-func alter(ctx context.Context, c *kafka.Cluster, ws []write) []error {
+func alterQuotas(ctx context.Context, c *kafka.Cluster, ws []write) []error {
 	errs := make([]error, len(ws))
 	var alone []int
-	for group := range slices.Chunk(byEntity(ws), chunk) {
+	for group := range slices.Chunk(byEntity(ws), entitiesPerRequest) {
 		for n, err := range alterGroup(ctx, c, ws, group) {
 			for _, i := range group[n] {
 				errs[i] = err
-				if refused(err) && len(group[n]) > 1 {
+				if isRejection(err) && len(group[n]) > 1 {
 					alone = append(alone, i)
 				}
 			}
@@ -78,8 +78,8 @@ func alter(ctx context.Context, c *kafka.Cluster, ws []write) []error {
 	return errs
 }
 
-// refused reports whether a broker did not like a change itself.
-func refused(err error) bool {
+// isRejection reports whether a broker did not like a change itself.
+func isRejection(err error) bool {
 	return kafka.Rejects(err) || kafka.Unsupported(err)
 }
 
@@ -124,12 +124,12 @@ func alterGroup(ctx context.Context, c *kafka.Cluster, ws []write, groups [][]in
 func entryOf(ws []write, group []int) kmsg.AlterClientQuotasRequestEntry {
 	out := kmsg.NewAlterClientQuotasRequestEntry()
 	for i, l := range ws[group[0]].entity {
-		if !l.has {
+		if !l.present {
 			continue
 		}
 		part := kmsg.NewAlterClientQuotasRequestEntryEntity()
-		part.Type = types[i]
-		if !l.isOther {
+		part.Type = entityTypes[i]
+		if !l.isDefault {
 			part.Name = &l.name
 		}
 		out.Entity = append(out.Entity, part)

@@ -28,37 +28,37 @@ type Options struct {
 
 // Part keeps client quotas. It implements drift.Part.
 type Part struct {
-	o       Options
-	log     *slog.Logger
-	refused map[limit]refusal
+	o          Options
+	log        *slog.Logger
+	rejections map[limit]rejection
 }
 
-// refusal is what the target did not take.
-type refusal struct {
+// rejection is what the target did not take.
+type rejection struct {
 	value string
 	err   error
 	at    time.Time
 }
 
 const (
-	// refusedFor is how long a limit that the target refused is not asked for again: its brokers may be other ones by then.
-	refusedFor = time.Hour
-	// deniedFor is the same where a permission was missing.
-	deniedFor = 5 * time.Minute
+	// rejectedBackoff is how long a limit that the target refused is not asked for again: its brokers may be other ones by then.
+	rejectedBackoff = time.Hour
+	// deniedBackoff is the same where a permission was missing.
+	deniedBackoff = 5 * time.Minute
 )
 
-// holds reports whether a write is not to be tried again yet.
-func (r refusal) holds(w write, now time.Time) bool {
-	age := refusedFor
+// blocksRetry reports whether a write is not to be tried again yet.
+func (r rejection) blocksRetry(w write, now time.Time) bool {
+	age := rejectedBackoff
 	if drift.Denied(r.err) {
-		age = deniedFor
+		age = deniedBackoff
 	}
-	return r.err != nil && r.value == describe(w.value) && now.Sub(r.at) < age
+	return r.err != nil && r.value == formatValue(w.value) && now.Sub(r.at) < age
 }
 
 // New returns a Part. It does no I/O.
 func New(o Options) *Part {
-	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), refused: make(map[limit]refusal)}
+	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), rejections: make(map[limit]rejection)}
 }
 
 // Kind implements drift.Part.
@@ -70,37 +70,37 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		return drift.Outcome{Condition: drift.Off}
 	}
 	if s.Order != nil && !s.Order.Covers("") {
-		return drift.Outcome{Condition: drift.Off, Items: p.stillFollowing(s)}
+		return drift.Outcome{Condition: drift.Off, Items: p.stillSyncedItems(s)}
 	}
-	in := input{link: s.Link.Name, bases: p.o.Journal.all(), own: p.o.Own, full: s.Full, moved: s.Moved,
+	in := input{link: s.Link.Name, written: p.o.Journal.all(), ownClients: p.o.Own, full: s.Full, moved: s.Moved,
 		adopted: p.o.Adoptions != nil && slices.ContainsFunc(s.Topics, p.o.Adoptions.Adopted)}
 	if s.Order != nil {
 		in.takeover, in.confirm = s.Order.Takeover, s.Order.Confirm
 	}
 	var err error
-	in.target, err = observe(ctx, p.o.Target)
+	in.target, err = describeQuotas(ctx, p.o.Target)
 	if err == nil {
 		err = p.o.Target.Require(ctx, kmsg.AlterClientQuotas)
 	}
 	if err != nil {
-		return cannot(p.o.Target, "client quotas", "DescribeConfigs", err)
+		return unavailableOutcome(p.o.Target, "client quotas", "DescribeConfigs", err)
 	}
 	if s.Promotes() {
-		in.source = written(in.bases) // without the source: what was under way is finished
+		in.source = writtenValues(in.written) // without the source: what was under way is finished
 	} else {
-		in.source, err = observe(ctx, p.o.Source)
+		in.source, err = describeQuotas(ctx, p.o.Source)
 		if err != nil {
-			return cannot(p.o.Source, "client quotas", "DescribeConfigs", err)
+			return unavailableOutcome(p.o.Source, "client quotas", "DescribeConfigs", err)
 		}
-		if isSlowed(in.source) {
-			in.source = written(in.bases) // the target's writers are to be as fast as they were
+		if isFenced(in.source) {
+			in.source = writtenValues(in.written) // the target's writers are to be as fast as they were
 		}
 	}
-	return p.finish(ctx, s, in.plan())
+	return p.applyAndReport(ctx, s, in.plan())
 }
 
-// stillFollowing returns, for the plan of a wave, the quotas of its applications.
-func (p *Part) stillFollowing(s drift.Scope) (items []drift.Item) {
+// stillSyncedItems returns, for the plan of a wave, the quotas of its applications.
+func (p *Part) stillSyncedItems(s drift.Scope) (items []drift.Item) {
 	if !s.Promotes() || !s.DryRun() {
 		return nil
 	}
@@ -112,10 +112,10 @@ func (p *Part) stillFollowing(s drift.Scope) (items []drift.Item) {
 	return items
 }
 
-// written returns the limits that lockstep wrote.
-func written(bases map[limit]base) map[limit]float64 {
+// writtenValues returns the limits that lockstep wrote.
+func writtenValues(writes map[limit]lastWrite) map[limit]float64 {
 	out := make(map[limit]float64)
-	for l, b := range bases {
+	for l, b := range writes {
 		if b.Value != nil {
 			out[l] = *b.Value
 		}
@@ -123,9 +123,9 @@ func written(bases map[limit]base) map[limit]float64 {
 	return out
 }
 
-// finish carries a plan out and says how things stand.
-func (p *Part) finish(ctx context.Context, s drift.Scope, pl plan) drift.Outcome {
-	p.leaveRefused(s, &pl)
+// applyAndReport carries a plan out and says how things stand.
+func (p *Part) applyAndReport(ctx context.Context, s drift.Scope, pl plan) drift.Outcome {
+	p.skipRecentlyRejected(s, &pl)
 	o := drift.Outcome{Condition: drift.OK}
 	for _, i := range pl.items {
 		if i.State == drift.Unavailable {
@@ -136,27 +136,27 @@ func (p *Part) finish(ctx context.Context, s drift.Scope, pl plan) drift.Outcome
 		}
 	}
 	if !s.DryRun() {
-		if err := p.carryOut(ctx, s, pl); err != nil {
+		if err := p.apply(ctx, s, pl); err != nil {
 			o.Condition, o.Why = drift.Partly, err.Error()
 			if drift.Denied(err) {
 				o.Remedy, o.Advice = grants.Advice("AlterConfigs", "--cluster").Fields()
 			}
 		}
 	}
-	o.Items = pl.sorted()
+	o.Items = pl.sortedItems()
 	return o
 }
 
-// leaveRefused takes writes out of a plan that the target refused not long ago, unless an operator orders the pass.
-func (p *Part) leaveRefused(s drift.Scope, pl *plan) {
+// skipRecentlyRejected takes writes out of a plan that the target refused not long ago, unless an operator orders the pass.
+func (p *Part) skipRecentlyRejected(s drift.Scope, pl *plan) {
 	if s.Order != nil {
 		return
 	}
 	var ws []write
 	for _, w := range pl.writes {
-		if r := p.refused[w.limit]; r.holds(w, s.Now) {
-			pl.refuse(w, r.err)
-			delete(pl.notes, w.limit)
+		if r := p.rejections[w.limit]; r.blocksRetry(w, s.Now) {
+			pl.markRejected(w, r.err)
+			delete(pl.updates, w.limit)
 			continue
 		}
 		ws = append(ws, w)
@@ -164,15 +164,15 @@ func (p *Part) leaveRefused(s drift.Scope, pl *plan) {
 	pl.writes = ws
 }
 
-func describe(v *float64) string {
+func formatValue(v *float64) string {
 	if v == nil {
 		return ""
 	}
 	return *text(v)
 }
 
-// refuse says that the target does not take a write.
-func (p plan) refuse(w write, err error) {
+// markRejected says that the target does not take a write.
+func (p plan) markRejected(w write, err error) {
 	i := p.items[w.limit]
 	i.State = drift.Refused
 	i.Err = err
@@ -185,43 +185,43 @@ func (p plan) refuse(w write, err error) {
 	}
 }
 
-// carryOut notes and then does what a plan says. It returns the first failure that is not one limit's own.
-func (p *Part) carryOut(ctx context.Context, s drift.Scope, pl plan) error {
+// apply notes and then does what a plan says. It returns the first failure that is not one limit's own.
+func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) error {
 	before := p.o.Journal.all()
-	if err := p.o.Journal.note(ctx, pl.notes); err != nil {
+	if err := p.o.Journal.store(ctx, pl.updates); err != nil {
 		return err
 	}
-	var fault error
-	done, after := 0, make(map[limit]*base)
-	for n, err := range alter(ctx, p.o.Target, pl.writes) {
+	var firstErr error
+	done, after := 0, make(map[limit]*lastWrite)
+	for n, err := range alterQuotas(ctx, p.o.Target, pl.writes) {
 		w := pl.writes[n]
 		if err == nil {
 			pl.items[w.limit].Done = true
 			done++
-			after[w.limit] = pl.done(w)
-			delete(p.refused, w.limit)
+			after[w.limit] = pl.entryAfter(w)
+			delete(p.rejections, w.limit)
 			continue
 		}
-		pl.refuse(w, err)
-		if refused(err) || drift.Denied(err) { // it was not written
-			p.refused[w.limit] = refusal{describe(w.value), err, s.Now}
+		pl.markRejected(w, err)
+		if isRejection(err) || drift.Denied(err) { // it was not written
+			p.rejections[w.limit] = rejection{formatValue(w.value), err, s.Now}
 			after[w.limit] = nil
 			if b, ok := before[w.limit]; ok {
 				after[w.limit] = &b
 			}
 		}
-		if fault == nil && !refused(err) {
-			fault = fmt.Errorf("change quotas on cluster %s: %w", p.o.Target.Name(), err)
+		if firstErr == nil && !isRejection(err) {
+			firstErr = fmt.Errorf("change quotas on cluster %s: %w", p.o.Target.Name(), err)
 		}
 	}
 	if done > 0 {
 		p.log.Info("changed quotas on the target", "count", done)
 	}
-	return cmp.Or(p.o.Journal.note(ctx, after), fault)
+	return cmp.Or(p.o.Journal.store(ctx, after), firstErr)
 }
 
-// cannot says why things of a cluster cannot be looked after.
-func cannot(c *kafka.Cluster, what, operation string, err error) drift.Outcome {
+// unavailableOutcome says why things of a cluster cannot be looked after.
+func unavailableOutcome(c *kafka.Cluster, what, operation string, err error) drift.Outcome {
 	switch {
 	case drift.Denied(err):
 		remedy, advice := grants.Advice(operation, "--cluster").Fields()

@@ -32,7 +32,7 @@ func set(t *testing.T, c *kafka.Cluster, of map[limit]float64) {
 		}
 		ws = append(ws, w)
 	}
-	for i, err := range alter(t.Context(), c, ws) {
+	for i, err := range alterQuotas(t.Context(), c, ws) {
 		if err != nil {
 			t.Fatalf("%v: %v", ws[i].limit, err)
 		}
@@ -43,7 +43,7 @@ func set(t *testing.T, c *kafka.Cluster, of map[limit]float64) {
 func has(t *testing.T, c *kafka.Cluster, want map[limit]float64) {
 	t.Helper()
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		got, err := observe(t.Context(), c)
+		got, err := describeQuotas(t.Context(), c)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -58,9 +58,9 @@ func has(t *testing.T, c *kafka.Cluster, want map[limit]float64) {
 
 var (
 	alice    = rate(user("alice"))
-	anybody  = rate(entity{{has: true, isOther: true}})
+	anybody  = rate(entity{{present: true, isDefault: true}})
 	both     = limit{entity{named("alice"), named("app")}, "request_percentage"}
-	anything = limit{entity{{has: true, isOther: true}, {has: true, isOther: true}}, "consumer_byte_rate"}
+	anything = limit{entity{{present: true, isDefault: true}, {present: true, isDefault: true}}, "consumer_byte_rate"}
 	address  = limit{entity{2: named("127.0.0.9")}, "connection_creation_rate"}
 	own      = rate(entity{1: named("lockstep-admin")})
 )
@@ -101,7 +101,7 @@ func follow(t *testing.T, srcSide, dstSide kafkatest.Target) {
 	delete(all, address)
 	has(t, src, map[limit]float64{alice: 1000, anybody: 2000, both: 60, anything: 3000, own: 1})
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		got, err := observe(t.Context(), dst)
+		got, err := describeQuotas(t.Context(), dst)
 		return err == nil && got[alice] == 1, "the change by hand is not seen"
 	})
 	if o := p.Pass(t.Context(), scope()); len(o.Items) != 3 {
@@ -134,7 +134,7 @@ func TestFence_SlowsTheSourceAlone(t *testing.T) {
 	if err := Slow(t.Context(), src, limits); err != nil {
 		t.Fatal(err)
 	}
-	slow := map[limit]float64{alice: 1, anybody: 1, rate(entity{1: {has: true, isOther: true}}): 1, both: 50, anything: 3000, address: 7}
+	slow := map[limit]float64{alice: 1, anybody: 1, rate(entity{1: {present: true, isDefault: true}}): 1, both: 50, anything: 3000, address: 7}
 	has(t, src, slow)
 	if o := p.Pass(t.Context(), scope()); o.Condition != drift.OK {
 		t.Errorf("a pass while the source is slow: %+v", o)
@@ -229,7 +229,7 @@ func TestPart_Refusals(t *testing.T) {
 		t.Errorf("the refusal is asked for at each pass: %+v", o)
 	}
 	later := scope()
-	later.Now = later.Now.Add(2 * deniedFor)
+	later.Now = later.Now.Add(2 * deniedBackoff)
 	if o := p.Pass(t.Context(), later); o.Condition != drift.OK || !o.Items[0].Done {
 		t.Errorf("granted: %+v", o)
 	}
@@ -266,7 +266,7 @@ func TestJournal_NotStored(t *testing.T) {
 	n := startNode(t, linktest.Dial(t, "dst", kafkatest.NewFake(t)))
 	n.Log.Close()
 	one := 1.0
-	if err := n.note(t.Context(), map[limit]*base{alice: {Value: &one}}); !errors.Is(err, statelog.ErrClosed) {
+	if err := n.store(t.Context(), map[limit]*lastWrite{alice: {Value: &one}}); !errors.Is(err, statelog.ErrClosed) {
 		t.Error(err)
 	}
 	if got := n.all(); len(got) > 0 {

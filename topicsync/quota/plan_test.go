@@ -10,19 +10,19 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-func named(name string) limb { return limb{has: true, name: name} }
+func named(name string) entityPart { return entityPart{present: true, name: name} }
 
 func user(name string) entity { return entity{named(name)} }
 
 func rate(e entity) limit { return limit{e, "producer_byte_rate"} }
 
 func drawLimit(t *rapid.T) limit {
-	some := func(names ...string) *rapid.Generator[limb] {
-		return rapid.SampledFrom([]limb{{}, {has: true, isOther: true}, named(names[0]), named(names[1])})
+	some := func(names ...string) *rapid.Generator[entityPart] {
+		return rapid.SampledFrom([]entityPart{{}, {present: true, isDefault: true}, named(names[0]), named(names[1])})
 	}
 	e := entity{some("alice", "-").Draw(t, "user"), some("app", "lockstep-admin").Draw(t, "client"), {}}
-	if !e[0].has && !e[1].has {
-		e[2] = limb{has: true, name: "10.0.0.1"}
+	if !e[0].present && !e[1].present {
+		e[2] = entityPart{present: true, name: "10.0.0.1"}
 	}
 	return limit{e, rapid.SampledFrom([]string{"producer_byte_rate", "request_percentage"}).Draw(t, "key")}
 }
@@ -36,7 +36,7 @@ func drawLimits(t *rapid.T, name string) map[limit]float64 {
 func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		bases := map[limit]base{}
+		bases := map[limit]lastWrite{}
 		target, foreign := map[limit]float64{}, map[limit]float64{}
 		for range rapid.IntRange(1, 5).Draw(t, "rounds") {
 			source := drawLimits(t, "source")
@@ -47,15 +47,15 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 			}
 			maps.DeleteFunc(foreign, func(l limit, v float64) bool { return foreignStays(l, v, bases) }) // from here on it counts as lockstep's
 			in := func() input {
-				return input{source: source, target: target, bases: bases, own: []string{"lockstep"}}
+				return input{source: source, target: target, written: bases, ownClients: []string{"lockstep"}}
 			}
 			crash := rapid.Bool().Draw(t, "crash")
 			carryOut(bases, in().plan(), target, crash)
 			if crash {
 				carryOut(bases, in().plan(), target, false)
 			}
-			if again := in().plan(); len(again.writes)+len(again.notes) > 0 {
-				t.Fatalf("a second plan: writes %v, notes %v", again.writes, again.notes)
+			if again := in().plan(); len(again.writes)+len(again.updates) > 0 {
+				t.Fatalf("a second plan: writes %v, notes %v", again.writes, again.updates)
 			}
 			for l, v := range foreign {
 				if got, ok := target[l]; !foreignStays(l, v, bases) && (!ok || got != v) {
@@ -64,7 +64,7 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 			}
 			last := in().plan()
 			for l, v := range source {
-				if i := last.items[l]; target[l] != v && !l.entity.of([]string{"lockstep"}) && (i == nil || i.State != drift.Kept) {
+				if i := last.items[l]; target[l] != v && !l.entity.matchesClient([]string{"lockstep"}) && (i == nil || i.State != drift.Kept) {
 					t.Fatalf("%v is %v instead of %v, and %+v tells", l, target[l], v, i)
 				}
 			}
@@ -74,22 +74,22 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 
 // foreignStays reports whether a value that was set by hand is just what lockstep had written there: then nothing tells
 // them apart, and lockstep's own rule counts.
-func foreignStays(l limit, v float64, bases map[limit]base) bool {
+func foreignStays(l limit, v float64, bases map[limit]lastWrite) bool {
 	b, ok := bases[l]
 	return ok && b.Value != nil && *b.Value == v
 }
 
 // carryOut does what a plan says, as a Part does. With crash the process ends in the middle, before the last notes.
-func carryOut(bases map[limit]base, p plan, target map[limit]float64, crash bool) {
-	note := func(changes map[limit]*base) {
+func carryOut(bases map[limit]lastWrite, p plan, target map[limit]float64, crash bool) {
+	note := func(changes map[limit]*lastWrite) {
 		for l, b := range changes {
 			if delete(bases, l); b != nil {
 				bases[l] = *b
 			}
 		}
 	}
-	note(p.notes)
-	after := map[limit]*base{}
+	note(p.updates)
+	after := map[limit]*lastWrite{}
 	for i, w := range p.writes {
 		if crash && i%2 == 1 {
 			continue
@@ -99,7 +99,7 @@ func carryOut(bases map[limit]base, p plan, target map[limit]float64, crash bool
 		} else {
 			target[w.limit] = *w.value
 		}
-		after[w.limit] = p.done(w)
+		after[w.limit] = p.entryAfter(w)
 	}
 	if !crash {
 		note(after)
@@ -119,20 +119,20 @@ func TestPlan_States(t *testing.T) {
 		"alike":                              {input{source: only(1), target: only(1)}, "", 0},
 		"somebody else's":                    {input{source: only(1), target: only(2)}, drift.Kept, 0},
 		"taken over":                         {input{source: only(1), target: only(2), takeover: true}, drift.Pending, 1},
-		"changed on the source":              {input{source: only(2), target: only(1), bases: map[limit]base{l: {Value: &one}}}, drift.Pending, 1},
-		"changed on the target":              {input{source: only(1), target: only(2), bases: map[limit]base{l: {Value: &one}}}, drift.Kept, 0},
-		"removed on the target":              {input{source: only(1), bases: map[limit]base{l: {Value: &one}}}, drift.Kept, 0},
-		"removed on the source":              {input{target: only(1), bases: map[limit]base{l: {Value: &one}}}, drift.Pending, 1},
-		"removed on the source, taken over":  {input{target: only(1), bases: map[limit]base{l: {Value: &one, Found: true}}}, drift.Kept, 0},
-		"removed there and changed here":     {input{target: only(2), bases: map[limit]base{l: {Value: &one}}, takeover: true}, drift.Kept, 0},
+		"changed on the source":              {input{source: only(2), target: only(1), written: map[limit]lastWrite{l: {Value: &one}}}, drift.Pending, 1},
+		"changed on the target":              {input{source: only(1), target: only(2), written: map[limit]lastWrite{l: {Value: &one}}}, drift.Kept, 0},
+		"removed on the target":              {input{source: only(1), written: map[limit]lastWrite{l: {Value: &one}}}, drift.Kept, 0},
+		"removed on the source":              {input{target: only(1), written: map[limit]lastWrite{l: {Value: &one}}}, drift.Pending, 1},
+		"removed on the source, taken over":  {input{target: only(1), written: map[limit]lastWrite{l: {Value: &one, Found: true}}}, drift.Kept, 0},
+		"removed there and changed here":     {input{target: only(2), written: map[limit]lastWrite{l: {Value: &one}}, takeover: true}, drift.Kept, 0},
 		"never on the source":                {input{target: only(1), takeover: true}, "", 0},
 		"never on the source, all asked for": {input{target: only(1), full: true}, drift.Kept, 0},
-		"a write that did not arrive":        {input{source: only(2), target: only(1), bases: map[limit]base{l: {Value: &two, Was: &one, Pending: true}}}, drift.Pending, 1},
-		"own":                                {input{source: map[limit]float64{rate(entity{1: named("lockstep-admin")}): 1}, own: []string{"lockstep"}}, "", 0},
+		"a write that did not arrive":        {input{source: only(2), target: only(1), written: map[limit]lastWrite{l: {Value: &two, Was: &one, Pending: true}}}, drift.Pending, 1},
+		"own":                                {input{source: map[limit]float64{rate(entity{1: named("lockstep-admin")}): 1}, ownClients: []string{"lockstep"}}, "", 0},
 	} {
 		p := c.in.plan()
 		if len(p.writes) != c.writes || c.state == "" && len(p.items) > 0 || c.state != "" && (p.items[l] == nil || p.items[l].State != c.state) {
-			t.Errorf("%s: writes %v, items %+v", name, p.writes, p.sorted())
+			t.Errorf("%s: writes %v, items %+v", name, p.writes, p.sortedItems())
 		}
 	}
 }
@@ -140,10 +140,10 @@ func TestPlan_States(t *testing.T) {
 // A source that has far fewer quotas than it had is not believed at once.
 func TestPlan_ManyRemovalsWait(t *testing.T) {
 	t.Parallel()
-	one, in := 1.0, input{link: "dr", target: map[limit]float64{}, bases: map[limit]base{}}
+	one, in := 1.0, input{link: "dr", target: map[limit]float64{}, written: map[limit]lastWrite{}}
 	for i := range 11 {
 		l := rate(user(fmt.Sprint("user-", i)))
-		in.target[l], in.bases[l] = 1, base{Value: &one}
+		in.target[l], in.written[l] = 1, lastWrite{Value: &one}
 	}
 	p := in.plan()
 	for _, i := range p.items {
@@ -164,7 +164,7 @@ func TestJournal_KeepsEntitiesApart(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		l := drawLimit(t)
-		e, ok := entityOf(l.entity.recordKey())
+		e, ok := parseRecordKey(l.entity.recordKey())
 		if !ok || e != l.entity {
 			t.Fatalf("%v came back as %v (%v)", l.entity, e, ok)
 		}
@@ -176,7 +176,7 @@ func TestLacking(t *testing.T) {
 	t.Parallel()
 	source := map[string]mechanisms{"alice": {"SCRAM-SHA-256": true, "SCRAM-SHA-512": true}, "o'bob": {"SCRAM-SHA-512": true}, "eve": {"SCRAM-SHA-256": true}}
 	target := map[string]mechanisms{"alice": {"SCRAM-SHA-512": true}, "eve": {"SCRAM-SHA-256": true}}
-	items := lacking(source, target, map[string]bool{"o'bob": true})
+	items := missingCredentials(source, target, map[string]bool{"o'bob": true})
 	if len(items) != 2 || items[0].Name != "alice SCRAM-SHA-256" || items[1].Name != "o'bob SCRAM-SHA-512" || items[1].State != drift.Missing {
 		t.Fatalf("%+v", items)
 	}
@@ -184,7 +184,7 @@ func TestLacking(t *testing.T) {
 	if items[1].Remedy != want {
 		t.Error(items[1].Remedy)
 	}
-	unread := lackingUnread(map[string]bool{"eve": true, "mallory": true}, target)
+	unread := missingQuotaUsers(map[string]bool{"eve": true, "mallory": true}, target)
 	if len(unread) != 1 || unread[0].Name != "mallory" {
 		t.Errorf("%+v", unread)
 	}

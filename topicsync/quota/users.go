@@ -31,36 +31,36 @@ func (u *Users) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if !s.Link.Quotas.Sync && !s.Link.ACLs.Sync || u.o.Source.IsArchive() || s.Promotes() || s.Order != nil && !s.Order.Covers("") {
 		return drift.Outcome{Condition: drift.Off}
 	}
-	target, err := observeUsers(ctx, u.o.Target)
+	target, err := describeUsers(ctx, u.o.Target)
 	if err != nil {
-		return cannot(u.o.Target, "SCRAM users", "Describe", err)
+		return unavailableOutcome(u.o.Target, "SCRAM users", "Describe", err)
 	}
-	named := u.named(ctx, s)
-	source, err := observeUsers(ctx, u.o.Source)
+	named := u.usersWithQuotas(ctx, s)
+	source, err := describeUsers(ctx, u.o.Source)
 	if err != nil {
-		o := cannot(u.o.Source, "SCRAM users", "Describe", err)
-		o.Items = lackingUnread(named, target)
+		o := unavailableOutcome(u.o.Source, "SCRAM users", "Describe", err)
+		o.Items = missingQuotaUsers(named, target)
 		if len(o.Items) > 0 {
 			o.Condition = drift.Partly
 		}
 		return o
 	}
-	return drift.Outcome{Condition: drift.OK, Items: lacking(source, target, named)}
+	return drift.Outcome{Condition: drift.OK, Items: missingCredentials(source, target, named)}
 }
 
-// named returns the users that quotas of the source name. Without a word on quotas there are none: what that misses is
+// usersWithQuotas returns the users that quotas of the source name. Without a word on quotas there are none: what that misses is
 // told by the quotas' own outcome.
-func (u *Users) named(ctx context.Context, s drift.Scope) map[string]bool {
+func (u *Users) usersWithQuotas(ctx context.Context, s drift.Scope) map[string]bool {
 	out := make(map[string]bool)
 	if !s.Link.Quotas.Sync {
 		return out
 	}
-	quotas, err := observe(ctx, u.o.Source)
+	quotas, err := describeQuotas(ctx, u.o.Source)
 	if err != nil {
 		return out
 	}
 	for l := range quotas {
-		if name, ok := l.entity.user(); ok && !l.entity.of(u.o.Own) {
+		if name, ok := l.entity.user(); ok && !l.entity.matchesClient(u.o.Own) {
 			out[name] = true
 		}
 	}
@@ -73,8 +73,8 @@ type mechanisms map[string]bool
 // scramNames are the mechanisms by their numbers in the protocol.
 var scramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 
-// observeUsers returns the SCRAM users of a cluster.
-func observeUsers(ctx context.Context, c *kafka.Cluster) (map[string]mechanisms, error) {
+// describeUsers returns the SCRAM users of a cluster.
+func describeUsers(ctx context.Context, c *kafka.Cluster) (map[string]mechanisms, error) {
 	resp, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, c.Admin())
 	if err == nil {
 		err = drift.BrokerError(resp.ErrorCode, resp.ErrorMessage)
@@ -101,15 +101,15 @@ func observeUsers(ctx context.Context, c *kafka.Cluster) (map[string]mechanisms,
 	return out, nil
 }
 
-// lacking returns the users and mechanisms that the target does not have. It is pure.
-func lacking(source, target map[string]mechanisms, named map[string]bool) (items []drift.Item) {
+// missingCredentials returns the users and mechanisms that the target does not have. It is pure.
+func missingCredentials(source, target map[string]mechanisms, named map[string]bool) (items []drift.Item) {
 	for _, user := range slices.Sorted(maps.Keys(source)) {
 		for _, mechanism := range slices.Sorted(maps.Keys(source[user])) {
 			has := target[user]
 			if has[mechanism] {
 				continue
 			}
-			i := missing(user, mechanism)
+			i := missingUserItem(user, mechanism)
 			i.Source = drift.Text("set")
 			i.Why = "the target has no SCRAM user of this name, and passwords cannot be read from a broker"
 			if len(has) > 0 {
@@ -124,13 +124,13 @@ func lacking(source, target map[string]mechanisms, named map[string]bool) (items
 	return items
 }
 
-// lackingUnread returns the users that quotas name and the target does not have, where the source's users are not known.
-func lackingUnread(named map[string]bool, target map[string]mechanisms) (items []drift.Item) {
+// missingQuotaUsers returns the users that quotas name and the target does not have, where the source's users are not known.
+func missingQuotaUsers(named map[string]bool, target map[string]mechanisms) (items []drift.Item) {
 	for _, user := range slices.Sorted(maps.Keys(named)) {
 		if _, ok := target[user]; ok {
 			continue
 		}
-		i := missing(user, scramNames[1])
+		i := missingUserItem(user, scramNames[1])
 		i.Name = user
 		i.Why = "a quota names it and the target has no SCRAM user of this name; it may log in some other way"
 		items = append(items, i)
@@ -138,14 +138,14 @@ func lackingUnread(named map[string]bool, target map[string]mechanisms) (items [
 	return items
 }
 
-func missing(user, mechanism string) drift.Item {
-	create := fmt.Sprintf("kafka-configs.sh --bootstrap-server SERVER --alter --add-config '%s=[password=…]' --entity-type users --entity-name %s", mechanism, quoted(user))
+func missingUserItem(user, mechanism string) drift.Item {
+	create := fmt.Sprintf("kafka-configs.sh --bootstrap-server SERVER --alter --add-config '%s=[password=…]' --entity-type users --entity-name %s", mechanism, shellQuote(user))
 	remedy, advice := model.Command{Line: create}.In("", "").Fields()
 	return drift.Item{Kind: drift.User, Name: user + " " + mechanism, State: drift.Missing, Side: drift.Target, Remedy: remedy, Advice: advice}
 }
 
-// quoted returns a word for a shell.
-func quoted(s string) string {
+// shellQuote returns a word for a shell.
+func shellQuote(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.@", r)
 	}

@@ -11,9 +11,9 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// opened returns, of the topics that parts belong to, those that delete at all and whose unlimited retention Lockstep wrote, by
+// withOpenRetention returns, of the topics that parts belong to, those that delete at all and whose unlimited retention Lockstep wrote, by
 // their names on the target. A topic whose configs cannot be read is left alone.
-func (t *Trimmer) opened(ctx context.Context, topics []drift.Topic, parts map[kafka.Part]int64) map[string]bool {
+func (t *Trimmer) withOpenRetention(ctx context.Context, topics []drift.Topic, parts map[kafka.Part]int64) map[string]bool {
 	out := make(map[string]bool)
 	for p := range parts {
 		out[p.Topic] = false

@@ -17,11 +17,11 @@ type Lane struct {
 	Translate func(src int64) int64
 }
 
-// ends are a source log's first offset and the one behind its last record.
-type ends struct{ start, end int64 }
+// logOffsets are a source log's first offset and the one behind its last record.
+type logOffsets struct{ start, end int64 }
 
-// sight is a start that a source log had, and since when.
-type sight struct {
+// observedStart is a start that a source log had, and since when.
+type observedStart struct {
 	start   int64
 	at      time.Time
 	emptied bool // all that the log held when it was looked at before is gone
@@ -29,25 +29,25 @@ type sight struct {
 
 // history is what was seen of one source log. Its starts are the oldest first, and ascend.
 type history struct {
-	starts []sight
+	starts []observedStart
 	end    int64 // when it was looked at last
 }
 
-// most bounds a history.
-const most = 32
+// maxHistory bounds a history.
+const maxHistory = 32
 
-// look adds what a log shows now. A start that went back, as that of a log that was put back or cut, forgets everything.
-func (h history) look(e ends, now time.Time) history {
+// observe adds what a log shows now. A start that went back, as that of a log that was put back or cut, forgets everything.
+func (h history) observe(e logOffsets, now time.Time) history {
 	first := len(h.starts) == 0
-	s := sight{e.start, now, e.start >= e.end || !first && e.start >= h.end}
+	s := observedStart{e.start, now, e.start >= e.end || !first && e.start >= h.end}
 	switch {
 	case first, e.start < h.starts[len(h.starts)-1].start:
-		h.starts = []sight{{e.start, now, e.start >= e.end}}
+		h.starts = []observedStart{{e.start, now, e.start >= e.end}}
 	case e.start == h.starts[len(h.starts)-1].start:
-	case len(h.starts) < most:
+	case len(h.starts) < maxHistory:
 		h.starts = append(h.starts, s)
 	default: // later than need be, never too early
-		last := &h.starts[most-1]
+		last := &h.starts[maxHistory-1]
 		s.emptied = s.emptied || last.emptied
 		*last = s
 	}
@@ -75,9 +75,9 @@ func (h history) due(now time.Time, hold, emptied time.Duration) (start int64, r
 	return start, rest, true
 }
 
-// before returns the target offset below which a lane's mirror may drop what it holds, when its source log begins at
+// trimOffset returns the target offset below which a lane's mirror may drop what it holds, when its source log begins at
 // srcStart. It reports false where nothing may be dropped.
-func before(t drift.Topic, l Lane, srcStart int64) (int64, bool) {
+func trimOffset(t drift.Topic, l Lane, srcStart int64) (int64, bool) {
 	now := model.Identity{DstTopic: t.Dst, Src: t.SrcID, Dst: t.DstID}
 	if l.Identity.Differs(now) || srcStart <= l.Start {
 		return 0, false

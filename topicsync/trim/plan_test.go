@@ -49,7 +49,7 @@ func TestBefore_KeepsWhatTheSourceHas(t *testing.T) {
 			t.Fatal(err)
 		}
 		start := rapid.Int64Range(0, src+5).Draw(t, "source start")
-		to, ok := before(topic, laneOf(m, ident), start)
+		to, ok := trimOffset(topic, laneOf(m, ident), start)
 		if !ok {
 			to = 0
 		}
@@ -73,19 +73,19 @@ func TestBefore_NotOfAnotherTopic(t *testing.T) {
 	if err := m.Append(model.Span{N: 10}); err != nil {
 		t.Fatal(err)
 	}
-	if to, ok := before(topic, laneOf(m, ident), 5); !ok || to != 5 {
+	if to, ok := trimOffset(topic, laneOf(m, ident), 5); !ok || to != 5 {
 		t.Fatalf("of these topics: %d, %v", to, ok)
 	}
 	for what, id := range map[string]model.Identity{
 		"another source": {DstTopic: "t", Src: model.TopicID{9}, Dst: dstID}, "another target": {DstTopic: "t", Src: srcID, Dst: model.TopicID{9}},
 		"another name": {DstTopic: "u", Src: srcID, Dst: dstID},
 	} {
-		if to, ok := before(topic, laneOf(m, id), 5); ok {
+		if to, ok := trimOffset(topic, laneOf(m, id), 5); ok {
 			t.Errorf("%s: drops up to %d", what, to)
 		}
 	}
 	for what, now := range map[string]drift.Topic{"without ids": {Src: "t", Dst: "t"}, "after the clusters gained ids": topic} {
-		if to, ok := before(now, laneOf(m, model.Identity{DstTopic: "t"}), 5); !ok || to != 5 {
+		if to, ok := trimOffset(now, laneOf(m, model.Identity{DstTopic: "t"}), 5); !ok || to != 5 {
 			t.Errorf("%s: %d, %v", what, to, ok)
 		}
 	}
@@ -96,20 +96,20 @@ func TestHistory_Waits(t *testing.T) {
 	t0 := time.Unix(0, 0)
 	type step struct {
 		after time.Duration
-		ends
+		logOffsets
 		want int64 // -1: nothing is due
 	}
 	for name, steps := range map[string][]step{
-		"a start stands":         {{0, ends{5, 100}, -1}, {9 * time.Minute, ends{5, 100}, -1}, {10 * time.Minute, ends{5, 100}, 5}},
-		"each for itself":        {{0, ends{5, 100}, -1}, {9 * time.Minute, ends{7, 100}, -1}, {10 * time.Minute, ends{7, 100}, 5}, {19 * time.Minute, ends{7, 100}, 7}},
-		"it goes back":           {{0, ends{50, 100}, -1}, {9 * time.Minute, ends{5, 100}, -1}, {11 * time.Minute, ends{5, 100}, -1}, {19 * time.Minute, ends{5, 100}, 5}},
-		"emptied":                {{0, ends{100, 100}, -1}, {23 * time.Hour, ends{100, 100}, -1}, {24 * time.Hour, ends{100, 100}, 100}},
-		"emptied while written":  {{0, ends{5, 100}, -1}, {time.Minute, ends{100, 103}, -1}, {time.Hour, ends{100, 900}, 5}, {25 * time.Hour, ends{100, 900}, 100}},
-		"what follows waits too": {{0, ends{5, 100}, -1}, {time.Minute, ends{100, 103}, -1}, {time.Hour, ends{102, 900}, 5}, {2 * time.Hour, ends{102, 900}, 5}, {25 * time.Hour, ends{102, 900}, 102}},
+		"a start stands":         {{0, logOffsets{5, 100}, -1}, {9 * time.Minute, logOffsets{5, 100}, -1}, {10 * time.Minute, logOffsets{5, 100}, 5}},
+		"each for itself":        {{0, logOffsets{5, 100}, -1}, {9 * time.Minute, logOffsets{7, 100}, -1}, {10 * time.Minute, logOffsets{7, 100}, 5}, {19 * time.Minute, logOffsets{7, 100}, 7}},
+		"it goes back":           {{0, logOffsets{50, 100}, -1}, {9 * time.Minute, logOffsets{5, 100}, -1}, {11 * time.Minute, logOffsets{5, 100}, -1}, {19 * time.Minute, logOffsets{5, 100}, 5}},
+		"emptied":                {{0, logOffsets{100, 100}, -1}, {23 * time.Hour, logOffsets{100, 100}, -1}, {24 * time.Hour, logOffsets{100, 100}, 100}},
+		"emptied while written":  {{0, logOffsets{5, 100}, -1}, {time.Minute, logOffsets{100, 103}, -1}, {time.Hour, logOffsets{100, 900}, 5}, {25 * time.Hour, logOffsets{100, 900}, 100}},
+		"what follows waits too": {{0, logOffsets{5, 100}, -1}, {time.Minute, logOffsets{100, 103}, -1}, {time.Hour, logOffsets{102, 900}, 5}, {2 * time.Hour, logOffsets{102, 900}, 5}, {25 * time.Hour, logOffsets{102, 900}, 102}},
 	} {
 		var h history
 		for i, s := range steps {
-			h = h.look(s.ends, t0.Add(s.after))
+			h = h.observe(s.logOffsets, t0.Add(s.after))
 			got, rest, ok := h.due(t0.Add(s.after), 10*time.Minute, 24*time.Hour)
 			if h = rest; !ok {
 				got = -1
@@ -134,12 +134,12 @@ func TestHistory_NeverEarly(t *testing.T) {
 			if _, ok := first[start]; !ok {
 				first[start] = now
 			}
-			h = h.look(ends{start, end}, now)
+			h = h.observe(logOffsets{start, end}, now)
 			to, rest, ok := h.due(now, 10*time.Minute, time.Hour)
 			if h = rest; ok && now.Sub(first[to]) < 10*time.Minute {
 				t.Fatalf("%d was seen first %v ago", to, now.Sub(first[to]))
 			}
-			if len(h.starts) > most {
+			if len(h.starts) > maxHistory {
 				t.Fatalf("%d starts are kept", len(h.starts))
 			}
 		}

@@ -65,7 +65,7 @@ func (loss *Loss) add(t drift.Topic, l Lane, srcStart, dstStart kafka.Offset) er
 	}
 	if srcStart.Offset <= l.Start {
 		loss.Unmapped += max(l.Translate(l.Start)-dstStart.Offset, 0)
-	} else if to, ok := before(t, l, srcStart.Offset); ok {
+	} else if to, ok := trimOffset(t, l, srcStart.Offset); ok {
 		loss.Due += max(to-dstStart.Offset, 0)
 	}
 	return nil

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	every       = 30 * time.Second
-	hold        = 10 * time.Minute
-	emptiedHold = 24 * time.Hour
-	// askAgain is how long a denied topic is left alone.
-	askAgain = 5 * time.Minute
+	defaultInterval    = 30 * time.Second
+	defaultHold        = 10 * time.Minute
+	defaultEmptiedHold = 24 * time.Hour
+	// reprobeAfter is how long a denied topic is left alone.
+	reprobeAfter = 5 * time.Minute
 )
 
 // Maps give the offset maps of a link's lanes.
@@ -56,13 +56,13 @@ type Options struct {
 
 // Trimmer drops from a link's target what the source has dropped.
 type Trimmer struct {
-	o      Options
-	log    *slog.Logger
-	seen   map[lane]history
-	logged map[string]bool // see logFirst
+	o         Options
+	log       *slog.Logger
+	histories map[srcPartition]history
+	logged    map[string]bool // see logFirstTrim
 
 	mu     sync.Mutex        // guards the fields below
-	tried  map[string]bool   // target topics of which it is known whether they may be trimmed
+	probed map[string]bool   // target topics of which it is known whether they may be trimmed
 	denied map[string]denial // by target topic
 	warned bool
 }
@@ -73,8 +73,8 @@ type denial struct {
 	err error
 }
 
-// lane is a partition of a source topic; one that was made again is another.
-type lane struct {
+// srcPartition is a partition of a source topic; one that was made again is another.
+type srcPartition struct {
 	topic     string
 	id        model.TopicID
 	partition int32
@@ -82,12 +82,12 @@ type lane struct {
 
 // New returns a Trimmer. It does no I/O.
 func New(o Options) *Trimmer {
-	o.Interval, o.Hold, o.EmptiedHold = cmp.Or(o.Interval, testInterval(), every), cmp.Or(o.Hold, testInterval(), hold), cmp.Or(o.EmptiedHold, emptiedHold)
+	o.Interval, o.Hold, o.EmptiedHold = cmp.Or(o.Interval, testInterval(), defaultInterval), cmp.Or(o.Hold, testInterval(), defaultHold), cmp.Or(o.EmptiedHold, defaultEmptiedHold)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Trimmer{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), seen: make(map[lane]history), logged: make(map[string]bool),
-		tried: make(map[string]bool), denied: make(map[string]denial)}
+	return &Trimmer{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), histories: make(map[srcPartition]history), logged: make(map[string]bool),
+		probed: make(map[string]bool), denied: make(map[string]denial)}
 }
 
 // Can reports whether nothing forbids to delete in a topic of the target, as far as it was tried.
@@ -113,7 +113,7 @@ func (t *Trimmer) Forbidden(topic string) error {
 func (t *Trimmer) CanNew() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.denied) == 0 || len(t.denied) < len(t.tried)
+	return len(t.denied) == 0 || len(t.denied) < len(t.probed)
 }
 
 // Run makes passes until ctx ends. Only the owner of the link may run it.
@@ -131,12 +131,12 @@ func (t *Trimmer) Run(ctx context.Context) {
 
 // Pass looks at the source once, and drops what is due. What fails is tried again by the next pass.
 func (t *Trimmer) Pass(ctx context.Context) {
-	topics := t.topics()
+	topics := t.ownedTopics()
 	if len(topics) > 0 && configs.Trimming(ctx, t.o.Target) != nil {
 		return
 	}
 	t.probe(ctx, topics)
-	due := t.look(ctx, topics)
+	due := t.pollSource(ctx, topics)
 	if len(due) == 0 {
 		return
 	}
@@ -145,30 +145,30 @@ func (t *Trimmer) Pass(ctx context.Context) {
 		t.log.Debug("read the offset maps", "error", err)
 		return
 	}
-	wanted := make(map[kafka.Part]int64)
+	deleteBefore := make(map[kafka.Part]int64)
 	for _, topic := range topics {
 		for p := range int32(topic.Partitions) {
-			start, ok := due[lane{topic.Src, topic.SrcID, p}]
+			start, ok := due[srcPartition{topic.Src, topic.SrcID, p}]
 			l, known := lanes[model.Lane{Link: t.o.Link, Topic: topic.Src, Partition: p}]
 			if !ok || !known {
 				continue
 			}
-			if to, ok := before(topic, l, start); ok {
-				wanted[kafka.Part{Topic: topic.Dst, ID: topic.DstID, Partition: p}] = to
+			if to, ok := trimOffset(topic, l, start); ok {
+				deleteBefore[kafka.Part{Topic: topic.Dst, ID: topic.DstID, Partition: p}] = to
 			}
 		}
 	}
-	t.drop(ctx, topics, wanted)
+	t.deleteRecords(ctx, topics, deleteBefore)
 }
 
-// topics returns those that may be trimmed.
-func (t *Trimmer) topics() []drift.Topic {
+// ownedTopics returns those that may be trimmed.
+func (t *Trimmer) ownedTopics() []drift.Topic {
 	return xslices.Filter(t.o.Topics(), func(topic drift.Topic) bool { return t.o.Made(topic.Src, topic.DstID) })
 }
 
-// look asks where the source's logs begin and end, and returns the starts that are to be followed. A partition that did
+// pollSource asks where the source's logs begin and end, and returns the starts that are to be followed. A partition that did
 // not answer both is left out.
-func (t *Trimmer) look(ctx context.Context, topics []drift.Topic) map[lane]int64 {
+func (t *Trimmer) pollSource(ctx context.Context, topics []drift.Topic) map[srcPartition]int64 {
 	var parts []kafka.Part
 	for _, topic := range topics {
 		for p := range int32(topic.Partitions) {
@@ -176,54 +176,54 @@ func (t *Trimmer) look(ctx context.Context, topics []drift.Topic) map[lane]int64
 		}
 	}
 	if len(parts) == 0 {
-		t.seen = make(map[lane]history)
+		t.histories = make(map[srcPartition]history)
 		return nil
 	}
 	// The end last: a log that gets its first records in between does not look emptied.
 	starts := t.o.Source.ListOffsets(ctx, parts, kafka.AtStart, false)
-	tails := t.o.Source.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	now, due, seen := t.o.Now(), make(map[lane]int64), make(map[lane]history, len(parts))
+	ends := t.o.Source.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	now, due, histories := t.o.Now(), make(map[srcPartition]int64), make(map[srcPartition]history, len(parts))
 	for _, p := range parts {
-		l, start, end := lane{p.Topic, p.ID, p.Partition}, starts[p], tails[p]
+		l, start, end := srcPartition{p.Topic, p.ID, p.Partition}, starts[p], ends[p]
 		if start.Err != nil || end.Err != nil || start.Offset < 0 {
-			seen[l] = t.seen[l]
+			histories[l] = t.histories[l]
 			continue
 		}
-		h := t.seen[l].look(ends{start.Offset, end.Offset}, now)
+		h := t.histories[l].observe(logOffsets{start.Offset, end.Offset}, now)
 		if to, rest, ok := h.due(now, t.o.Hold, t.o.EmptiedHold); ok {
 			h, due[l] = rest, to
 		}
-		seen[l] = h
+		histories[l] = h
 	}
-	t.seen = seen
+	t.histories = histories
 	return due
 }
 
-// drop moves the starts of target logs that begin earlier, of topics whose retention is open.
-func (t *Trimmer) drop(ctx context.Context, topics []drift.Topic, wanted map[kafka.Part]int64) {
-	parts := slices.Collect(maps.Keys(wanted))
+// deleteRecords moves the starts of target logs that begin earlier, of topics whose retention is open.
+func (t *Trimmer) deleteRecords(ctx context.Context, topics []drift.Topic, deleteBefore map[kafka.Part]int64) {
+	parts := slices.Collect(maps.Keys(deleteBefore))
 	if len(parts) == 0 {
 		return
 	}
 	for p, start := range t.o.Target.ListOffsets(ctx, parts, kafka.AtStart, false) {
-		if start.Err != nil || start.Offset >= wanted[p] {
-			delete(wanted, p)
+		if start.Err != nil || start.Offset >= deleteBefore[p] {
+			delete(deleteBefore, p)
 		}
 	}
-	if len(wanted) == 0 {
+	if len(deleteBefore) == 0 {
 		return
 	}
-	open := t.opened(ctx, topics, wanted)
-	maps.DeleteFunc(wanted, func(p kafka.Part, _ int64) bool { return !open[p.Topic] })
-	if len(wanted) > 0 && ctx.Err() == nil {
-		responses := t.o.Target.DeleteRecords(ctx, wanted)
-		t.deleted(responses, open)
-		t.logFirst(responses)
+	open := t.withOpenRetention(ctx, topics, deleteBefore)
+	maps.DeleteFunc(deleteBefore, func(p kafka.Part, _ int64) bool { return !open[p.Topic] })
+	if len(deleteBefore) > 0 && ctx.Err() == nil {
+		responses := t.o.Target.DeleteRecords(ctx, deleteBefore)
+		t.recordResponses(responses, open)
+		t.logFirstTrim(responses)
 	}
 }
 
-// logFirst logs the mirrors that this process has trimmed for the first time.
-func (t *Trimmer) logFirst(responses map[kafka.Part]kafka.Offset) {
+// logFirstTrim logs the mirrors that this process has trimmed for the first time.
+func (t *Trimmer) logFirstTrim(responses map[kafka.Part]kafka.Offset) {
 	var topics []string
 	for p, r := range responses {
 		if r.Err == nil && !t.logged[p.Topic] {
@@ -239,49 +239,49 @@ func (t *Trimmer) logFirst(responses map[kafka.Part]kafka.Offset) {
 func (t *Trimmer) probe(ctx context.Context, topics []drift.Topic) {
 	parts := make(map[kafka.Part]int64)
 	t.mu.Lock()
-	there := make(map[string]bool)
+	current := make(map[string]bool)
 	for _, topic := range topics {
-		there[topic.Dst] = true
+		current[topic.Dst] = true
 		last, denied := t.denied[topic.Dst]
-		if !t.tried[topic.Dst] || denied && t.o.Now().Sub(last.at) >= askAgain {
+		if !t.probed[topic.Dst] || denied && t.o.Now().Sub(last.at) >= reprobeAfter {
 			parts[kafka.Part{Topic: topic.Dst, ID: topic.DstID}] = 0
 		}
 	}
-	gone := func(topic string) bool { return !there[topic] }
+	gone := func(topic string) bool { return !current[topic] }
 	maps.DeleteFunc(t.denied, func(topic string, _ denial) bool { return gone(topic) })
 	maps.DeleteFunc(t.logged, func(topic string, _ bool) bool { return gone(topic) })
-	maps.DeleteFunc(t.tried, func(topic string, _ bool) bool { return gone(topic) })
+	maps.DeleteFunc(t.probed, func(topic string, _ bool) bool { return gone(topic) })
 	t.mu.Unlock()
 	if len(parts) == 0 {
 		return
 	}
-	answers := t.o.Target.DeleteRecords(ctx, parts)
-	maps.DeleteFunc(parts, func(p kafka.Part, _ int64) bool { return !errors.Is(answers[p].Err, kerr.PolicyViolation) })
-	t.deleted(answers, t.opened(ctx, topics, parts))
+	responses := t.o.Target.DeleteRecords(ctx, parts)
+	maps.DeleteFunc(parts, func(p kafka.Part, _ int64) bool { return !errors.Is(responses[p].Err, kerr.PolicyViolation) })
+	t.recordResponses(responses, t.withOpenRetention(ctx, topics, parts))
 }
 
-// deleted takes what became of deletions. POLICY_VIOLATION is Kafka's response for a topic that is only compacted, so it is a
+// recordResponses takes what became of deletions. POLICY_VIOLATION is Kafka's response for a topic that is only compacted, so it is a
 // denial only for the topics in open.
-func (t *Trimmer) deleted(answers map[kafka.Part]kafka.Offset, open map[string]bool) {
+func (t *Trimmer) recordResponses(responses map[kafka.Part]kafka.Offset, open map[string]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for p, a := range answers {
+	for p, a := range responses {
 		switch {
 		case a.Err == nil:
 			delete(t.denied, p.Topic)
-			t.tried[p.Topic] = true
+			t.probed[p.Topic] = true
 			t.log.Debug("the mirror begins where the source does", "topic", p.Topic, "partition", p.Partition, "dst_start", a.Offset)
 		case errors.Is(a.Err, kerr.TopicAuthorizationFailed):
-			t.denied[p.Topic], t.tried[p.Topic] = denial{t.o.Now(), a.Err}, true
+			t.denied[p.Topic], t.probed[p.Topic] = denial{t.o.Now(), a.Err}, true
 			if !t.warned {
 				t.warned = true
 				t.log.Warn("not authorized to delete from the mirror the records that the source deleted; the source's retention is used instead", "topic", p.Topic,
 					"remedy", drift.Grant("Delete", "--topic "+p.Topic))
 			}
 		case kafka.Unsupported(a.Err), errors.Is(a.Err, kerr.PolicyViolation) && (open[p.Topic] || t.denied[p.Topic].err != nil):
-			t.denied[p.Topic], t.tried[p.Topic] = denial{t.o.Now(), a.Err}, true // the pass over the configs reports it
+			t.denied[p.Topic], t.probed[p.Topic] = denial{t.o.Now(), a.Err}, true // the pass over the configs reports it
 		default: // also of a topic that is only compacted
-			t.tried[p.Topic] = t.tried[p.Topic] || errors.Is(a.Err, kerr.PolicyViolation)
+			t.probed[p.Topic] = t.probed[p.Topic] || errors.Is(a.Err, kerr.PolicyViolation)
 			t.log.Debug("cannot delete from the mirror the records that the source deleted", "topic", p.Topic, "partition", p.Partition, "error", a.Err)
 		}
 	}
