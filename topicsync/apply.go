@@ -18,29 +18,29 @@ import (
 const (
 	// topicsPerRequest bounds one CreateTopics or CreatePartitions request.
 	topicsPerRequest = 200
-	// requestTimeout bounds one request; the client repeats it until then.
+	// requestTimeout bounds one request, including the client's retries.
 	requestTimeout = 15 * time.Second
 )
 
-// Result is what became of an action. Its Left has what the target refused on top of the plan's.
+// Result is the outcome of an Action. Its Left also lists the topic configs that the target rejected.
 type Result struct {
 	Action
-	// Existed says that somebody else created the topic first, with partitions and settings of their own.
+	// Existed says that another client created the topic first, with its own partition count and configs.
 	Existed bool
-	// ID is that of the topic that was created; zero where the target does not tell.
+	// ID is the id of the created topic; zero if the target reports none.
 	ID model.TopicID
-	// Refused are settings of the source that the target does not take.
+	// Refused lists the source's topic configs that the target rejects.
 	Refused []string
-	// Unknown are setting names that the target does not know, with its own words.
+	// Unknown holds the broker's error message for each config name that the target does not know.
 	Unknown map[string]string
 	Err     error // a *TopicError
 }
 
-// Apply carries out a plan and returns one result per action, in their order. A chunk that a broker refuses as a whole
-// is halved until the culprits stand alone; a topic whose settings are refused is created without those settings. One
-// topic's error does not hold back the others.
+// Apply executes a plan and returns one result per action, in order. A request that a broker rejects as a whole is bisected to
+// isolate the offending topics. A topic with rejected configs is created without them, unless it is Strict. One topic's error
+// does not block the others.
 //
-// batch is how many topics the target takes in one request; what is found out about that is kept in it.
+// batch is the most topics to send in one request. Apply lowers it if the target accepts only fewer.
 func Apply(ctx context.Context, dst *kafka.Cluster, actions []Action, batch *int) []Result {
 	return creator{dst: dst, batchSize: batch}.apply(ctx, actions)
 }
@@ -74,7 +74,7 @@ func (c creator) apply(ctx context.Context, actions []Action) []Result {
 	return results
 }
 
-// explainShortage names the brokers that topics wait for.
+// explainShortage adds to each error the brokers that the topic is waiting for.
 func (c creator) explainShortage(ctx context.Context, rs []*Result) {
 	if len(rs) == 0 {
 		return
@@ -88,7 +88,7 @@ func (c creator) explainShortage(ctx context.Context, rs []*Result) {
 	}
 }
 
-// finalizeError gives an error its operation and hint, and forgives what is no error.
+// finalizeError wraps Err in a TopicError. TOPIC_ALREADY_EXISTS becomes a success, and a strict topic with rejected configs a failure.
 func (r *Result) finalizeError(cluster string) {
 	if r.Err == nil && r.Strict && len(r.Refused) > 0 {
 		r.Err = &TopicError{Op: "create", Topic: r.DstTopic, Cluster: cluster, Hint: "exclude them with configs.exclude, or set configs.strict to false",
@@ -105,7 +105,7 @@ func (r *Result) finalizeError(cluster string) {
 	}
 }
 
-// addHint adds the remedy for a request that the target does not offer, or that its policy rejects.
+// addHint adds the remedy if brokers are down, the target does not support the request, or its policy rejects the topic.
 func (r *Result) addHint(e *TopicError) *TopicError {
 	policy := errors.Is(e.Err, kerr.PolicyViolation)
 	switch {
@@ -125,10 +125,12 @@ func (r *Result) addHint(e *TopicError) *TopicError {
 	return e
 }
 
-// sendBisecting sends a chunk, and its halves when a broker refused all of it: some limit the topics of one request, and do
-// not say to how many. It returns false when the target refused every topic, alone too. A size that it takes where it
-// refused twice as many is the batch from then on. If the first and the last topic are rejected alone as well, the errors are
-// the topics' own, and halving would only cost two requests per topic.
+// sendBisecting sends the topics in one request, and retries each half if all were rejected: some brokers limit the topics per
+// request without stating the limit. If a smaller request is accepted, batch is lowered to match. It returns false if every
+// topic stays rejected.
+//
+// If the first and the last topic are also rejected alone, the errors are taken for the topics' own, since bisecting would
+// only cost two requests per topic.
 func sendBisecting(rs []*Result, batch *int, send func([]*Result), rejectedAlone func(*Result) bool) bool {
 	send(rs)
 	if !slices.Equal(rs, withErr(rs, mayBeRequestError)) {
@@ -146,12 +148,12 @@ func sendBisecting(rs []*Result, batch *int, send func([]*Result), rejectedAlone
 	return accepted
 }
 
-// mayBeRequestError reports whether an error may be the fault of another topic in the same request.
+// mayBeRequestError reports whether an error may be caused by the request's size or by another topic in it.
 func mayBeRequestError(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidRequest)
 }
 
-// withErr returns the results whose error is of that kind.
+// withErr returns the results that have a matching error.
 func withErr(rs []*Result, is func(error) bool) []*Result {
 	return slices.DeleteFunc(slices.Clone(rs), func(r *Result) bool { return r.Err == nil || !is(r.Err) })
 }

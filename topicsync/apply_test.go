@@ -42,8 +42,8 @@ func creates(n int, settings ...Setting) []Action {
 	return out
 }
 
-// picky makes a cluster answer CreateTopics by judge: "" creates, anything else refuses the topic with these words. It
-// counts the requests.
+// picky lets judge decide each topic of a CreateTopics request: an error rejects the topic with the given message. It counts
+// the requests.
 func picky(c *kafkatest.Fake, judge func(*kmsg.CreateTopicsRequest, kmsg.CreateTopicsRequestTopic) (*kerr.Error, string)) *atomic.Int32 {
 	var n atomic.Int32
 	c.ControlKey(int16(kmsg.CreateTopics), func(kreq kmsg.Request) (kmsg.Response, error, bool) {

@@ -9,7 +9,7 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// createAndGrow plans and applies what the target needs, and looks at the changed topics again.
+// createAndGrow creates missing mirrors, adds missing partitions, and refreshes the metadata of those topics.
 func (s *Syncer) createAndGrow(ctx context.Context, l *passState) {
 	now := time.Now()
 	s.updateBrokerCount(len(l.dst.Brokers))
@@ -54,7 +54,7 @@ func (s *Syncer) createAndGrow(ctx context.Context, l *passState) {
 	s.recordCreated(ctx, l, in, results)
 }
 
-// mirrorPolicy says what settings of new topics depend on.
+// mirrorPolicy returns the rules for the configs of new mirrors. It sends no request if no mirror is missing.
 func (s *Syncer) mirrorPolicy(ctx context.Context, l *passState) configs.Mirror {
 	if !slices.ContainsFunc(l.wanted, func(w Wanted) bool { return !w.Exists && !l.moved[w.Src.Name] }) {
 		return configs.Mirror{}
@@ -62,7 +62,8 @@ func (s *Syncer) mirrorPolicy(ctx context.Context, l *passState) configs.Mirror 
 	return newMirrorPolicy(ctx, l.link, s.o.Dst, s.defaults, s.o.Open != nil && s.o.Open())
 }
 
-// recordIntent notes what is about to be created. Without that nothing is: whose a topic is would not be known afterwards.
+// recordIntent journals the topics that are about to be created. It must succeed first, or Lockstep could not tell its own
+// topics from other clients' after a crash.
 func (s *Syncer) recordIntent(ctx context.Context, in Input, actions []Action) error {
 	if s.o.Journal == nil {
 		return nil
@@ -79,7 +80,8 @@ func (s *Syncer) recordIntent(ctx context.Context, in Input, actions []Action) e
 	return s.o.Journal.Intend(ctx, cs)
 }
 
-// recordCreated notes what was created. When that fails, the intent tells as long as nobody changed the topic's settings.
+// recordCreated journals the created topics with their ids. If that fails, the recorded intent still identifies a topic while
+// its configs are unchanged.
 func (s *Syncer) recordCreated(ctx context.Context, l *passState, in Input, results []Result) {
 	if s.o.Journal == nil {
 		return
@@ -102,7 +104,8 @@ func (s *Syncer) recordCreated(ctx context.Context, l *passState, in Input, resu
 	}
 }
 
-// updateBrokerCount makes refused topics due when the target's number of brokers changed: it may be what they waited for.
+// updateBrokerCount resets every topic's backoff when the target's broker count changes: a rejected topic may have needed more
+// brokers.
 func (s *Syncer) updateBrokerCount(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,7 +118,7 @@ func (s *Syncer) updateBrokerCount(n int) {
 	}
 }
 
-// topicsToCreate returns the source topics whose mirrors are to be created now.
+// topicsToCreate returns the source topics whose mirrors are to be created in this pass.
 func (s *Syncer) topicsToCreate(l *passState, now time.Time) (names []string) {
 	for _, w := range l.unmoved() {
 		if !w.Exists && l.errs[w.Src.Name] == nil && s.retryDue(w.Src.Name, now) {
@@ -125,13 +128,13 @@ func (s *Syncer) topicsToCreate(l *passState, now time.Time) (names []string) {
 	return names
 }
 
-// retryDue reports whether the target may be asked again about a topic that it refused before.
+// retryDue reports whether a topic's backoff, if any, has expired.
 func (s *Syncer) retryDue(name string, now time.Time) (due bool) {
 	s.withTopic(name, func(t *trackedTopic) { due = t.retry.due(now) })
 	return due
 }
 
-// handleResult notes what became of an action.
+// handleResult updates the topic's backoff after an action, and records the error or logs the change.
 func (s *Syncer) handleResult(l *passState, r Result, now time.Time) {
 	s.withTopic(r.Topic, func(t *trackedTopic) {
 		if r.Err != nil {
@@ -154,7 +157,7 @@ func (s *Syncer) handleResult(l *passState, r Result, now time.Time) {
 	}
 }
 
-// refreshTargetMetadata takes the changed topics' new metadata into the pass. When that fails, the next pass sees them.
+// refreshTargetMetadata updates the pass with the changed topics' metadata. If the request fails, the next pass sees the changes.
 func (s *Syncer) refreshTargetMetadata(ctx context.Context, l *passState, names []string) {
 	meta, err := s.o.Dst.Metadata(ctx, names...)
 	if err != nil {
@@ -169,7 +172,6 @@ func (s *Syncer) refreshTargetMetadata(ctx context.Context, l *passState, names 
 	}
 }
 
-// copyUnknownConfigs returns a copy of the setting names that the target does not know.
 func (s *Syncer) copyUnknownConfigs() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -35,8 +35,8 @@ func ClaimsOf(wanted []Wanted) []claims.Topic {
 	return topics
 }
 
-// claimMirrors claims the wanted mirrors. A topic without a claim is left alone by the rest of the pass, and the lanes of a refused
-// one are stopped.
+// claimMirrors claims the wanted mirrors. The rest of the pass skips topics without a claim. If a claim is refused, the
+// topic's lanes are stopped.
 func (s *Syncer) claimMirrors(ctx context.Context, l *passState) {
 	if s.claimer == nil {
 		return
@@ -74,13 +74,13 @@ func (s *Syncer) claimMirrors(ctx context.Context, l *passState) {
 	}
 }
 
-// refusedLanes says how many lanes of a topic were stopped for a refusal, and for which.
+// refusedLanes records how many lanes of a topic were stopped for which refused claim, so that they are stopped only once.
 type refusedLanes struct {
 	count  int
 	detail string
 }
 
-// applyStoredRefusals marks the topics that the link's service has refused, for a pass that changes nothing.
+// applyStoredRefusals fails the topics whose claims the state topic shows as refused. It replaces claimMirrors in a read-only pass.
 func (s *Syncer) applyStoredRefusals(l *passState) {
 	if s.claims == nil {
 		return
@@ -92,7 +92,7 @@ func (s *Syncer) applyStoredRefusals(l *passState) {
 	}
 }
 
-// isClaimRefusal reports whether an error says that the target topic is not this link's to write.
+// isClaimRefusal reports whether an error says that this link may not write the target topic.
 func isClaimRefusal(err error) bool {
 	_, ok := errors.AsType[*claims.Refusal](err)
 	return ok
@@ -103,7 +103,7 @@ func stillSelects(link config.Link, next *config.Link, topic string) bool {
 	return selects(link, topic) && (next == nil || selects(*next, topic))
 }
 
-// hasState reports whether the link has copied a topic and not retired it, or cannot tell.
+// hasState reports whether the link has copied a topic and not retired it. Without Options.Known it assumes so.
 func (s *Syncer) hasState(topic string) bool {
 	if s.o.Known == nil {
 		return true

@@ -18,7 +18,7 @@ func Colliding(link config.Link, links []config.Link, src map[string]kafka.Topic
 		held = journal.Held()
 	}
 	names := sortedKeys(src)
-	if link.RenamesByPattern() { // the mirror of a deleted topic stays that topic's
+	if link.RenamesByPattern() { // a deleted source topic still reserves its mirror's name
 		names = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(names, maps.Keys(held)))))
 	}
 	found := make(map[string]string)
@@ -35,9 +35,9 @@ func Colliding(link config.Link, links []config.Link, src map[string]kafka.Topic
 
 // collisionCache keeps the result of Colliding until the source's topics, the links or the claims change.
 type collisionCache struct {
-	links        []config.Link // all of them
-	topics       []string      // the names that found was made from, sorted
-	claimChanges int           // of the claims
+	links        []config.Link
+	topics       []string // the source's topic names, sorted
+	claimChanges int      // see claims.Journal.Changes
 	found        map[string]string
 }
 

@@ -16,14 +16,14 @@ import (
 type creator struct {
 	dst       *kafka.Cluster
 	batchSize *int // see Apply
-	// validateOnly finds out what would be created.
+	// validateOnly makes a dry run: the target validates the topics and changes nothing.
 	validateOnly bool
-	// recordIntent is called before topics are created with other configs than their actions have. Optional.
+	// recordIntent is called before topics are created with configs other than the planned ones. Optional.
 	recordIntent func([]Action) error
 }
 
-// createAll creates topics. The rejected ones are sent again in the form that validate-only requests find, unless they are
-// strict and would lack a config of the source.
+// createAll creates topics. For each rejected topic, validate-only requests search for a form that the target accepts. The
+// topic is then created in that form, unless it is strict and would lack a config of the source.
 func (c creator) createAll(ctx context.Context, rs []*Result) {
 	c.send(ctx, c.checkWritable(ctx, rs), c.validateOnly)
 	rs = withErr(rs, kafka.Rejects)
@@ -55,7 +55,8 @@ func (c creator) createAll(ctx context.Context, rs []*Result) {
 	c.send(ctx, retries, false)
 }
 
-// checkWritable returns the topics that would accept writes, and gives the others their error.
+// checkWritable returns the topics that would accept writes with their replication factor and min.insync.replicas. It sets Err
+// on the others.
 func (c creator) checkWritable(ctx context.Context, rs []*Result) (out []*Result) {
 	type durability struct {
 		replicas int16
@@ -103,8 +104,8 @@ func (a Action) newTopic() kafka.NewTopic {
 	return kafka.NewTopic{Name: a.DstTopic, Partitions: a.Partitions, Replication: a.Replication, Configs: mapOf(a.Settings)}
 }
 
-// spec says what may stand in for what the target rejects: the source's retention for an unlimited one, and a common cap for
-// a size limit, since the target's default is usually much lower.
+// spec returns the topic with fallbacks for values that the target rejects: the source's retention instead of an unlimited
+// one, and common caps for max.message.bytes, since the target's default is usually much lower.
 func (a Action) spec() kafka.TopicSpec {
 	s := kafka.TopicSpec{NewTopic: a.newTopic(), FixedReplication: a.FixedReplication, Fallbacks: make(map[string][]string)}
 	for key, source := range a.Opened {
@@ -117,7 +118,7 @@ func (a Action) spec() kafka.TopicSpec {
 	return s
 }
 
-// applyFitted changes the action to what the target accepts, and notes what it rejects.
+// applyFitted changes the action to the form that the target accepts, and records the rejected configs.
 func (r *Result) applyFitted(f kafka.Fitted) {
 	r.Settings, r.Replication = settingsOf(f.Configs), f.Replication
 	for _, x := range f.Rejected {
@@ -128,7 +129,7 @@ func (r *Result) applyFitted(f kafka.Fitted) {
 		value, replaced := f.Configs[x.Key]
 		source, opened := r.Opened[x.Key]
 		isTimestampBound := x.Key == configs.KeyBeforeMax || x.Key == configs.KeyAfterMax
-		if !isTimestampBound && !(opened && value == source) { // what only a standby has is not missing from the source's configs
+		if !isTimestampBound && !(opened && value == source) { // a rejected standby-only override loses no config of the source
 			r.Refused = append(r.Refused, x.Key)
 		}
 		why := x.Err.Error()

@@ -106,7 +106,7 @@ func TestStrict_KnownUnknownsCountToo(t *testing.T) {
 	}
 }
 
-// notes is a Journal that records what it is told, and when.
+// notes is a Journal that records its calls in order.
 type notes struct {
 	mu    sync.Mutex // guards the fields below
 	told  []string
@@ -123,7 +123,7 @@ func (n *notes) note(what string, cs []configs.Creation) error {
 	return n.fails
 }
 
-// mend has further notes succeed.
+// mend makes later calls succeed.
 func (n *notes) mend() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -1,15 +1,15 @@
-// Package topicsync keeps the topics of a link's target in step with its source, and offers the lanes that can be
-// copied: those whose target partition's leader answers.
+// Package topicsync creates a link's mirrors on the target, adds partitions to them, and offers their lanes for copying. Read
+// pass.go first.
 //
-// It observes both clusters, plans (purely: values in, actions with reasons out), applies, and looks again. It creates
-// missing topics with the source's number of partitions and explicit settings, and makes topics grow. It never shrinks
-// or deletes a topic, never creates one again that it once saw on the target unless an operator ordered it (Remake), and
-// never touches what nobody asked it to copy.
+// A pass fetches both clusters' metadata, plans the changes (Plan is pure) and applies them. A topic that the link selects is
+// "wanted". Its mirror is created with the source's partition count and explicit topic configs. To "offer" a lane is to hand
+// it to [Lanes], once its target partition's leader responds. A mirror that existed and was deleted is "lost", and is
+// recreated only at an operator's command (Remake). The package never shrinks or deletes a topic, and touches only the link's mirrors.
 //
-// A Syncer runs one pass at a time, in the goroutine that called Run or Once; requests inside of a pass may run beside
-// each other, and have all returned when the pass ends. Nothing is stored but which topics it created; a new Syncer learns
-// everything else from the two clusters and from Options.Known.
+// A [Syncer] runs one pass at a time, in the goroutine that called Run or Once. Concurrent requests of a pass have all
+// returned when it ends. It stores only its claims and which topics it created; a new Syncer learns everything else from the
+// two clusters and from Options.Known.
 //
-// A Keeper looks after what belongs to the topics, with a part for each kind: settings (configs), permissions (acl), quotas
-// and users (quota), and sizes.
+// A [Keeper] runs separate passes for everything else, with one drift.Part for each kind: topic configs (package configs),
+// ACLs (acl), quotas and SCRAM users (quota), and partition and replica counts ([Sizes]).
 package topicsync

@@ -9,22 +9,22 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// ErrClusterChanged says that a cluster answers with another id than before: it was replaced, and nothing of what was
-// seen so far holds.
+// ErrClusterChanged says that a cluster reports a different cluster id than before. It was replaced, so all earlier
+// observations are invalid.
 var ErrClusterChanged = errors.New("a different cluster now responds under this name")
 
-// errTargetLost says that a target topic that existed is gone. It is not created again silently.
+// errTargetLost says that a mirror was deleted. Only Remake recreates it.
 var errTargetLost = errors.New("the target topic existed and is gone; it is not recreated automatically")
 
-// errTargetSmaller says that a target topic was made anew by somebody else, too small. It does not grow by itself.
+// errTargetSmaller says that another client recreated a mirror with too few partitions. Only Remake grows it.
 var errTargetSmaller = fmt.Errorf("%w: the topic that now has its name is a different one, with fewer partitions", errTargetLost)
 
-// TopicError is what is wrong with one topic, with what an operator can do.
+// TopicError is a failed operation on one topic, with a remedy for the operator.
 type TopicError struct {
-	Op      string // create, grow, describe, read settings of, ask the leaders of
-	Topic   string // as the cluster calls it
+	Op      string // create, grow, describe, read configs of, list end offsets of
+	Topic   string // the name on Cluster
 	Cluster string
-	Hint    string // a command or setting; "" when it is expected to pass by itself
+	Hint    string // a command or configuration change; "" if none is known
 	Err     error
 }
 
@@ -40,7 +40,7 @@ func (e *TopicError) Error() string {
 // Unwrap returns the broker's error.
 func (e *TopicError) Unwrap() error { return e.Err }
 
-// topicError wraps a broker's error, with the missing grant where that is what is wrong.
+// topicError wraps a broker's error. operation is the ACL operation that the hint names after an authorization failure.
 func topicError(op, topic, cluster, operation string, err error) *TopicError {
 	return &TopicError{Op: op, Topic: topic, Cluster: cluster, Hint: hint(topic, operation, err), Err: err}
 }

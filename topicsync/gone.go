@@ -14,18 +14,18 @@ import (
 	"lockstep/internal/model"
 )
 
-// missingThreshold is how many answers in a row have to lack a topic before its lanes end.
+// missingThreshold is how many consecutive Metadata responses must lack a topic or partition before its lanes are stopped.
 const missingThreshold = 2
 
-// stopDeletedTopics ends the lanes of topics that are gone on the source or on the target.
+// stopDeletedTopics stops the lanes of topics that were deleted on the source or on the target.
 func (s *Syncer) stopDeletedTopics(ctx context.Context, l *passState) {
 	s.trackAssignedLanes(l)
 	s.stopMissingTopics(ctx, s.o.Src, s.missingOnSource(l), model.ReasonSourceDeleted)
 	s.stopMissingTopics(ctx, s.o.Dst, s.missingOnTarget(l), model.ReasonTargetLost)
 }
 
-// trackAssignedLanes counts the lanes that another node has offered as offered, if the source lacks their topic: it may have been deleted
-// before this Syncer saw it, as while the leader changed.
+// trackAssignedLanes records lanes that another node offered, if the source does not list their topic, so that they can be
+// stopped. The topic may have been deleted before this Syncer saw it, for example while Lockstep's leader changed.
 func (s *Syncer) trackAssignedLanes(l *passState) {
 	if s.o.Assigned == nil {
 		return
@@ -37,13 +37,14 @@ func (s *Syncer) trackAssignedLanes(l *passState) {
 					Detail: "the source does not list the topic", Since: time.Now()}
 			}
 			if _, ok := t.offered[lane.Partition]; !ok {
-				t.offered[lane.Partition] = model.Identity{} // covers no topic, so the lane is offered if the topic is listed again
+				t.offered[lane.Partition] = model.Identity{} // matches no topic, so the lane is offered if the topic is listed again
 			}
 		})
 	}
 }
 
-// missingOnSource returns offered topics that the source's answer lacks, by themselves. Those that it has count anew.
+// missingOnSource returns the tracked topics that the source does not list, each mapped to its own name, except those already
+// reported as deleted. It resets the count of listed topics.
 func (s *Syncer) missingOnSource(l *passState) map[string]string {
 	missing := make(map[string]string)
 	s.mu.Lock()
@@ -58,7 +59,8 @@ func (s *Syncer) missingOnSource(l *passState) map[string]string {
 	return missing
 }
 
-// missingOnTarget returns offered topics that the target's answer lacks, by their source name.
+// missingOnTarget returns the mirrors with offered lanes that the target does not list, mapped to their source names. It
+// resets the count of listed mirrors.
 func (s *Syncer) missingOnTarget(l *passState) map[string]string {
 	missing := make(map[string]string)
 	for _, w := range l.wanted {
@@ -73,8 +75,8 @@ func (s *Syncer) missingOnTarget(l *passState) map[string]string {
 	return missing
 }
 
-// stopMissingTopics counts topics that a cluster lacks, and ends their lanes when it lacked them often enough. Keys of missing
-// are the cluster's names, values the source's.
+// stopMissingTopics counts each topic that c confirms as absent, and stops its lanes at missingThreshold. missing maps names
+// on c to names on the source.
 func (s *Syncer) stopMissingTopics(ctx context.Context, c *kafka.Cluster, missing map[string]string, why model.Reason) {
 	var lanes []model.Lane
 	for _, name := range confirmAbsent(ctx, c, sortedKeys(missing)) {
@@ -88,11 +90,11 @@ func (s *Syncer) stopMissingTopics(ctx context.Context, c *kafka.Cluster, missin
 	s.o.Lanes.Gone(ctx, lanes, why)
 }
 
-// confirmAbsent returns those of the names of which the cluster says that they do not exist. An answer with all topics is not
-// enough: it leaves out those that a client may not describe any more.
+// confirmAbsent requests topics by name, and returns those reported as unknown; none if the request fails. A list of all
+// topics is no proof, since it omits those that the user may not describe.
 func confirmAbsent(ctx context.Context, c *kafka.Cluster, names []string) []string {
 	if len(names) == 0 {
-		return nil // would ask for all
+		return nil // an empty list would request all topics
 	}
 	meta, err := c.Metadata(ctx, names...)
 	if err != nil {
@@ -132,7 +134,8 @@ func (s *Syncer) unconfirmedLosses(ctx context.Context, l *passState) map[string
 	return errs
 }
 
-// countMissing counts one more answer without a topic, and returns the lanes that end by it.
+// countMissing counts one more response without a topic. At missingThreshold it updates the topic's state and returns the
+// lanes to stop.
 func (s *Syncer) countMissing(name string, why model.Reason) (lanes []model.Lane) {
 	s.withTopic(name, func(t *trackedTopic) {
 		count := &t.srcMissing
@@ -163,5 +166,4 @@ func (s *Syncer) countMissing(name string, why model.Reason) (lanes []model.Lane
 	return lanes
 }
 
-// sortedKeys returns a map's keys in order.
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

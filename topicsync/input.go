@@ -13,8 +13,8 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// Preview returns what a link would create and grow on the target, where that many brokers are up, and what the target would
-// reject of it. It sends only validate-only requests.
+// Preview returns the actions that a link would apply to the target, with the errors that they would get. brokers is the
+// number of live target brokers. It changes nothing: topics are only validated.
 func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wanted []Wanted, brokers int) []Result {
 	in := Input{Link: link, Wanted: wanted, Brokers: brokers, Mirror: newMirrorPolicy(ctx, link, dst, configs.NewBrokerDefault(dst), true)}
 	var missing []string
@@ -40,8 +40,8 @@ func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wan
 	return results
 }
 
-// countBrokers adds the brokers that are down to Brokers, if a topic that is to be created needs more than are up. Replicas that
-// are leaving its source topic are not needed.
+// countBrokers adds the brokers that are down to Brokers, if a new topic needs more than are up. Replicas that a reassignment
+// is removing from the source topic do not count.
 func (in *Input) countBrokers(ctx context.Context, src, dst *kafka.Cluster) (err error) {
 	if in.Link.ReplicationFactor != 0 {
 		return nil
@@ -65,7 +65,7 @@ func (in *Input) countBrokers(ctx context.Context, src, dst *kafka.Cluster) (err
 	return err
 }
 
-// newMirrorPolicy says what the configs of new topics depend on. mayTrim says that no deletion of records has been denied.
+// newMirrorPolicy returns the rules for the configs of new mirrors. mayTrim says that DeleteRecords is not known to be denied.
 func newMirrorPolicy(ctx context.Context, link config.Link, dst *kafka.Cluster, defaults *configs.BrokerDefault, mayTrim bool) configs.Mirror {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -84,8 +84,8 @@ func createsWithConfigs(link config.Link) bool {
 	return link.Configs.Sync || link.MirrorMaker.HasPolicy()
 }
 
-// readSourceConfigs fills in the configs of source topics whose mirrors are to be created, and returns the errors by topic. A source that
-// does not offer DescribeConfigs is copied all the same, unless the link is strict.
+// readSourceConfigs fills Explicit and Cleanup for the given source topics, and returns the errors by topic. If the source
+// does not support DescribeConfigs, mirrors are still created, unless the link is strict.
 func (in *Input) readSourceConfigs(ctx context.Context, src *kafka.Cluster, topics []string) map[string]error {
 	in.Explicit, in.Cleanup = make(map[string]map[string]string, len(topics)), make(map[string]string)
 	if !createsWithConfigs(in.Link) {

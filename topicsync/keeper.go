@@ -15,32 +15,33 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// KeeperOptions are what a Keeper needs.
+// KeeperOptions configure a Keeper.
 type KeeperOptions struct {
 	Parts []drift.Part
-	// Scope returns what the newest pass over the topics saw; false before the first one.
+	// Scope returns the topics of the Syncer's latest pass; false before its first one.
 	Scope func() (drift.Scope, bool)
-	// Held says why nothing may be written now, "" when it may. Optional.
+	// Held returns why writes to the target are suspended; "" if they are allowed. Optional.
 	Held     func() string
 	Interval time.Duration // between two passes; 30 s when 0
 	Logger   *slog.Logger
 	Now      func() time.Time
 }
 
-// Keeper has the parts of a link look after their kinds, one pass at a time. Its methods may be called from any goroutine.
+// Keeper periodically runs a link's drift.Parts, which sync topic configs, ACLs and quotas, and holds their latest report. It
+// runs one pass at a time. Its methods may be called from any goroutine.
 type Keeper struct {
 	o        KeeperOptions
 	log      *slog.Logger
 	passLock chan struct{} // holds an element while a pass runs
-	wake     chan struct{} // holds an element when the next pass is not to be waited for
+	wake     chan struct{} // holds an element when the next pass should start early
 
 	mu   sync.Mutex // guards last
 	last Report
 }
 
-// Report is what a pass over all kinds found.
+// Report holds each part's outcome of one pass.
 type Report struct {
-	At       time.Time // when it ended; zero before the first one
+	At       time.Time // when the pass ended; zero before the first one
 	Took     time.Duration
 	Outcomes map[drift.Kind]drift.Outcome
 }
@@ -57,11 +58,11 @@ func (r Report) Items() []drift.Item {
 
 const (
 	defaultKeeperInterval = 30 * time.Second
-	// minKeeperPause is how long a Keeper rests even when it is woken.
+	// minKeeperPause is how long a Keeper pauses even if it is woken, so that one pass handles a burst of new topics.
 	minKeeperPause = time.Second
-	// keeperPollInterval is how soon a Keeper looks again whether there is something to look after.
+	// keeperPollInterval is the pause while there is no scope yet, or writes are suspended.
 	keeperPollInterval = 200 * time.Millisecond
-	// keeperRetryInterval is how soon a pass is repeated that failed for a reason that may be transient.
+	// keeperRetryInterval is the pause after a failure that may be transient.
 	keeperRetryInterval = 2 * time.Second
 )
 
@@ -90,12 +91,12 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// waitForNextPass waits for the next pass, at most until it is woken, but for minKeeperPause: many new topics are looked at together.
+// waitForNextPass waits for d, or until Wake once minKeeperPause has passed. It returns false if ctx is done.
 func (k *Keeper) waitForNextPass(ctx context.Context, d time.Duration) bool {
 	return pause.For(ctx, min(d, minKeeperPause)) && pause.OrWake(ctx, d-minKeeperPause, k.wake)
 }
 
-// Wake has the next pass begin at once.
+// Wake starts the next pass early.
 func (k *Keeper) Wake() {
 	select {
 	case k.wake <- struct{}{}:
@@ -103,7 +104,7 @@ func (k *Keeper) Wake() {
 	}
 }
 
-// Once makes one pass. It returns an error when the topics were not looked at yet, or ctx ended first.
+// Once runs one pass. It returns an error if there is no scope yet, writes are suspended, or ctx is done before the pass starts.
 func (k *Keeper) Once(ctx context.Context) error {
 	if !k.regularPass(ctx, nil) {
 		return errors.Join(errNoTopics, context.Cause(ctx))
@@ -113,8 +114,8 @@ func (k *Keeper) Once(ctx context.Context) error {
 
 var errNoTopics = errors.New("the topics have not been checked yet")
 
-// regularPass makes an ordinary pass, and returns false when there was nothing to go by. Without failures, every outcome is
-// reported at once.
+// regularPass runs all parts and stores their report. It returns false if the pass could not start. With nil failures,
+// transient failures are reported immediately.
 func (k *Keeper) regularPass(ctx context.Context, failures passFailures) bool {
 	if !k.lockPass(ctx) {
 		return false
@@ -126,7 +127,7 @@ func (k *Keeper) regularPass(ctx context.Context, failures passFailures) bool {
 	}
 	r := k.runParts(ctx, scope)
 	if ctx.Err() != nil {
-		return true // what was not looked at is no news
+		return true // an interrupted pass must not replace the last report
 	}
 	k.mu.Lock()
 	was := k.last
@@ -137,7 +138,6 @@ func (k *Keeper) regularPass(ctx context.Context, failures passFailures) bool {
 	return true
 }
 
-// checkWritesAllowed returns why nothing may be written.
 func (k *Keeper) checkWritesAllowed() error {
 	if k.o.Held == nil {
 		return nil
@@ -159,7 +159,7 @@ func (k *Keeper) lockPass(ctx context.Context) bool {
 
 func (k *Keeper) unlockPass() { <-k.passLock }
 
-// runParts has every part make a pass. One that cannot does not hold back the others.
+// runParts runs the parts that the scope selects. One part's failure does not stop the others.
 func (k *Keeper) runParts(ctx context.Context, s drift.Scope) Report {
 	began := k.o.Now()
 	s.Now = began
@@ -174,7 +174,7 @@ func (k *Keeper) runParts(ctx context.Context, s drift.Scope) Report {
 	return r
 }
 
-// logConditionChanges logs once what became of a kind.
+// logConditionChanges logs each kind whose condition or reason has changed since the previous report.
 func (k *Keeper) logConditionChanges(was, now Report) {
 	for _, kind := range slices.Sorted(maps.Keys(now.Outcomes)) {
 		before, after := was.Outcomes[kind], now.Outcomes[kind]
@@ -193,7 +193,7 @@ func (k *Keeper) logConditionChanges(was, now Report) {
 	k.logNewKeptItems(was, now)
 }
 
-// logNewKeptItems logs once what somebody else wrote.
+// logNewKeptItems warns about other clients' changes on the target that the previous report did not have.
 func (k *Keeper) logNewKeptItems(was, now Report) {
 	known := make(map[string]bool)
 	for _, i := range was.Items() {
@@ -216,23 +216,25 @@ func (k *Keeper) logNewKeptItems(was, now Report) {
 
 func itemKey(i drift.Item) string { return fmt.Sprintf("%s\x00%s\x00%s", i.Kind, i.Topic, i.Name) }
 
-// Report returns what the newest ordinary pass found.
+// Report returns the report of the latest regular pass.
 func (k *Keeper) Report() Report {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.last
 }
 
-// Order makes a pass as an operator asks, and returns what it found and did. It waits for a pass that is under way.
+// Order runs a pass for an operator's command, and returns its report. It first waits for a running pass.
 func (k *Keeper) Order(ctx context.Context, o drift.Order) (Report, error) {
 	return k.requestedPass(ctx, &o, false)
 }
 
-// Diff compares the topics, or all and what concerns no topic, in full, and changes nothing.
+// Diff compares the given topics in full, and changes nothing. Without topics it compares all, and items such as quotas that
+// have no topic.
 func (k *Keeper) Diff(ctx context.Context, topics []string) (Report, error) {
 	return k.requestedPass(ctx, &drift.Order{Topics: topics, DryRun: true}, true)
 }
 
+// requestedPass runs a pass for an operator's command. Its report does not replace that of the last regular pass.
 func (k *Keeper) requestedPass(ctx context.Context, o *drift.Order, full bool) (Report, error) {
 	if !k.lockPass(ctx) {
 		return Report{}, context.Cause(ctx)
@@ -251,7 +253,7 @@ func (k *Keeper) requestedPass(ctx context.Context, o *drift.Order, full bool) (
 	}
 	r := k.runParts(ctx, scope)
 	if !o.DryRun {
-		defer k.Wake() // what the ordinary pass shows is to be as new
+		defer k.Wake() // so that Report reflects the changes soon
 	}
 	return r, context.Cause(ctx)
 }

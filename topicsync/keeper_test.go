@@ -98,7 +98,7 @@ func TestKeeper_PassesAndOrders(t *testing.T) {
 	})
 }
 
-// While something holds the link, nothing is written; comparing goes on.
+// While writes are suspended, nothing is written, but comparisons still work.
 func TestKeeper_Held(t *testing.T) {
 	t.Parallel()
 	c := &counting{}

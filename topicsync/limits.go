@@ -19,7 +19,7 @@ const (
 	keyDifferenceMax = "message.timestamp.difference.max.ms"
 )
 
-// TopicLimits is what a target topic accepts. The zero value means that nothing is known.
+// TopicLimits holds the topic configs that decide which batches a target topic accepts. The zero value means that none is known.
 type TopicLimits struct {
 	MaxMessageBytes int32  // effective max.message.bytes, of a whole batch as it is sent; 0: not known
 	SegmentBytes    int32  // segment.bytes; 0: not known
@@ -40,7 +40,7 @@ func (l TopicLimits) Compacted() bool {
 	return slices.Contains(strings.Split(l.Cleanup, ","), "compact")
 }
 
-// Batch returns the limits as the check of batches takes them. Now is the caller's to set.
+// Batch converts the limits for batch validation. The caller sets Now.
 func (l TopicLimits) Batch() batch.Limits {
 	return batch.Limits{
 		MaxBytes: l.MaxMessageBytes, SegmentBytes: l.SegmentBytes,
@@ -50,13 +50,13 @@ func (l TopicLimits) Batch() batch.Limits {
 	}
 }
 
-// limitKeys are the settings that make up TopicLimits.
+// limitKeys returns the topic configs that make up TopicLimits.
 func limitKeys() []string {
 	return []string{keyMaxMessage, keySegment, keyCompression, configs.KeyCleanup, configs.KeyTimestampType, configs.KeyBeforeMax, configs.KeyAfterMax, keyDifferenceMax,
 		configs.KeyMaxDecompressed}
 }
 
-// limitsOf reads limits from effective settings.
+// limitsOf parses limits from effective topic configs.
 func limitsOf(effective map[string]string) TopicLimits {
 	before, after := configs.TimestampBounds(effective)
 	number := func(value string) int64 {
@@ -82,7 +82,7 @@ func limitsOf(effective map[string]string) TopicLimits {
 	}
 }
 
-// ReadLimits returns what topics accept, from their effective settings. A topic that cannot be read has an error.
+// ReadLimits returns the limits of topics from their effective configs, and an error for each topic that cannot be read.
 func ReadLimits(ctx context.Context, c *kafka.Cluster, topics []string) (map[string]TopicLimits, map[string]error) {
 	limits, errs := make(map[string]TopicLimits, len(topics)), make(map[string]error)
 	for topic, s := range configs.Read(ctx, c, topics, limitKeys(), true) {

@@ -2,8 +2,8 @@ package topicsync
 
 import "context"
 
-// Look makes a pass that changes nothing and offers nothing: Topics and Scope tell afterwards what both sides have. Lanes
-// that Options.Known knows with the topics that stand there now count as offered.
+// Look runs a read-only pass, which updates Topics and Scope but changes no cluster and offers no lane. A lane counts as
+// offered if Options.Known has it with the topics' current identity.
 func (s *Syncer) Look(ctx context.Context) error {
 	l, err := s.observe(ctx)
 	if err != nil {

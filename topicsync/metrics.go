@@ -6,21 +6,21 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// LinkTopics are one link's topics, and what is kept of them, for the metrics.
+// LinkTopics holds one link's topic statuses and Keeper report, for the metrics.
 type LinkTopics struct {
 	Link   string
 	Topics []TopicStatus
 	Report Report
 }
 
-// Collector reads the figures of topics when they are scraped. It has no series of single topics.
+// Collector computes the topic metrics at each scrape. It has no per-topic series.
 type Collector struct {
 	links                        func() []LinkTopics
 	topics, items, condition, at *prometheus.Desc
 	took                         *prometheus.Desc
 }
 
-// NewCollector returns a collector over the links that there are when it is asked.
+// NewCollector returns a collector that calls links at each scrape.
 func NewCollector(links func() []LinkTopics) *Collector {
 	return &Collector{
 		links:  links,

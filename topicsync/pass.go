@@ -14,33 +14,34 @@ import (
 	"lockstep/internal/model"
 )
 
-// passState is what one pass sees and finds out.
+// passState holds the configuration, metadata and errors of one pass.
 type passState struct {
-	link     config.Link // in force in this pass
+	link     config.Link // fixed for the whole pass
 	links    []config.Link
-	nextLink *config.Link // narrows link; nil: does not
+	nextLink *config.Link // see Narrow; nil if no change is under way
 	src, dst kafka.Meta
 	wanted   []Wanted
 	skipped  []Skipped
-	errs     map[string]error // by source topic: what is wrong with it now
-	// unclaimed are the source topics whose mirrors the link may not write, for good or not yet.
+	errs     map[string]error // by source topic
+	// unclaimed holds the source topics whose claims are refused or still pending. The link may not write their mirrors.
 	unclaimed map[string]error
 	moved     ownership.Moved
 }
 
-// fail notes what is wrong with a topic; the first error of a pass stays.
+// fail records a topic's error, unless it already has one in this pass.
 func (l *passState) fail(topic string, err error) {
 	if _, ok := l.errs[topic]; !ok {
 		l.errs[topic] = err
 	}
 }
 
-// unmoved returns the wanted topics that have not moved.
+// unmoved returns the wanted topics that no partial failover has moved to the target.
 func (l *passState) unmoved() []Wanted {
 	return xslices.Filter(l.wanted, func(w Wanted) bool { return !l.moved[w.Src.Name] })
 }
 
-// runPass makes one pass and returns how many wanted topics are neither ready nor in error.
+// runPass runs one pass: it claims, creates and grows mirrors, offers new lanes, and stops those of deleted topics. It returns
+// the number of topics in TopicWaiting.
 func (s *Syncer) runPass(ctx context.Context) (waiting int, err error) {
 	select {
 	case s.passLock <- struct{}{}:
@@ -73,7 +74,7 @@ func (s *Syncer) runPass(ctx context.Context) (waiting int, err error) {
 	return s.publishStatus(l), ctx.Err()
 }
 
-// saveScope remembers what the pass saw for Scope.
+// saveScope stores the pass's topics for Scope.
 func (s *Syncer) saveScope(l *passState) {
 	scope := scopeOf(l)
 	s.mu.Lock()
@@ -81,7 +82,7 @@ func (s *Syncer) saveScope(l *passState) {
 	s.scope = &scope
 }
 
-// observe asks both clusters for all topics, at the same time.
+// observe starts a pass: it fetches all topic metadata from both clusters concurrently, and selects the link's topics.
 func (s *Syncer) observe(ctx context.Context) (*passState, error) {
 	l := s.newPassState()
 	var errs [2]error
@@ -97,7 +98,7 @@ func (s *Syncer) observe(ctx context.Context) (*passState, error) {
 	if err := s.checkClusterIDs(l); err != nil {
 		return nil, err
 	}
-	if s.claims != nil && len(l.dst.Topics) == 0 { // a controller on ZooKeeper that starts announces the brokers before the topics
+	if s.claims != nil && len(l.dst.Topics) == 0 { // a starting ZooKeeper-mode controller announces the brokers before the topics
 		return nil, fmt.Errorf("check topics: cluster %s lists no topic, not even the link's state topic", s.o.Dst.Name())
 	}
 	s.partitionCount.Store(countPartitions(l.src) + countPartitions(l.dst))
@@ -124,7 +125,7 @@ func countPartitions(m kafka.Meta) (n int64) {
 	return n
 }
 
-// checkClusterIDs refuses to go on when another cluster answers than in the pass before.
+// checkClusterIDs records both cluster ids, and returns ErrClusterChanged if one differs from the recorded id.
 func (s *Syncer) checkClusterIDs(l *passState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +138,7 @@ func (s *Syncer) checkClusterIDs(l *passState) error {
 	return nil
 }
 
-// selectTopics pairs what the link selects on both sides.
+// selectTopics sets wanted and skipped from the pass's metadata.
 func (s *Syncer) selectTopics(l *passState) {
 	l.wanted, l.skipped = Select(l.link, l.src.Topics, l.dst.Topics, s.collisions.get(l.link, l.links, l.src.Topics, s.claims))
 	if l.nextLink == nil {
@@ -152,8 +153,7 @@ func (s *Syncer) selectTopics(l *passState) {
 	})
 }
 
-// recordBaseline keeps what the first pass sees of the source, and what the first pass after SetLink sees of topics that
-// were not selected before.
+// recordBaseline records the source's topics in the first pass, and the newly selected topics in the first pass after SetLink.
 func (s *Syncer) recordBaseline(l *passState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,8 +173,8 @@ func (s *Syncer) recordBaseline(l *passState) {
 	s.previousLink = nil
 }
 
-// compareWithBaseline reports whether a partition was not there when the first pass looked, or else whether its topic was chosen
-// since. Of a topic that could not be described then, nothing counts as new.
+// compareWithBaseline reports whether a partition was created after the baseline (born), or else whether SetLink selected its
+// topic (chosen). No partition counts as new if its topic could not be described for the baseline.
 func (s *Syncer) compareWithBaseline(t kafka.TopicMeta, partition int32) (born, chosen bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,8 +183,8 @@ func (s *Syncer) compareWithBaseline(t kafka.TopicMeta, partition int32) (born, 
 	return !known, known && s.topicLocked(t.Name).newlySelected
 }
 
-// markLost notes target topics that existed and are gone. Lanes of one that vanished while nobody looked are ended too,
-// so that they are seen.
+// markLost fails the topics whose mirrors were deleted, or recreated with too few partitions. If this Syncer never offered a
+// deleted mirror's lanes, it reports the stored ones as gone, so that they show in the status.
 func (s *Syncer) markLost(ctx context.Context, l *passState) {
 	var toStop []model.Lane
 	unconfirmed := s.unconfirmedLosses(ctx, l)
@@ -225,7 +225,8 @@ func (s *Syncer) knownLanes(w Wanted) (lanes []model.Lane) {
 	return lanes
 }
 
-// mirrorExisted reports whether the target topic was there before, in this run or, by the state topic, in an earlier one.
+// mirrorExisted reports whether the mirror existed in this run or, according to the state topic, in an earlier one. It is
+// false after Remake.
 func (s *Syncer) mirrorExisted(w Wanted) bool {
 	if s.mayRecreate(w) {
 		return false
@@ -238,8 +239,8 @@ func (s *Syncer) mirrorExisted(w Wanted) bool {
 	return len(s.knownLanes(w)) > 0
 }
 
-// mirrorRecreatedSmaller reports whether lanes of the topic joined a target topic of another id, in this run or an earlier one: the
-// present one was made by somebody else, and lockstep does not change it.
+// mirrorRecreatedSmaller reports whether the target topic has too few partitions and is not the one that the lanes copied to,
+// in this run or an earlier one. Another client created it, so Lockstep does not grow it.
 func (s *Syncer) mirrorRecreatedSmaller(w Wanted) (other bool) {
 	if !w.Exists || len(w.Dst.Parts) >= len(w.Src.Parts) || s.mayRecreate(w) {
 		return false
@@ -260,7 +261,7 @@ func (s *Syncer) lane(w Wanted, partition int32) model.Lane {
 	return model.Lane{Link: s.o.Link.Name, Topic: w.Src.Name, Partition: partition}
 }
 
-// withTopic runs fn on what is remembered of a source topic, under the lock.
+// withTopic calls fn under the lock with a source topic's state, which it creates if needed.
 func (s *Syncer) withTopic(name string, fn func(*trackedTopic)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

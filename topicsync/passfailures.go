@@ -8,7 +8,7 @@ import (
 // passFailures tracks, for each kind, the Keeper's passes that failed in a row.
 type passFailures map[drift.Kind]grace.Failure
 
-// isTransientFailure reports whether a pass failed in a way that names nothing for an operator to do.
+// isTransientFailure reports whether a pass failed without a remedy for the operator, so that a retry may fix it.
 func isTransientFailure(o drift.Outcome) bool { return o.Blocks() && o.Remedy == "" }
 
 // suppressTransient replaces the transient failures in now by the outcomes of was until they have lasted for the grace period, so that a

@@ -9,7 +9,7 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// Kind is what an action does.
+// Kind is the type of an Action.
 type Kind string
 
 // The kinds. There is none that shrinks or deletes.
@@ -18,7 +18,7 @@ const (
 	Grow   Kind = "grow"   // a topic that has fewer partitions than the source's
 )
 
-// Action is one change on the target, with what it makes and why.
+// Action is one planned change to a target topic, with its reason.
 type Action struct {
 	Kind        Kind
 	Topic       string // on the source
@@ -27,36 +27,36 @@ type Action struct {
 	Partitions  int32 // partitions afterwards
 	Replication int16 // Create only; -1 lets the target choose
 	Settings    []Setting
-	Left        []configs.Left // settings of the source that are not carried over as they are
-	Strict      bool           // it is not created without one of its settings
+	Left        []configs.Left // the source's topic configs that are omitted or changed
+	Strict      bool           // fail rather than omit a config that the target rejects
 	Reason      string
 	// FixedReplication says that the operator chose Replication, so that no other is tried if the target rejects it.
 	FixedReplication bool
-	// Opened are the retention configs that Settings has unlimited on purpose, with the source's explicit value or "".
+	// Opened holds the retention configs that Settings makes unlimited for the standby, each with the source's explicit value or "".
 	Opened map[string]string
 }
 
-// Input is what a plan is made from.
+// Input holds everything that Plan depends on.
 type Input struct {
 	Link   config.Link
 	Wanted []Wanted
 	// Brokers is the number of the target's brokers, those that are down included. It may be lower if no new topic needs as many.
 	Brokers int
-	// Explicit holds the explicit settings of source topics. A topic that is to be created and is not in it waits.
+	// Explicit holds the explicit configs of source topics. No mirror is created for a topic without an entry.
 	Explicit map[string]map[string]string
 	// Cleanup holds the cleanup.policy of source topics that are compacted by their brokers' default. It is set at creation,
 	// since some services allow no change later.
 	Cleanup map[string]string
-	// Mirror says what the new topics' settings depend on; its Replicas are filled in.
+	// Mirror holds the rules for new topics' configs. Plan sets its Replicas for each topic.
 	Mirror configs.Mirror
-	// Refused holds setting names that the target does not know, with its own words.
+	// Refused holds the broker's error message for each config name that the target does not know.
 	Refused map[string]string
-	// Lost holds target topics that existed once: they are never created again silently, nor grown.
+	// Lost marks the target topics that must be neither created nor grown, such as deleted mirrors.
 	Lost map[string]bool
 }
 
-// Plan returns what has to be done so that the target has every wanted topic with enough partitions. It is pure, and
-// a plan made after all of its actions succeeded is empty.
+// Plan returns the actions that give every wanted topic a mirror with enough partitions. It is pure. Once all actions have
+// succeeded, the next plan is empty.
 func Plan(in Input) []Action {
 	var actions []Action
 	for _, w := range in.Wanted {
@@ -97,7 +97,7 @@ func planCreate(in Input, w Wanted) (Action, bool) {
 	mirror.Replicas = max(0, int(replication))
 	refused := in.Refused
 	if in.Link.Configs.Strict {
-		refused = nil // what is left out without asking would not be missed
+		refused = nil // send unknown configs too, so that their rejection fails the topic
 	}
 	settings, left := planSettings(explicit, mirror, refused)
 	return Action{
@@ -107,8 +107,8 @@ func planCreate(in Input, w Wanted) (Action, bool) {
 	}, true
 }
 
-// planReplication returns the replication factor of a new topic: the configured one as it is (-1 is the target's default), else the source's as far
-// as the target's brokers go.
+// planReplication returns a new topic's replication factor, and a suffix for Action.Reason. A configured factor is used
+// unchanged (-1 is the target's default). Otherwise it is the source's, capped at the target's broker count.
 func planReplication(configured, src, brokers int) (int16, string) {
 	switch {
 	case configured == -1:

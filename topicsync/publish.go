@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// publishStatus sets every topic's status, logs what changed, and returns how many wanted topics are still on their way.
+// publishStatus sets every topic's status, logs state changes, and returns the number of topics in TopicWaiting.
 func (s *Syncer) publishStatus(l *passState) (waiting int) {
 	now := time.Now()
 	for _, k := range l.skipped {
@@ -17,7 +17,7 @@ func (s *Syncer) publishStatus(l *passState) (waiting int) {
 	}
 	for _, w := range l.wanted {
 		st := statusOf(s.o.Link.Name, w, s.countOffered(w), l.errs[w.Src.Name])
-		if l.moved[w.Src.Name] { // nothing that either cluster does to it is a problem of the link
+		if l.moved[w.Src.Name] { // after its failover, a topic's errors no longer concern the link
 			st.State = TopicCopied
 			st.Detail = ""
 			st.Remedy = ""
@@ -34,8 +34,7 @@ func (s *Syncer) publishStatus(l *passState) (waiting int) {
 	return waiting
 }
 
-// withLastError keeps the state and the error of the last attempt while the next one is still to come: this pass found out
-// nothing new.
+// withLastError returns st with the state and error of the last attempt, for a topic that this pass skipped because of its backoff.
 func (s *Syncer) withLastError(name string, st TopicStatus) TopicStatus {
 	s.withTopic(name, func(t *trackedTopic) {
 		if t.status.Err != nil {
@@ -48,7 +47,7 @@ func (s *Syncer) withLastError(name string, st TopicStatus) TopicStatus {
 	return st
 }
 
-// countOffered counts a topic's offered lanes of its present identity.
+// countOffered counts the lanes of a topic that were offered with its current identity.
 func (s *Syncer) countOffered(w Wanted) (n int) {
 	id, ok := w.Identity()
 	if !ok {

@@ -14,12 +14,11 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// readyTimeout bounds asking leaders in one pass: a broker that hangs must not hold back new topics on others.
+// readyTimeout bounds the requests that precede an offer, so that a hung broker does not delay new topics on other brokers.
 const readyTimeout = 3 * time.Second
 
-// offerLanes hands over every lane that is new or has another identity than before and whose target leader answers. From
-// the moment that ListOffsets at the leader answers, produce is accepted there; metadata names a new topic's leader up
-// to 0.2 s earlier.
+// offerLanes offers every lane that is new or has a new identity, once its target leader responds. A leader that serves
+// ListOffsets also accepts Produce, whereas metadata names a new topic's leader up to 0.2 s too early.
 func (s *Syncer) offerLanes(ctx context.Context, l *passState) {
 	candidates := s.candidates(l)
 	if len(candidates) == 0 {
@@ -30,7 +29,7 @@ func (s *Syncer) offerLanes(ctx context.Context, l *passState) {
 		return
 	}
 	ready := s.withLimits(ctx, reachable)
-	// Lanes are allocated in this order, and loops that visit them in it are much kinder to the processor's caches.
+	// Lanes are allocated in this order, so loops that visit them in order get far fewer CPU cache misses.
 	slices.SortFunc(ready, func(a, b Ready) int { return a.Lane.Compare(b.Lane) })
 	if err := s.o.Lanes.Offer(ctx, s.o.Link.Name, ready); err != nil {
 		for _, r := range ready {
@@ -46,12 +45,12 @@ func (s *Syncer) offerLanes(ctx context.Context, l *passState) {
 
 // Preparer is implemented by Lanes that set the configs of target topics before their lanes are offered.
 type Preparer interface {
-	// Prepare returns what failed, by source topic. After an error that a retry can end, the topic's lanes wait for the next pass.
+	// Prepare returns the errors by source topic. After a retriable error, the topic's lanes wait for the next pass.
 	Prepare(ctx context.Context, s drift.Scope) map[string]error
 }
 
-// prepareMirrors returns the lanes whose target topics are ready for their first record. A lasting error, such as a missing ACL, does
-// not hold a lane back: the Keeper reports it with its effect.
+// prepareMirrors calls the Preparer, if any, and returns the lanes that may be offered. A permanent error, such as a missing
+// ACL, does not delay a lane: the Keeper reports the error and its effect.
 func (s *Syncer) prepareMirrors(ctx context.Context, l *passState, ready []Ready) []Ready {
 	p, ok := s.o.Lanes.(Preparer)
 	if !ok || len(ready) == 0 {
@@ -73,7 +72,7 @@ func (s *Syncer) prepareMirrors(ctx context.Context, l *passState, ready []Ready
 	return slices.DeleteFunc(ready, func(r Ready) bool { return !offered[r.Lane.Topic] })
 }
 
-// candidates returns the lanes that both sides have and that were not offered yet, by target partition.
+// candidates returns the claimed lanes that exist on both clusters and are not offered yet, by target partition.
 func (s *Syncer) candidates(l *passState) map[kafka.Part]Ready {
 	out := make(map[kafka.Part]Ready)
 	for _, w := range l.wanted {
@@ -90,7 +89,7 @@ func (s *Syncer) candidates(l *passState) map[kafka.Part]Ready {
 	return out
 }
 
-// notOffered returns the partitions that both sides have and that were not offered with this identity.
+// notOffered returns the partitions that exist on both clusters and were not offered with this identity.
 func (s *Syncer) notOffered(w Wanted, id model.Identity) (partitions []int32) {
 	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		for _, p := range w.Src.Parts {
@@ -102,14 +101,14 @@ func (s *Syncer) notOffered(w Wanted, id model.Identity) (partitions []int32) {
 	return partitions
 }
 
-// offerIsCurrent reports whether an offer says all that a later look at the topics does. While a cluster is being upgraded, only some of its
-// brokers report ids.
+// offerIsCurrent reports whether an offered identity matches the current one. A zero id in now matches any: during a cluster's
+// upgrade, only some brokers report topic ids.
 func offerIsCurrent(offered, now model.Identity) bool {
 	return offered == model.Identity{DstTopic: now.DstTopic, Src: cmp.Or(now.Src, offered.Src), Dst: cmp.Or(now.Dst, offered.Dst)}
 }
 
-// checkLeaders returns the candidates whose leader answers ListOffsets, asked by one request per leader, and those that
-// this link has copied before: they wait for their leader as lanes, which are seen and counted.
+// checkLeaders sends one ListOffsets request per target leader, and returns the candidates that succeed. It also returns those
+// that the link has copied before: they wait for their leader as lanes, visible in status and metrics.
 func (s *Syncer) checkLeaders(ctx context.Context, l *passState, candidates map[kafka.Part]Ready) []Ready {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -126,7 +125,7 @@ func (s *Syncer) checkLeaders(ctx context.Context, l *passState, candidates map[
 	return out
 }
 
-// copiedBefore reports whether an earlier run joined the very two topics of a lane.
+// copiedBefore reports whether an earlier run copied the lane between the same two topics.
 func (s *Syncer) copiedBefore(r Ready) bool {
 	if s.o.Known == nil {
 		return false
@@ -135,8 +134,8 @@ func (s *Syncer) copiedBefore(r Ready) bool {
 	return ok && !id.Differs(r.Identity)
 }
 
-// withLimits adds what the target topics accept. Where that may not be read, the lane goes along without: the broker
-// refuses what does not fit.
+// withLimits adds each lane's TopicLimits. If they cannot be read, the lane is offered without them, and the broker rejects
+// batches that exceed them.
 func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
 	names, sources := make(map[string]struct{}), make(map[string]struct{})
 	for _, r := range ready {
@@ -152,7 +151,7 @@ func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
 	limits, errs := ReadLimits(ctx, s.o.Dst, sortedKeys(names))
 	wg.Wait()
 	for name, err := range errs {
-		if kafka.Transient(err) { // a lane reads them again if a batch is rejected as too large
+		if kafka.Transient(err) { // a lane rereads the limits if a batch is rejected as too large
 			s.log.Debug("limits of target topic not known", "dst_topic", name, "error", err)
 		} else {
 			s.log.Warn("limits of target topic not known", "dst_topic", name, "error", err)

@@ -8,10 +8,9 @@ import (
 	"lockstep/config"
 )
 
-// Narrow takes back what the link will not select after a change: it returns when the lanes of those topics have ended.
-// Until SetLink, only topics are copied that both the present link and next select, so that a topic that moves from one
-// link to another is never copied by both. The error says that a pass was still under way when ctx ended; the next
-// pass ends the lanes then.
+// Narrow is the first step of a configuration change. It stops the lanes of topics that next does not select, and waits for
+// them. Until SetLink, the link copies only topics that both configurations select, so a topic that moves between two links is
+// never copied by both. An error means that ctx was done while a pass was running; the next pass then stops the lanes.
 func (s *Syncer) Narrow(ctx context.Context, next config.Link) error {
 	s.mu.Lock()
 	s.nextLink, s.linkChanged = &next, true
@@ -26,11 +25,11 @@ func (s *Syncer) Narrow(ctx context.Context, next config.Link) error {
 	return nil
 }
 
-// SetLink takes over a changed link, and what all links are now. Name, source, target, isolation and renaming stay as they
-// are. A pass begins at once, and asks again for what the target refused before.
+// SetLink applies a changed configuration of the link, and the new list of all links. Name, source, target, isolation and
+// renaming must not change. A pass starts immediately, and retries the topics that the target rejected.
 func (s *Syncer) SetLink(link config.Link, links []config.Link) {
 	s.mu.Lock()
-	if s.previousLink == nil { // else no pass has seen the link that is replaced now
+	if s.previousLink == nil { // otherwise no pass has used the configuration that is being replaced
 		was := s.link
 		s.previousLink = &was
 	}
@@ -45,14 +44,14 @@ func (s *Syncer) SetLink(link config.Link, links []config.Link) {
 	}
 }
 
-// newPassState begins a pass with the settings of this moment.
+// newPassState captures the current configuration for one pass.
 func (s *Syncer) newPassState() *passState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return &passState{link: s.link, links: s.links, nextLink: s.nextLink, errs: make(map[string]error)}
 }
 
-// stopDeselected ends the lanes of topics that are not selected any more.
+// stopDeselected stops the lanes of topics that are no longer selected.
 func (s *Syncer) stopDeselected(ctx context.Context) {
 	topics := s.takeDeselected()
 	if len(topics) == 0 {
@@ -62,7 +61,7 @@ func (s *Syncer) stopDeselected(ctx context.Context) {
 	s.o.Lanes.Leave(ctx, topics)
 }
 
-// takeDeselected returns the topics with lanes that are not selected any more, and forgets what was known of their copies.
+// takeDeselected returns the topics that have lanes and are no longer selected, and resets their state.
 func (s *Syncer) takeDeselected() (topics []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -102,7 +102,7 @@ func TestSyncer_ChosenTopicsFollowTheLinksStart(t *testing.T) {
 	}
 }
 
-// A topic that another link wants too is shown; its lanes go on, and the other link gets none.
+// A collision with another link is reported. The topic's lanes continue, and the other link gets none.
 func TestSyncer_CollisionsFollowTheLinks(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -126,7 +126,7 @@ func TestSyncer_CollisionsFollowTheLinks(t *testing.T) {
 	}
 }
 
-// Leaving a lost topic out ends what is shown of it; selected again it is still not made anew silently.
+// Excluding a topic with a lost mirror clears its status. If it is selected again, the mirror is still not recreated automatically.
 func TestSyncer_LostTopicIsLeft(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

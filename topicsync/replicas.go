@@ -16,11 +16,12 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// replicasTimeout bounds what a comparison of replicas requests from the target.
+// replicasTimeout bounds the requests of describeTarget.
 const replicasTimeout = 5 * time.Second
 
-// Durability returns the most that a link wants for a mirror. Replicas is 0 if it leaves that to the target. MinISR is read only
-// above statelog.MinReplicas, where it can matter to the state topic, and only as far as the source shows it to this user.
+// Durability returns the highest replication factor and min.insync.replicas that a link's mirrors need. Replicas is 0 if the
+// link uses the target's default. MinISR is read only above statelog.MinReplicas, where it can matter to the state topic, and
+// only from topics whose configs the user may describe.
 func Durability(ctx context.Context, link config.Link, src *kafka.Cluster) (d statelog.Durability, err error) {
 	d.Configured = link.ReplicationFactor > 0
 	d.Replicas = max(link.ReplicationFactor, 0)
@@ -111,8 +112,8 @@ func tooFewReplicasItem(i drift.Item, link string, has, want int) drift.Item {
 	return i
 }
 
-// describeTarget returns the state topic's replication factor, the target's brokers that are up, and all of them, counted until there
-// are enough. 0 is not known.
+// describeTarget returns the state topic's replication factor, the number of live brokers, and the number of all brokers.
+// Brokers that are down are counted only if fewer than enough are live. 0 means unknown.
 func (z Sizes) describeTarget(ctx context.Context, link string, enough int) (stateReplicas, live, brokers int) {
 	if z.Target == nil {
 		return 0, 0, 0
@@ -125,7 +126,7 @@ func (z Sizes) describeTarget(ctx context.Context, link string, enough int) (sta
 	}
 	stateReplicas, _ = meta.Topics[statelog.Topic(link)].Replicas()
 	if brokers = len(meta.Brokers); brokers < enough {
-		all, _ := z.Target.AllBrokers(ctx) // if that fails, those that are up count
+		all, _ := z.Target.AllBrokers(ctx) // on failure, only the live brokers count
 		brokers = max(brokers, len(all))
 	}
 	return stateReplicas, len(meta.Brokers), brokers

@@ -16,19 +16,19 @@ import (
 
 // Retirer is implemented by Lanes that keep state of topics beyond one run. It needs Options.Known and Options.Stored.
 type Retirer interface {
-	// Retire removes what is stored of lanes that have no topics any more. Leave was called for them.
+	// Retire deletes the stored state of lanes whose topics no longer exist. Leave was called for them.
 	Retire(ctx context.Context, lanes []model.Lane) error
-	// DeletedEarlier shows the lanes of source topics that were deleted before this run.
+	// DeletedEarlier reports the lanes of source topics that were deleted before this run.
 	DeletedEarlier(ctx context.Context, lanes []model.Lane)
-	// Abandon gives mirrors that a changed rename leaves behind the configs of their source topics. With an error, the pass is retried.
+	// Abandon sets the source topics' configs on mirrors that are unused after a change of renaming. After an error, the pass is retried.
 	Abandon(ctx context.Context, wanted []Wanted, dst kafka.Meta) error
 }
 
-// unauthorizedBackoff is how long a topic that a cluster neither lists nor reports as unknown is not requested by name again.
+// unauthorizedBackoff is how long retire skips a topic after TOPIC_AUTHORIZATION_FAILED.
 const unauthorizedBackoff = time.Minute
 
-// goneOrRecreated reports whether metadata shows that a topic is gone, or is another one. A list of all topics also omits those that the user
-// may not describe, so only a response to a request by name proves it.
+// goneOrRecreated reports whether metadata lacks a topic, or has it with another id. A list of all topics also omits those
+// that the user may not describe, so only a request by name proves a deletion.
 func goneOrRecreated(m kafka.Meta, name string, id model.TopicID) bool {
 	t, ok := m.Topics[name]
 	return !ok || errors.Is(t.Err, kerr.UnknownTopicOrPartition) || t.Err == nil && id.Differs(t.ID)
@@ -39,12 +39,12 @@ func (l *passState) isObsolete(lane model.Lane, was model.Identity) bool {
 	return goneOrRecreated(l.dst, was.DstTopic, was.Dst) && (goneOrRecreated(l.src, lane.Topic, was.Src) || !selects(l.link, lane.Topic))
 }
 
-// retire forgets the lanes that have ended, so that a later topic of the same name is a new one.
+// retire deletes the state of obsolete lanes, so that a later topic of the same name starts as a new one.
 func (s *Syncer) retire(ctx context.Context, l *passState, r Retirer) error {
 	obsolete := s.obsoleteLanes(l)
 	for i := 0; i < missingThreshold && len(obsolete) > 0; i++ {
 		if i > 0 {
-			pause.For(ctx, s.o.Interval/2) // a broker's metadata may be late
+			pause.For(ctx, s.o.Interval/2) // a broker's metadata may be stale
 		}
 		if err := s.confirmObsolete(ctx, l, obsolete); err != nil {
 			return err
@@ -97,7 +97,8 @@ func topicsOf(lanes []model.Lane) (topics []string) {
 	return slices.Compact(topics)
 }
 
-// obsoleteLanes returns the lanes that have ended by the lists of all topics: the stored ones, and one of each topic that was never copied.
+// obsoleteLanes returns the lanes that appear obsolete in the pass's metadata: the stored ones, and partition 0 of each topic
+// that was never copied.
 func (s *Syncer) obsoleteLanes(l *passState) map[model.Lane]model.Identity {
 	obsolete := s.o.Stored(l.isObsolete)
 	s.mu.Lock()
@@ -115,7 +116,7 @@ func (s *Syncer) obsoleteLanes(l *passState) map[model.Lane]model.Identity {
 	return obsolete
 }
 
-// confirmObsolete requests the lanes' topics by name, and removes the lanes that the responses do not show to have ended.
+// confirmObsolete requests the lanes' topics by name, and removes from obsolete the lanes that the responses do not confirm.
 func (s *Syncer) confirmObsolete(ctx context.Context, l *passState, obsolete map[model.Lane]model.Identity) error {
 	sources, mirrors := make(map[string]bool), make(map[string]bool)
 	for lane, was := range obsolete {
@@ -139,7 +140,8 @@ func (s *Syncer) confirmObsolete(ctx context.Context, l *passState, obsolete map
 	return s.checkClusterIDs(named)
 }
 
-// loadDeletedTopics shows the topics that were deleted on the source before this run and still have a mirror, and returns their lanes.
+// loadDeletedTopics sets the status of topics that were deleted on the source before this run and still have a mirror, and
+// returns their lanes. It does so once per run.
 func (s *Syncer) loadDeletedTopics(ctx context.Context, l *passState) []model.Lane {
 	if s.o.Stored == nil || s.deletedLoaded {
 		return nil
@@ -155,7 +157,7 @@ func (s *Syncer) loadDeletedTopics(ctx context.Context, l *passState) []model.La
 			return true
 		}
 		s.withTopic(lane.Topic, func(t *trackedTopic) {
-			if offered = len(t.offered) > 0; !offered { // otherwise gone ends them
+			if offered = len(t.offered) > 0; !offered { // stopDeletedTopics handles offered lanes
 				t.status = TopicStatus{Link: lane.Link, Topic: lane.Topic, DstTopic: stored[lane].DstTopic}
 				t.status.setSourceDeleted()
 			}

@@ -41,7 +41,7 @@ type book struct {
 	ready  []Ready
 	gone   map[model.Lane]model.Reason
 	left   []string
-	refuse error // what Offer answers
+	refuse error // returned by Offer
 }
 
 func (b *book) Offer(_ context.Context, _ string, ready []Ready) error {

@@ -9,8 +9,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Scope returns what the newest pass saw of the topics that the link copies, for those who look after more than their
-// names; false before the first pass.
+// Scope returns the link's topics as of the latest pass, for syncing their configs and ACLs; false before the first pass.
 func (s *Syncer) Scope() (drift.Scope, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -20,7 +19,7 @@ func (s *Syncer) Scope() (drift.Scope, bool) {
 	return *s.scope, true
 }
 
-// scopeOf takes a scope out of a look.
+// scopeOf lists the pass's error-free mirrors, and divides the target's unrelated topics into internal and foreign ones.
 func scopeOf(l *passState) drift.Scope {
 	s := drift.Scope{Link: l.link}
 	isMirror := make(map[string]bool, len(l.wanted))
@@ -44,13 +43,13 @@ func scopeOf(l *passState) drift.Scope {
 }
 
 func (w Wanted) topic() drift.Topic {
-	src, _ := w.Src.SettledReplicas() // with 0, the stored factor counts
+	src, _ := w.Src.SettledReplicas() // if 0, the stored replication factor is used
 	dst, inSync := w.Dst.Replicas()
 	return drift.Topic{Src: w.Src.Name, Dst: w.Dst.Name, SrcID: w.Src.ID, DstID: w.Dst.ID,
 		Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts), Replicas: src, DstReplicas: dst, DstInSync: inSync}
 }
 
-// isInternalTopic reports whether a topic is the brokers' or lockstep's.
+// isInternalTopic reports whether a topic belongs to Kafka or to Lockstep.
 func isInternalTopic(t kafka.TopicMeta) bool {
 	return t.Internal || strings.HasPrefix(t.Name, "__") || strings.HasPrefix(t.Name, "lockstep.")
 }

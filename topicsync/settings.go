@@ -9,11 +9,11 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Setting is one explicit setting of a topic.
+// Setting is one explicit topic config.
 type Setting struct{ Key, Value string }
 
-// planSettings returns the settings for a new mirror, and what of the source's explicit settings is left out or changed.
-// refused are names that the target does not know.
+// planSettings returns the topic configs of a new mirror, and the source's explicit configs that are omitted or changed.
+// refused holds the config names that the target does not know.
 func planSettings(explicit map[string]string, m configs.Mirror, refused map[string]string) (use []Setting, left []configs.Left) {
 	want, out := m.Wanted(explicit)
 	for _, key := range slices.Sorted(maps.Keys(want)) {

@@ -6,8 +6,8 @@ import (
 	"lockstep/internal/model"
 )
 
-// stopRemovedPartitions ends the lanes of partitions that a topic no longer has. Kafka removes no partitions, so the topic was recreated.
-// The lanes of its other partitions find that out from its id, or from their records.
+// stopRemovedPartitions stops the lanes of partitions that a topic no longer has. Kafka never removes partitions, so the topic
+// was recreated. Its other lanes detect that from the topic id, or from their records.
 func (s *Syncer) stopRemovedPartitions(ctx context.Context, l *passState) {
 	for _, w := range l.wanted {
 		if _, ok := w.Identity(); !ok {
@@ -33,7 +33,8 @@ func (s *Syncer) dstShrunk(w Wanted) bool {
 	return ok && id.DstTopic == w.Dst.Name
 }
 
-// countShrunk counts one more response in which a topic has only so many partitions, and returns the lanes that end by it.
+// countShrunk counts one more response in which a topic has lanes beyond its parts partitions. It returns those lanes once, at
+// missingThreshold.
 func (s *Syncer) countShrunk(w Wanted, parts int, known []model.Lane) (lanes []model.Lane) {
 	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		for p, was := range t.offered {

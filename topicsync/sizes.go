@@ -10,7 +10,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Sizes shows partitions and replicas that differ. It implements drift.Part; making topics grow is the Syncer's.
+// Sizes is the drift.Part that reports differing partition counts and replication factors. It changes nothing: the Syncer adds
+// partitions.
 type Sizes struct {
 	// Target is queried for its brokers and the state topic. Without it, no topic is found to have too few replicas.
 	Target *kafka.Cluster

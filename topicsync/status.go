@@ -11,35 +11,35 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// TopicState says what becomes of one source topic.
+// TopicState is the sync state of one source topic.
 type TopicState string
 
 // The states.
 const (
 	TopicCopied        TopicState = "copied"         // every lane has been offered
-	TopicWaiting       TopicState = "waiting"        // something is on its way, such as a leader
-	TopicFailed        TopicState = "failed"         // an operator has to act; it is tried again all the same
+	TopicWaiting       TopicState = "waiting"        // a transient condition, such as a partition without a leader
+	TopicFailed        TopicState = "failed"         // an operator has to act; retries continue
 	TopicSkipped       TopicState = "skipped"        // the link does not copy it
-	TopicSourceDeleted TopicState = "source_deleted" // gone on the source; the target keeps its copy
-	TopicTargetLost    TopicState = "target_lost"    // gone on the target, where it was before
+	TopicSourceDeleted TopicState = "source_deleted" // deleted on the source; the mirror stays
+	TopicTargetLost    TopicState = "target_lost"    // the mirror was deleted
 )
 
-// TopicStatus is what is known of one source topic.
+// TopicStatus is the status of one source topic and its mirror.
 type TopicStatus struct {
 	Link, Topic, DstTopic string
 	State                 TopicState
-	Detail                string // why, in words; "" when all is well
-	Remedy                string // a command or a setting; "" when nothing is to be done
+	Detail                string // the reason for State, or a note; may be ""
+	Remedy                string // a command or configuration change; "" if no action is needed
 	Partitions            int    // on the source
 	DstPartitions         int
 	Ready                 int // lanes that were offered
-	// Left are settings of the source topic that the target topic did not get when it was created, or not as they are.
+	// Left lists the source's topic configs that were omitted or changed when the mirror was created.
 	Left  []configs.Left
-	Since time.Time // when State became what it is
+	Since time.Time // when State last changed
 	Err   error
 }
 
-// statusOf says how a wanted topic stands. err is what went wrong with it in this pass.
+// statusOf derives a wanted topic's status from its number of offered lanes and its error in this pass.
 func statusOf(link string, w Wanted, ready int, err error) TopicStatus {
 	s := TopicStatus{
 		Link: link, Topic: w.Src.Name, DstTopic: w.Dst.Name, Err: err, Ready: ready,

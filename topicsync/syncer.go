@@ -23,60 +23,57 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Ready is a lane that can be copied: its target partition's leader answers.
+// Ready is a lane that can be copied: its target partition's leader responds, or an earlier run copied it.
 type Ready struct {
 	Lane     model.Lane
 	Identity model.Identity
-	// BornAfterStart says that the source partition was not there when the Syncer looked for the first time, so that
-	// it is copied from its first record, whatever the link's start is.
+	// BornAfterStart says that the source partition was created after the Syncer's first pass. It is copied from its first record,
+	// regardless of the link's start setting.
 	BornAfterStart bool
-	// Chosen says that the topic was there already, and not selected, before SetLink: the link's start counts for it.
+	// Chosen says that the topic already existed when SetLink selected it, so the link's start setting applies.
 	Chosen bool
 	Limits TopicLimits
 }
 
-// Lanes takes what a Syncer finds. Its methods are called by one goroutine at a time.
+// Lanes starts and stops the lanes that a Syncer finds. Its methods are called by one goroutine at a time.
 type Lanes interface {
-	// Offer hands over lanes that can be copied now. Each is offered once, and again when one of its topics got another
-	// id or after it was Gone. With an error, all of them are offered again in the next pass.
+	// Offer hands over lanes that can be copied now. Each is offered once, and again after a topic id has changed or after Gone.
+	// After an error, the next pass offers all of them again.
 	Offer(ctx context.Context, link string, ready []Ready) error
-	// Gone says that the topic of lanes does not exist any more, on the source (ReasonSourceDeleted) or on the target
-	// (ReasonTargetLost): twice in a row, by an answer without error. The lanes were offered, or are Known from an
-	// earlier run. With ReasonOtherLink or ReasonCycle it says that the claim on their mirror was refused.
+	// Gone reports that the lanes' topic was deleted on the source (ReasonSourceDeleted) or on the target (ReasonTargetLost),
+	// according to two successful responses in a row. The lanes were offered, or are Known from an earlier run. With
+	// ReasonOtherLink or ReasonCycle it reports that the claim on their mirror was refused.
 	Gone(ctx context.Context, lanes []model.Lane, why model.Reason)
-	// Leave says that the link does not select source topics any more, by their names: their lanes have to end, and have
-	// ended when it returns, as far as ctx lets them. They are offered again when they are selected again.
+	// Leave stops the lanes of source topics that the link no longer selects, and waits until they have stopped or ctx is done.
+	// They are offered again if their topics are selected again.
 	Leave(ctx context.Context, topics []string)
 }
 
-// Options are what a Syncer needs.
+// Options configure a Syncer.
 type Options struct {
 	Link config.Link
-	// Links are all links that run, Link included: what they would make collide is not copied. Link alone when empty.
+	// Links are all running links, including Link; only Link if empty. Topics that collide among them are not copied.
 	Links    []config.Link
 	Src, Dst *kafka.Cluster
 	Lanes    Lanes
 	Logger   *slog.Logger
-	// Interval is the pause between two passes; 1 s when 0. A pass that waits for a leader is followed sooner, and a
-	// pass that took long is followed later.
+	// Interval is the pause between passes; 1 s when 0. The pause is shorter while a topic is waiting, and longer after a slow pass.
 	Interval time.Duration
-	// Known tells which topics a lane joined in earlier runs, from the state topic. Without it, a target topic that
-	// vanished while lockstep was down is created again.
+	// Known returns a lane's identity from the state topic. Without it, a mirror that was deleted while Lockstep was down is recreated.
 	Known func(model.Lane) (model.Identity, bool)
-	// Stored returns what Known does, for all lanes that match accepts. Optional.
+	// Stored returns the stored identities of all lanes that match accepts. Optional.
 	Stored func(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity
-	// Assigned returns the lanes that nodes copy of the topics that match accepts. Another node's Syncer may have offered them.
-	// Optional.
+	// Assigned returns the lanes of matching topics that are assigned to any node. Another node's Syncer may have offered them. Optional.
 	Assigned func(match func(topic string) bool) []model.Lane
-	// Moved returns the topics whose mirrors are neither created nor grown, and may be gone. Optional.
+	// Moved returns the topics that have failed over. Their mirrors are neither created nor grown, and may be deleted. Optional.
 	Moved func() ownership.Moved
-	// Journal is told what is created, before and after. Optional.
+	// Journal records each topic before and after its creation. Optional.
 	Journal Journal
-	// Open reports whether new topics keep records until the source dropped them. Optional.
+	// Open reports whether new mirrors may get unlimited retention, because package trim can delete their records. Optional.
 	Open func() bool
 }
 
-// Journal remembers which topics lockstep created, and with which settings.
+// Journal records which topics Lockstep created, and with which configs.
 type Journal interface {
 	Intend(ctx context.Context, creations []configs.Creation) error
 	Created(ctx context.Context, creations []configs.Creation) error
@@ -84,65 +81,65 @@ type Journal interface {
 
 const (
 	defaultInterval = time.Second
-	// firstPause is how long after a pass with unfinished lanes the next one begins; it doubles up to the interval. The
-	// leader of a new partition answers after about 0.2 s.
+	// firstPause is the pause after a pass that leaves topics waiting; it doubles up to the interval. The leader of a new
+	// partition responds after about 0.2 s.
 	firstPause = 50 * time.Millisecond
 	// longestPause bounds how far slow passes stretch the interval: a new topic is to be copied within 5 s.
 	longestPause = 2 * time.Second
 	// pausePerPartition stretches the interval on large clusters, up to longestIdlePause: every pass decodes all metadata of both.
 	pausePerPartition = 150 * time.Microsecond
 	longestIdlePause  = 3 * time.Second
-	// onceTimeout is how long Once waits for something that is expected to pass by itself.
+	// onceTimeout is how long Once retries topics in TopicWaiting.
 	onceTimeout = 30 * time.Second
 )
 
-// Syncer keeps the topics of one link in step and offers its lanes. Its methods may be called from any goroutine.
+// Syncer creates and grows the mirrors of one link, and offers its lanes. Its methods may be called from any goroutine.
 type Syncer struct {
-	o              Options // Link and Links are those to begin with; see SetLink
+	o              Options // Link and Links are the initial values; see SetLink
 	log            *slog.Logger
 	passLock       chan struct{}          // holds an element while a pass runs
-	wake           chan struct{}          // holds an element when the next pass is not to be waited for
-	collisions     collisionCache         // used by passes only, as is what follows
-	batchSize      int                    // how many topics the target takes in one request
+	wake           chan struct{}          // holds an element when the next pass should start early
+	collisions     collisionCache         // only passes use this field and the rest of this block
+	batchSize      int                    // the most topics that the target accepts in one request
 	defaults       *configs.BrokerDefault // of the target
 	claims         *claims.Journal        // nil: mirrors are not claimed; see UseClaims
 	claimer        *claims.Claimer
-	unauthorizedAt map[string]time.Time // see unauthorizedBackoff
+	unauthorizedAt map[string]time.Time // by source topic; see unauthorizedBackoff
 	deletedLoaded  bool                 // loadDeletedTopics has run
 	partitionCount atomic.Int64         // partitions of both clusters in the last pass
 
 	mu             sync.Mutex               // guards the fields below; never held across I/O
-	link           config.Link              // in force from the next pass on
-	links          []config.Link            // all of them, link included
-	nextLink       *config.Link             // narrows link; see Narrow
-	linkChanged    bool                     // link or next, since lanes were last ended for it
-	previousLink   *config.Link             // the link before SetLink, until a pass has seen what it did not select
+	link           config.Link              // applies from the next pass on
+	links          []config.Link            // all links, including link
+	nextLink       *config.Link             // set from Narrow until SetLink
+	linkChanged    bool                     // link or nextLink has changed since takeDeselected ran
+	previousLink   *config.Link             // the link before SetLink, until recordBaseline has run
 	topics         map[string]*trackedTopic // by source name
-	baseline       map[string]baselineTopic // what the first pass saw; nil before it
-	clusterIDs     [2]string                // the clusters' ids, source and target
-	unknownConfigs map[string]string        // settings that the target does not know
-	dstBrokers     int                      // the target's brokers
-	unmatchedFor   map[string]int           // patterns that match nothing, and for how many passes in a row
-	unmatched      []config.Unmatched       // those that did so for long enough
-	scope          *drift.Scope             // by the newest pass; never changed
+	baseline       map[string]baselineTopic // see recordBaseline; nil before the first pass
+	clusterIDs     [2]string                // source, target
+	unknownConfigs map[string]string        // config names that the target does not know, with its error message
+	dstBrokers     int                      // live brokers of the target
+	unmatchedFor   map[string]int           // consecutive passes without a match, by pattern; also the logged warnings
+	unmatched      []config.Unmatched       // the patterns that have reached unmatchedAfter
+	scope          *drift.Scope             // of the latest pass; replaced, never modified
 }
 
-// trackedTopic is what a Syncer remembers of a source topic.
+// trackedTopic is the state that a Syncer keeps of a source topic between passes.
 type trackedTopic struct {
 	status         TopicStatus
 	offered        map[int32]model.Identity
 	skippedConfigs []configs.Left
-	newlySelected  bool // it was not selected before SetLink
-	mirrorLost     bool // the target topic existed, and is gone
-	recreate       bool // an operator ordered that the target topic be made, or grow, whatever it was before
-	srcMissing     int  // answers in a row without it
+	newlySelected  bool // SetLink added the topic to the selection
+	mirrorLost     bool // the mirror existed, and was deleted
+	recreate       bool // Remake allows creating or growing the mirror
+	srcMissing     int  // consecutive Metadata responses without the topic
 	dstMissing     int
-	shrunk         int // answers in a row with fewer partitions than it has lanes
+	shrunk         int // consecutive responses with fewer partitions than lanes
 	retry          retry
 	refused        refusedLanes
 }
 
-// baselineTopic is a source topic as the first pass saw it.
+// baselineTopic is a source topic's id and partition count at the first pass, or when SetLink selected it.
 type baselineTopic struct {
 	id    model.TopicID
 	parts int
@@ -163,8 +160,8 @@ func New(o Options) *Syncer {
 	}
 }
 
-// Run makes passes until ctx ends and then returns nil. What goes wrong in a pass is logged, shown by Topics and tried
-// again; only ErrClusterChanged ends Run.
+// Run runs passes until ctx is done, and then returns nil. Failures are logged, shown by Topics and retried; only
+// ErrClusterChanged stops Run.
 func (s *Syncer) Run(ctx context.Context) error {
 	var failure grace.Failure
 	backoff := pause.Backoff{First: firstPause, Max: s.o.Interval}
@@ -199,9 +196,9 @@ func (s *Syncer) logPass(failure *grace.Failure, err error) {
 	}
 }
 
-// Once makes passes until every lane that the link should have is offered or its topic has an error, which Topics
-// shows. What is expected to pass by itself counts as an error after 30 s. The returned error says that the clusters
-// could not be looked at before ctx ended, or that ctx ended first.
+// Once runs passes until every topic has all its lanes offered or has failed, which Topics shows. It gives up on waiting
+// topics after 30 s, without an error. It returns ErrClusterChanged, or, if ctx is done first, the last pass's error or the
+// cause of ctx.
 func (s *Syncer) Once(ctx context.Context) error {
 	deadline := time.Now().Add(onceTimeout)
 	backoff := pause.Backoff{First: firstPause, Max: s.o.Interval}
@@ -219,8 +216,8 @@ func (s *Syncer) Once(ctx context.Context) error {
 	}
 }
 
-// Reset forgets which clusters answered and what was seen of them, for a source that was replaced on purpose. No pass may
-// be under way. target is the cluster id that the target must still have.
+// Reset forgets the source's cluster id and the topics' state, after the source was replaced on purpose. No pass may be
+// running. target is the cluster id that the target must still have.
 func (s *Syncer) Reset(target string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -229,22 +226,22 @@ func (s *Syncer) Reset(target string) {
 	clear(s.topics)
 }
 
-// Topics returns all source topics that were seen, by name: copied, or why not.
+// Topics returns the status of every known source topic, including skipped ones, sorted by name.
 func (s *Syncer) Topics() []TopicStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := make([]TopicStatus, 0, len(s.topics))
 	for _, name := range slices.Sorted(maps.Keys(s.topics)) {
-		if st := s.topics[name].status; st.State != "" { // else its first pass is under way
+		if st := s.topics[name].status; st.State != "" { // empty during the topic's first pass
 			out = append(out, st)
 		}
 	}
 	return out
 }
 
-// Remake has a source topic's target topic made again if it is gone, and made to grow if somebody else made it with too few
-// partitions; then all of the topic's lanes are offered. Without an order for it neither is done: what a lane had copied is
-// gone. It counts until the lanes have been offered: should the topic vanish once more, it is lost once more.
+// Remake allows a source topic's mirror to be recreated if it was deleted, or grown if another client recreated it with too
+// few partitions. All its lanes are then offered again. This needs an operator's command, because the copied records are gone.
+// It applies until the lanes have been offered, so a second deletion needs a second Remake.
 func (s *Syncer) Remake(name string) {
 	s.withTopic(name, func(t *trackedTopic) {
 		clear(t.offered)
@@ -255,7 +252,7 @@ func (s *Syncer) Remake(name string) {
 	})
 }
 
-// mayRecreate reports whether a topic's target is to be made again, and ends that once every lane has been offered.
+// mayRecreate reports whether Remake still applies to a topic. It clears the flag once every lane has been offered.
 func (s *Syncer) mayRecreate(w Wanted) (allowed bool) {
 	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		t.recreate = t.recreate && len(t.offered) < len(w.Src.Parts)
@@ -264,7 +261,7 @@ func (s *Syncer) mayRecreate(w Wanted) (allowed bool) {
 	return allowed
 }
 
-// retry spaces out attempts at something that a cluster rejected.
+// retry is the backoff of a topic that the target failed to create or grow.
 type retry struct {
 	after    time.Time
 	pause    time.Duration
@@ -273,11 +270,9 @@ type retry struct {
 
 const longestRetry = 10 * time.Second
 
-// recordFailure records a rejection at a time.
 func (r *retry) recordFailure(now time.Time, first time.Duration) {
 	r.pause = pause.Backoff{First: first, Max: longestRetry}.Delay(r.failures)
 	r.after, r.failures = now.Add(r.pause), r.failures+1
 }
 
-// due reports whether it is time to try.
 func (r *retry) due(now time.Time) bool { return !now.Before(r.after) }

@@ -170,7 +170,7 @@ func TestSyncer_SourceDeletedAndMadeAgain(t *testing.T) {
 	})
 }
 
-// A topic that a client may not describe any more is missing in the answer with all topics. It is not deleted.
+// A topic that the user may no longer describe is missing from the list of all topics. It does not count as deleted.
 func TestSyncer_HiddenSourceTopicIsNotDeleted(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -186,7 +186,7 @@ func TestSyncer_HiddenSourceTopicIsNotDeleted(t *testing.T) {
 	}
 }
 
-// hide makes a cluster answer metadata as one of that id does that lets its client describe no topic.
+// hide makes a cluster respond to Metadata with the given cluster id, as if the user may describe no topic.
 func hide(c *kafkatest.Fake, id string) {
 	var brokers []kmsg.MetadataResponseBroker
 	for node, addr := range c.Brokers() {
@@ -253,7 +253,7 @@ func TestSyncer_TargetLost(t *testing.T) {
 	await(t, s, "orders", TopicTargetLost)
 }
 
-// Somebody makes the target topic anew: its lanes are offered with the new id, for the lanes to judge.
+// Another client recreates the mirror. Its lanes are offered with the new topic id, and decide themselves how to continue.
 func TestSyncer_TargetMadeAgainIsOfferedAnew(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -327,7 +327,7 @@ func TestSyncer_CollisionsAreNotCopied(t *testing.T) {
 	}
 }
 
-// While the target's leader does not answer, the lane is not offered; when it does, it is.
+// A lane is offered only once its target leader responds.
 func TestSyncer_WaitsForTheLeader(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -4,7 +4,8 @@ import (
 	"lockstep/config"
 )
 
-// unmatchedAfter is how many passes in a row a pattern has to match nothing before it is shown: topics come and go.
+// unmatchedAfter is how many consecutive passes a pattern must match no topic before Unmatched reports it, since topics may be
+// absent briefly.
 const unmatchedAfter = 2
 
 // trackUnmatched counts the patterns of topics.include that match nothing in this pass, and logs each finding about the
@@ -32,7 +33,7 @@ func (s *Syncer) trackUnmatched(l *passState) {
 	s.unmatchedFor = passes
 }
 
-// Unmatched returns patterns of topics.include that match no topic of the source, with what they may have been meant for.
+// Unmatched returns the patterns of topics.include that match no source topic, with suggested corrections.
 func (s *Syncer) Unmatched() []config.Unmatched {
 	s.mu.Lock()
 	defer s.mu.Unlock()

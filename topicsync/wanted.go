@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Wanted is a source topic that a link copies, with both sides as they were last seen.
+// Wanted is a source topic that a link selects, with its own metadata and its mirror's.
 type Wanted struct {
 	Src    kafka.TopicMeta
 	Dst    kafka.TopicMeta // only its Name is set when Exists is false
@@ -23,7 +23,7 @@ type Wanted struct {
 type Skipped struct {
 	Topic string
 	Why   string
-	Fault bool // the link's patterns ask for it, and it cannot be
+	Fault bool // the link's patterns select the topic, but it cannot be copied
 }
 
 // Select pairs the source's topics with the target's by the link's filters and names, in the order of source names.
@@ -45,8 +45,8 @@ func Select(link config.Link, src, dst map[string]kafka.TopicMeta, collisions ma
 	return wanted, skipped
 }
 
-// skipReason says why a topic is not copied, "" when it is. It is a fault when the link asks for the topic all the same: its
-// name on the target would be too long, not allowed, or another topic's.
+// skipReason returns why a topic is not copied; "" if it is. fault says that the link's patterns select the topic, but its
+// name on the target would be too long, invalid, or another topic's.
 func skipReason(link config.Link, t kafka.TopicMeta, collisions map[string]string) (why string, fault bool) {
 	if t.Internal {
 		return "it belongs to the brokers and is never copied", false
@@ -57,7 +57,8 @@ func skipReason(link config.Link, t kafka.TopicMeta, collisions map[string]strin
 	return collisions[t.Name], collisions[t.Name] != ""
 }
 
-// replicationFactor returns the number of replicas of a topic's partitions, the largest if settled ones differ, 0 if not known.
+// replicationFactor returns the highest replica count among a topic's fully in-sync partitions, or else the lowest among all;
+// 0 if unknown.
 func replicationFactor(t kafka.TopicMeta) int {
 	_, most := t.SettledReplicas()
 	fewest, _ := t.Replicas()

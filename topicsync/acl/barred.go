@@ -12,8 +12,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Fenced returns those of the topics that Fence, or somebody else in the same way, keeps writers from. A cluster without an
-// authorizer has none.
+// Fenced returns the topics that have the DENY that Fence creates, from any client. A cluster without an authorizer has none.
 func Fenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
 	have, err := describeACLs(ctx, c)
 	if errors.Is(err, kerr.SecurityDisabled) {
@@ -25,7 +24,8 @@ func Fenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, e
 	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return !slices.Contains(have, fenceACL(t)) }), nil
 }
 
-// Barred returns those of the topics that the cluster's own user may not write to. A broker that does not tell bars nothing.
+// Barred returns the topics that Lockstep's user on c may not write to. If a broker does not report authorized operations,
+// writing counts as allowed.
 func Barred(ctx context.Context, c *kafka.Cluster, topics []string) (barred []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

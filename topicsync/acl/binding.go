@@ -1,8 +1,13 @@
-// Package acl keeps permissions on what a link copies: translated to the names that things have on the target, never wider
-// than on the source, and with those to write held back until the promotion unless the link is a migration.
+// Package acl syncs the ACLs of a link's topics, groups and transactional ids, and fences producers for a failover. Read
+// part.go first; the decisions are in translate.go and plan.go.
 //
-// A permission belongs to lockstep when lockstep created it, or took it over at a failback; only those are ever removed. What was
-// created, and what is held back, is in the link's state topic, so that a promotion needs no source.
+// ACLs are translated to the target's names, and never allow more than on the source. A "copy" is a mirror or a synced group;
+// other names on the target are "foreign". A "wide" ACL is prefixed or a wildcard. If it would cover foreign names, it is
+// "narrowed" to one literal ACL per copy. ACLs that allow changes are "staged": they are created only at promotion, unless the
+// link is a migration.
+//
+// Lockstep owns the ACLs that it created, or took over at a failback or an adoption, and a sync removes no others. Owned and
+// staged ACLs are recorded in the link's state topic, so a promotion does not need the source.
 package acl
 
 import (
@@ -13,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Binding is one permission. It is comparable, and has Kafka's words.
+// Binding is one Kafka ACL binding. It is comparable.
 type Binding struct {
 	Type      kmsg.ACLResourceType
 	Name      string
@@ -24,7 +29,7 @@ type Binding struct {
 	Deny      bool
 }
 
-// wildcard is the name, principal or host that stands for every one.
+// wildcard matches every name, user or host.
 const wildcard = "*"
 
 // String returns a binding in one line, such as "allow User:billing READ topic orders (literal) from *".
@@ -36,7 +41,7 @@ func (b Binding) String() string {
 	return fmt.Sprintf("%s %s %s %s %s (%s) from %s", verb, b.Principal, b.Operation, strings.ToLower(b.Type.String()), b.Name, strings.ToLower(b.Pattern.String()), b.Host)
 }
 
-// compare orders bindings by what they are on, and then by whom they are for.
+// compare orders bindings by resource, then by principal.
 func (b Binding) compare(o Binding) int {
 	return cmp.Or(cmp.Compare(b.Type, o.Type), cmp.Compare(b.Name, o.Name), cmp.Compare(b.Pattern, o.Pattern), cmp.Compare(b.Principal, o.Principal),
 		cmp.Compare(b.Operation, o.Operation), cmp.Compare(b.Host, o.Host), compareBool(b.Deny, o.Deny))
@@ -52,7 +57,7 @@ func compareBool(a, b bool) int {
 	return 1
 }
 
-// resource is what a binding is on.
+// resource is the resource pattern of a binding.
 type resource struct {
 	Type    kmsg.ACLResourceType
 	Name    string
@@ -80,7 +85,7 @@ func (r resource) overlaps(o resource) bool {
 	return r.Type == o.Type && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a))
 }
 
-// prefix is what all names begin with that a wide resource covers.
+// prefix returns the prefix that a wide resource matches; "" for the wildcard.
 func (r resource) prefix() string {
 	if r.Pattern == kmsg.ACLResourcePatternTypePrefixed {
 		return r.Name

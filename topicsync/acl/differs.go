@@ -22,7 +22,7 @@ type reason struct {
 
 type cause string
 
-// Why the target does not get an ACL of the source. It has the source's names.
+// Why the target does not get an ACL of the source. Such ACLs are stored under the source's names.
 const (
 	groupsOff     cause = "groups_off"     // the detail is the key that is false
 	groupExcluded cause = "group_excluded" // the detail is why
@@ -33,27 +33,26 @@ const (
 	noAuthorizer  cause = "no_authorizer"
 )
 
-// Why the target differs although the ACL translates. It has the target's names.
+// Why the target differs although the ACL translates. Such ACLs are stored under the target's names.
 const (
 	rejected        cause = "rejected"      // the detail is the broker's error
 	revoked         cause = "revoked"       // its removal is held; the detail is the remedy
-	targetOnlyDeny  cause = "targets_deny"  // a denial that only the target has
-	targetOnlyAllow cause = "targets_allow" // the source has lost it, and another client created it on the target
+	targetOnlyDeny  cause = "targets_deny"  // a DENY that only the target has
+	targetOnlyAllow cause = "targets_allow" // deleted on the source, but another client created the target's
 	neededByMoved   cause = "moved_needs"   // its removal could take access from a moved application
 	movedRevoked    cause = "moved_revoked" // another client removed it on the target, where a moved application runs
-	movedDenied     cause = "moved_denied"  // its creation could take access, or that of a denial which limits it
+	movedDenied     cause = "moved_denied"  // a new DENY that could hit a moved application, or an ALLOW that needs that DENY
 )
 
 // Why the source's ACLs are not known. The detail is the error.
 const (
-	sourceNoAuthorizer cause = "source_open" // the source has no authorizer
+	sourceNoAuthorizer cause = "source_open"
 	sourceUnread       cause = "source_unread"
-	sourceUnsupported  cause = "source_lacks" // the source does not offer DescribeACLs
+	sourceUnsupported  cause = "source_lacks" // the source does not support DescribeACLs
 	groupsUnread       cause = "groups_unread"
 )
 
-// skippedACLs returns the source's ACLs that matter to clients of copied topics or synced groups, and that Translate does not
-// carry over as they are.
+// skippedACLs returns the source's ACLs that matter to clients of copied topics or synced groups, and that Translate omits or narrows.
 func (w World) skippedACLs(source []Binding, link config.Link) map[Binding]reason {
 	rest := slices.DeleteFunc(slices.Clone(source), isFence)
 	w.literalNames = w.literalNamesOf(rest)
@@ -80,7 +79,7 @@ func (w World) skippedACLs(source []Binding, link config.Link) map[Binding]reaso
 	return out
 }
 
-// producersOperations are those on the cluster that clients of topics may depend on.
+// producersOperations are the cluster operations that producers may depend on.
 var producersOperations = []kmsg.ACLOperation{kmsg.ACLOperationIdempotentWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationAll}
 
 // coversOneOf reports whether an ACL covers one of the keys.
@@ -96,7 +95,7 @@ func coversOneOf(b Binding, names map[string]string) bool {
 	return false
 }
 
-// onSyncedGroup reports whether an ACL covers a synced group, or may where groups are not listed.
+// onSyncedGroup reports whether an ACL covers a synced group. If the groups were not listed, it reports whether the ACL could.
 func (w World) onSyncedGroup(b Binding, link config.Link) bool {
 	if w.WithGroups {
 		return coversOneOf(b, w.Groups)
@@ -120,7 +119,7 @@ func (w World) groupSkipReason(b Binding, split map[resource]bool, link config.L
 	return w.narrowingReason(b, split)
 }
 
-// narrowingReason says why an ACL on a prefix or on everything is written for each copy; nothing if it is not.
+// narrowingReason returns why a wide ACL is narrowed to literal ACLs; the zero reason if it is not.
 func (w World) narrowingReason(b Binding, split map[resource]bool) reason {
 	if !b.resource().wide() {
 		return reason{}
@@ -136,7 +135,7 @@ func (w World) narrowingReason(b Binding, split map[resource]bool) reason {
 	return reason{Cause: byName}
 }
 
-// targetDifferences returns, after a plan was carried out, what the target rejected and what it has beyond the source.
+// targetDifferences returns, after a plan was applied, the rejected ACLs, the held removals, and the DENYs that only the target has.
 func (w World) targetDifferences(in input, pl plan) map[Binding]reason {
 	out := make(map[Binding]reason)
 	for _, b := range pl.create {
@@ -176,7 +175,7 @@ func (w World) withTargetNames(source []Binding, mode string) (out []Binding) {
 	return out
 }
 
-// withTargetName returns an ACL under the target's name; false if a prefix has none.
+// withTargetName returns an ACL under the target's name; false if its prefix has no equivalent there.
 func (w World) withTargetName(b Binding) (_ Binding, ok bool) {
 	one, prefix := w.Topic, w.TopicPrefix
 	if b.Type == kmsg.ACLResourceTypeGroup {
@@ -193,7 +192,7 @@ func (w World) withTargetName(b Binding) (_ Binding, ok bool) {
 	return b, true
 }
 
-// storeSourceError stores that the source does not tell its ACLs. A source that is only unreachable leaves the findings as they are.
+// storeSourceError records why the source's ACLs cannot be read. If the source is only unreachable, the findings stay unchanged.
 func (p *Part) storeSourceError(ctx context.Context, s drift.Scope, err error) {
 	found := p.o.Journal.findings()
 	switch {
@@ -218,7 +217,7 @@ func (p *Part) storeUnenforced(ctx context.Context, s drift.Scope) {
 	}
 	w, err := newWorld(s, nil, nil)
 	if err != nil {
-		return // the configuration is not from Load
+		return // only for a configuration that Load has not validated
 	}
 	found := p.o.Journal.findings()
 	found.sourceRead, found.differs = &reason{}, make(map[Binding]reason)
@@ -242,7 +241,6 @@ func (p *Part) storeFindings(ctx context.Context, s drift.Scope, found findings)
 	}
 }
 
-// sortedBindings returns the keys in order.
 func sortedBindings[V mark | reason | bool](m map[Binding]V) []Binding {
 	return slices.SortedFunc(maps.Keys(m), Binding.compare)
 }

@@ -6,15 +6,16 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Read returns all permissions of a cluster, sorted.
+// Read returns all ACLs of a cluster, sorted.
 func Read(ctx context.Context, c *kafka.Cluster) ([]Binding, error) { return describeACLs(ctx, c) }
 
-// Create creates permissions as they are, and returns what became of each. It is for operators: no link remembers them.
+// Create creates ACLs untranslated, and returns one error or nil for each. It serves operators' commands, so no link's journal
+// records them.
 func Create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return createACLs(ctx, c, bs)
 }
 
-// Remove removes permissions, and returns what became of each.
+// Remove deletes ACLs, and returns one error or nil for each.
 func Remove(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return deleteACLs(ctx, c, bs)
 }

@@ -14,7 +14,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// fenceACL is the denial that keeps everybody but super users from writing to a topic.
+// fenceACL returns the DENY that keeps all but super users from writing to a topic.
 func fenceACL(topic string) Binding {
 	return Binding{Type: kmsg.ACLResourceTypeTopic, Name: topic, Pattern: kmsg.ACLResourcePatternTypeLiteral, Principal: everyUser, Host: wildcard,
 		Operation: kmsg.ACLOperationWrite, Deny: true}
@@ -22,8 +22,7 @@ func fenceACL(topic string) Binding {
 
 func isFence(b Binding) bool { return b == fenceACL(b.Name) && b.Name != wildcard }
 
-// Unfenced returns those of the topics that nothing like Fence keeps writers from yet: only what Fence adds may be taken away
-// again.
+// Unfenced returns the topics that do not have Fence's DENY yet. Only these may be unfenced later, so that an existing DENY survives.
 func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
 	have, err := describeACLs(ctx, c)
 	if err == nil {
@@ -35,17 +34,17 @@ func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string,
 	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return slices.Contains(have, fenceACL(t)) }), nil
 }
 
-// Fence denies everybody to write to topics: a denial wins over whatever is allowed. Super users are not kept out.
+// Fence denies WRITE on the topics to all users. A DENY overrides every ALLOW, but does not apply to super users.
 func Fence(ctx context.Context, c *kafka.Cluster, topics []string) error {
 	return explainError(c, errors.Join(createACLs(ctx, c, xslices.Map(topics, fenceACL))...))
 }
 
-// Unfence takes back what Fence did to topics.
+// Unfence deletes the ACLs that Fence created on the topics.
 func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
 	return explainError(c, errors.Join(deleteACLs(ctx, c, xslices.Map(topics, fenceACL))...))
 }
 
-// explainError says what an operator does about an error.
+// explainError adds the cluster and a remedy to the error of an ACL request. It returns nil for nil.
 func explainError(c *kafka.Cluster, err error) error {
 	switch {
 	case err == nil:

@@ -43,10 +43,10 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 		return pl.sortedItems(), nil
 	}
 	found := to.findings()
-	found.releaseHolds(func(Binding) bool { return true }) // the applications of its waves are back
+	found.releaseHolds(func(Binding) bool { return true }) // the applications that the reverse link's waves moved are back
 	for group := range p.o.Journal.findings().syncedGroups {
 		if name, ok := forth.Group(group); ok {
-			found.syncedGroups[name] = true // the old source's group is no stranger, even if the new source has lost its copy
+			found.syncedGroups[name] = true // the old source's group is not foreign, even if the new source has lost its copy
 		}
 	}
 	if err := to.store(ctx, pl.newMarks, found); err != nil {
@@ -86,7 +86,7 @@ func (w World) selects(b Binding) (ok bool) {
 	return (ok || b.resource().wide()) && !isFence(b)
 }
 
-// selected returns those ACLs under the target's names, neither narrowed nor staged.
+// selected returns the ACLs that the link selects, under the target's names, neither narrowed nor staged.
 func (w World) selected(source []Binding) map[Binding]bool {
 	out := make(map[Binding]bool)
 	for _, b := range source {
@@ -97,18 +97,18 @@ func (w World) selected(source []Binding) map[Binding]bool {
 	return out
 }
 
-// handoverInput is what a handover is planned from. All ACLs have the old source's names.
+// handoverInput holds the three sets of ACLs that a failback merges. All have the old source's names.
 type handoverInput struct {
 	drift.Handover
 	forward, reverse         World
-	atFailover               map[Binding]bool // synced at the failover
-	onOldSource, onNewSource map[Binding]bool // on the old and on the new source now
+	atFailover               map[Binding]bool // the ACLs that were synced then
+	onOldSource, onNewSource map[Binding]bool // the current ACLs
 	oldBroad, newBroad       broadACLs
 	users                    principals       // of the copied topics
 	marks                    map[Binding]mark // the reverse link's, from before its own failover
 }
 
-// plan is pure.
+// plan returns the reverse link's new marks, and the ACLs to delete on the old source. It is pure.
 func (m handoverInput) plan() plan {
 	p := plan{newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item)}
 	for b, was := range m.marks {
@@ -151,13 +151,13 @@ func (m handoverInput) planPresent(p *plan, b Binding) {
 	switch {
 	case m.onOldSource[b]:
 		m.inherit(p, b)
-	case m.atFailover[b] && covered && (m.onNewSource[by] || !m.atFailover[by]): // the link had derived it from a broader one, which stays
+	case m.atFailover[b] && covered && (m.onNewSource[by] || !m.atFailover[by]): // the link derived b from a broader ACL, which stays
 		p.newMarks[b] = inherited
 	case p.newMarks[b] == removedByOther, m.atFailover[b] && !covered && !lost && m.marks[b] != pending:
 		p.newMarks[b] = removedByOther
 		p.items[b] = &drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: drift.Kept}
 	default:
-		if m.atFailover[b] && covered { // a resumed run no longer sees the broader one
+		if m.atFailover[b] && covered { // a resumed failback no longer sees the broader ACL
 			p.newMarks[b] = pending
 		}
 		p.items[b] = &drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: m.changeState(b)}
@@ -167,14 +167,14 @@ func (m handoverInput) planPresent(p *plan, b Binding) {
 // planRevoked plans a synced ACL that the new source no longer has.
 func (m handoverInput) planRevoked(p *plan, b Binding) {
 	_, stillApplies := m.newBroad.covering(b)
-	if stillApplies && (m.marks[b] == created || !m.onOldSource[b]) { // the reverse link derives it
+	if stillApplies && (m.marks[b] == created || !m.onOldSource[b]) { // the reverse link derives b from a broader ACL
 		return
 	}
 	i := &drift.Item{Kind: drift.ACL, Name: b.String(), Target: drift.Text("set"), State: m.changeState(b)}
 	if m.onOldSource[b] {
 		m.inherit(p, b)
 		p.items[b] = i
-		if i.State == drift.Pending && !b.Deny && !stillApplies { // the link removes those after it has created their successors
+		if i.State == drift.Pending && !b.Deny && !stillApplies { // the reverse link removes the others after creating their replacements
 			p.remove = append(p.remove, b)
 		}
 	}
@@ -224,7 +224,7 @@ func (in *input) keepInherited(w World, source []Binding) {
 	maps.DeleteFunc(in.marks, func(b Binding, m mark) bool { return m == inherited && !wanted[b] && (has[b] || !w.syncsType(b)) })
 }
 
-// shared returns the ACLs that the target is to have, and has from another client.
+// shared returns the wanted ACLs that another client has already created on the target.
 func (in input) shared() map[Binding]bool {
 	out, onTarget := make(map[Binding]bool), xslices.SetOf(in.target)
 	for _, b := range slices.Concat(in.immediate, in.staged) {

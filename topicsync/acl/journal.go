@@ -12,20 +12,20 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// kindACL begins the keys of what lockstep wrote of permissions: one record for each resource.
+// kindACL starts the keys of ACL records in the state topic, one for each resource.
 const kindACL = "acl"
 
 const recordVersion = 1
 
-// record is what the state topic holds of one resource's permissions.
+// record is the stored form of one resource's marks and findings.
 type record struct {
 	V int `json:"v"`
-	// Created are permissions that lockstep created; those of Pending may not be there yet.
+	// Created are the ACLs that Lockstep created. Pending ones may not exist yet.
 	Created []entry `json:"created,omitempty"`
 	Pending []entry `json:"pending,omitempty"`
-	// Staged are those that wait for the promotion.
+	// Staged ACLs are created at promotion.
 	Staged []entry `json:"staged,omitempty"`
-	// Away are those that lockstep created and somebody else removed.
+	// Away are the ACLs that Lockstep owned and another client removed.
 	Away []entry `json:"away,omitempty"`
 	// Inherited are those that the link took over at a failback or an adoption, or created in a wave.
 	Inherited []entry `json:"inherited,omitempty"`
@@ -38,7 +38,7 @@ type record struct {
 	Differs []differing `json:"differs,omitempty"`
 	// Synced says of a group, by its name on the source, that the target's group is its copy.
 	Synced bool `json:"synced,omitempty"`
-	// Read says how the source was read last. Only the record of the cluster resource has it.
+	// Read is the result of the last read of the source's ACLs. Only the record of the cluster resource has it.
 	Read *reason `json:"read,omitempty"`
 }
 
@@ -55,7 +55,7 @@ func (r *record) lists() map[mark]*[]entry {
 	return map[mark]*[]entry{created: &r.Created, pending: &r.Pending, staged: &r.Staged, removedByOther: &r.Away, inherited: &r.Inherited}
 }
 
-// entry is a permission without its resource: principal, host, operation, and whether it denies.
+// entry is an ACL without its resource.
 type entry struct {
 	Principal string            `json:"p"`
 	Host      string            `json:"h"`
@@ -69,20 +69,19 @@ func (e entry) on(r resource) Binding {
 
 func (b Binding) entry() entry { return entry{b.Principal, b.Host, b.Operation, b.Deny} }
 
-// mark says what lockstep has to do with a permission.
+// mark is the journal's state of an ACL on the target. 0 means that Lockstep does not track the ACL.
 type mark int
 
 const (
-	created        mark = iota + 1 // it created it
-	pending                        // it was about to
-	staged                         // it holds it back until the promotion
-	removedByOther                 // it created it, and somebody else removed it
-	inherited                      // it took it over at a failback or an adoption: it is removed when the source loses it, but never staged
-	promoted                       // a wave created it; it reads back as inherited
+	created        mark = iota + 1 // Lockstep created the ACL
+	pending                        // Lockstep was about to create it
+	staged                         // to be created at promotion
+	removedByOther                 // Lockstep owned it, and another client removed it
+	inherited                      // taken over at a failback or an adoption; removed when the source loses it, but never staged
+	promoted                       // created by a wave; reads back as inherited
 )
 
-// Journal keeps what lockstep wrote of permissions, in the state topic of a link. Its methods may be called from any
-// goroutine.
+// Journal records the ACLs that Lockstep owns or has staged, in a link's state topic. Its methods may be called from any goroutine.
 type Journal struct {
 	records *drift.Journal[resource, record]
 }
@@ -110,15 +109,15 @@ func resourceOf(key string) (r resource, ok bool) {
 	return resource{kmsg.ACLResourceType(t), parts[3], kmsg.ACLResourcePatternType(p)}, err == nil && err2 == nil
 }
 
-// findings are what a pass learned of the source, kept for a promotion that cannot ask it.
+// findings hold the last comparison with the source. They are stored because a promotion cannot query the source.
 type findings struct {
-	sourceRead   *reason // nil: no pass has reached the source
+	sourceRead   *reason // nil if no pass has reached the source; empty after a successful read
 	differs      map[Binding]reason
-	syncedGroups map[string]bool  // groups, by their names on the source
-	shared       map[Binding]bool // see record
+	syncedGroups map[string]bool  // by source name
+	shared       map[Binding]bool // see record.Shared
 }
 
-// all returns every permission that lockstep has to do with.
+// all returns the mark of every tracked ACL.
 func (j *Journal) all() map[Binding]mark {
 	out := make(map[Binding]mark)
 	for r, rec := range j.records.All() {
@@ -142,7 +141,7 @@ func (j *Journal) promoted() map[Binding]mark {
 	return out
 }
 
-// findings returns what was stored last.
+// findings returns the stored findings, in maps that the caller may change.
 func (j *Journal) findings() findings {
 	f := findings{differs: make(map[Binding]reason), syncedGroups: make(map[string]bool), shared: make(map[Binding]bool)}
 	for r, rec := range j.records.All() {
@@ -162,12 +161,12 @@ func (j *Journal) findings() findings {
 	return f
 }
 
-// storeMarks makes changes durable and then shows them; 0 forgets a permission.
+// storeMarks makes changed marks durable and then visible; 0 deletes a mark.
 func (j *Journal) storeMarks(ctx context.Context, changes map[Binding]mark) error {
 	return j.store(ctx, changes, j.findings())
 }
 
-// store is note that also replaces the findings. It writes only records that change.
+// store changes marks like storeMarks, and replaces the findings. It writes only records that change.
 func (j *Journal) store(ctx context.Context, changes map[Binding]mark, f findings) error {
 	marks := j.all()
 	maps.Copy(marks, j.promoted())

@@ -15,11 +15,11 @@ import (
 
 const (
 	requestTimeout = 15 * time.Second
-	// perRequest bounds the permissions in one request.
+	// perRequest bounds the ACLs or topics in one request.
 	perRequest = 500
 )
 
-// describeACLs returns all permissions of a cluster.
+// describeACLs returns all ACLs of a cluster, sorted.
 func describeACLs(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -45,7 +45,7 @@ func permissionType(b Binding) kmsg.ACLPermissionType {
 	return kmsg.ACLPermissionTypeAllow
 }
 
-// createACLs creates permissions, and returns what became of each.
+// createACLs returns one error or nil for each ACL.
 func createACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return inChunks(bs, func(bs []Binding, errs []error) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -70,7 +70,7 @@ func createACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	})
 }
 
-// deleteACLs removes permissions, and returns what became of each.
+// deleteACLs returns one error or nil for each ACL.
 func deleteACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return inChunks(bs, func(bs []Binding, errs []error) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -99,8 +99,8 @@ func deleteACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	})
 }
 
-// inChunks sends permissions in requests of a bounded size. send fills in what became of each; what the answer leaves out
-// is an error.
+// inChunks calls send for at most perRequest ACLs at a time. send sets each ACL's result; an ACL that the response omits gets
+// an error.
 func inChunks(bs []Binding, send func([]Binding, []error) error) []error {
 	errs := make([]error, len(bs))
 	for i := range errs {

@@ -30,7 +30,8 @@ func (r resource) names() ownership.Resource {
 	return ownership.Resource{Name: r.Name}
 }
 
-// owner returns the owner of an ACL with the target's names.
+// owner returns whether an ACL, under the target's names, serves applications on the source, applications that a wave has
+// moved to the target, or both.
 func (b Binding) owner(moved ownership.Applications) ownership.Owner {
 	switch b.Type {
 	case kmsg.ACLResourceTypeTopic:
@@ -42,7 +43,7 @@ func (b Binding) owner(moved ownership.Applications) ownership.Owner {
 	}
 }
 
-// stagedOwner is owner for an ACL that a standby holds back. What it allows a reader stays allowed.
+// stagedOwner is owner for a staged ACL. It ignores topics that moved groups only read: staging takes no read access.
 func (b Binding) stagedOwner(moved ownership.Applications) ownership.Owner {
 	if b.Type == kmsg.ACLResourceTypeTopic {
 		return moved.WriteACL(b.resource().names())
@@ -50,9 +51,9 @@ func (b Binding) stagedOwner(moved ownership.Applications) ownership.Owner {
 	return b.owner(moved)
 }
 
-// excludeMoved takes out of the input what belongs to moved applications, and the changes that could take access from them. It
-// returns those changes. before are the differences of the last pass: a removal stays held after the moved topic was deleted, since
-// its application may create it again.
+// excludeMoved removes from the input the ACLs of moved applications, and the changes that could take access from them. It
+// returns those held changes. before holds the differences of the last pass: a removal stays held after the moved topic was
+// deleted, since its application may recreate the topic.
 func (in *input) excludeMoved(moved ownership.Applications, before map[Binding]reason) map[Binding]reason {
 	held := in.heldCreations(moved)
 	wanted, now, onTarget := xslices.SetOf(slices.Concat(in.immediate, in.staged)), xslices.SetOf(in.immediate), xslices.SetOf(in.target)
@@ -69,7 +70,7 @@ func (in *input) excludeMoved(moved ownership.Applications, before map[Binding]r
 		if wouldRemove && (owner != ownership.Source || before[b].Cause == neededByMoved || replaced(b)) {
 			removals[b] = reason{Cause: neededByMoved}
 		}
-		revoked := owner == ownership.Both && !onTarget[b] && m != staged && (!wanted[b] || m != pending) // its mark keeps it from being created again
+		revoked := owner == ownership.Both && !onTarget[b] && m != staged && (!wanted[b] || m != pending) // the stored mark keeps the ACL from being recreated
 		if revoked && wanted[b] {
 			removals[b] = reason{Cause: movedRevoked}
 		}
@@ -106,7 +107,7 @@ func (b Binding) limits(allow Binding) bool {
 		(r.covers(o.Name) || o.covers(r.Name))
 }
 
-// stillSyncedItems returns an item for each ACL of a wave's applications that keeps following the source.
+// stillSyncedItems returns an item for each ACL of a wave's applications that is still synced from the source.
 func (p *Part) stillSyncedItems(wave ownership.Applications) (items []drift.Item) {
 	for _, b := range sortedBindings(p.o.Journal.all()) {
 		if b.owner(wave) == ownership.Both {
@@ -130,7 +131,7 @@ func (p *Part) Demote(ctx context.Context, discarded, moved ownership.Applicatio
 	return p.o.Journal.store(ctx, changes, found)
 }
 
-// releaseHolds forgets some holds. The next pass holds again what a moved application still needs.
+// releaseHolds forgets the matching held removals. The next pass holds again those that a moved application still needs.
 func (f findings) releaseHolds(match func(Binding) bool) {
 	maps.DeleteFunc(f.differs, func(b Binding, r reason) bool { return r.Cause == neededByMoved && match(b) })
 }

@@ -11,10 +11,11 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// The target may have an ACL of the source from another client: from the program that copied the topics before, or from a tool that
-// declares it on both clusters.
+// An ACL of the source is "shared" if another client created it on the target: the program that copied the topics before, or a
+// tool that declares it on both clusters.
 
-// adopt takes over such ACLs, if they are on adopted mirrors or on other resources than topics. It returns their new marks.
+// adopt takes ownership of the shared ACLs on adopted mirrors and on resources other than topics, except those of admins. It
+// returns their new marks.
 func (in *input) adopt(mirrors map[string]string) map[Binding]mark {
 	adopted := make(map[Binding]mark)
 	if len(mirrors) == 0 {
@@ -53,8 +54,8 @@ func (p *Part) adoptedMirrors(s drift.Scope) map[string]string {
 	return out
 }
 
-// stillShared returns those of the ACLs that were shared at the last pass which stay so although the source may have lost them: the
-// ones of moved topics, and the ALLOWs that only the target has now. The latter have a cause.
+// stillShared returns the shared ACLs of the last pass that stay shared although the source may have lost them: those of moved
+// topics, without a cause, and the ALLOWs that only the target has now.
 func (in *input) stillShared(shared map[Binding]bool, moved ownership.Applications) map[Binding]reason {
 	out := make(map[Binding]reason)
 	onTarget, wanted, admins := xslices.SetOf(in.target), xslices.SetOf(slices.Concat(in.immediate, in.staged)), in.admins()

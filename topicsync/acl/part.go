@@ -19,7 +19,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Options are what a Part needs.
+// Options configure a Part.
 type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal
@@ -27,7 +27,7 @@ type Options struct {
 	Logger         *slog.Logger
 }
 
-// Part keeps permissions. It implements drift.Part.
+// Part syncs a link's ACLs. It implements drift.Part.
 type Part struct {
 	o   Options
 	log *slog.Logger
@@ -86,7 +86,8 @@ func Check(ctx context.Context, src, dst *kafka.Cluster) error {
 	return nil
 }
 
-// syncFromSource makes the target's ACLs follow the source's, and stores where they cannot.
+// syncFromSource translates the source's ACLs, applies the changes to the target, and stores the remaining differences. A plan
+// removes only marked ACLs, so the keep methods protect ACLs by dropping their marks from the input.
 func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	found := p.o.Journal.findings()
 	source, err := describeACLs(ctx, p.o.Source)
@@ -144,27 +145,26 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 // partial reports whether the scope holds only some of the link's topics.
 func partial(s drift.Scope) bool { return s.Order != nil && len(s.Order.Topics) > 0 }
 
-// keepOtherTopics removes no ACL but those of the topics in the scope: what the others need is not known.
+// keepOtherTopics limits removals to the ACLs of the scope's topics, since the pass does not know which ACLs the others need.
 func (in *input) keepOtherTopics() {
 	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
 	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return !wanted[b] && in.topicOf(b) == "" })
 }
 
-// keepGroups leaves permissions of groups as they are: which groups there are is not known.
+// keepGroups leaves group ACLs unchanged, for a pass that could not list the groups.
 func (in *input) keepGroups() {
 	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return b.Type == kmsg.ACLResourceTypeGroup })
 }
 
-// keepOrphans leaves permissions as they are that somebody removed together with their source topic: the copy is kept, and so
-// is who may use it.
+// keepOrphans keeps the ACLs that were deleted together with their source topic. The mirror stays, so its clients keep their access.
 func (in *input) keepOrphans(orphans []string) {
 	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
 	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return b.onOneOf(orphans) && !wanted[b] })
 }
 
-// justDeleted returns the copies of topics that lose a permission since they are gone themselves: whoever deletes a topic often
-// removes its permissions at the same moment, before anybody has noticed that it is gone. Of a source that does not answer it is
-// all of them: they can wait for the next pass.
+// justDeleted returns the mirrors that would lose an ACL and whose source topic no longer exists. A topic and its ACLs are
+// often deleted together, before the Syncer notices. If the request fails, it returns every mirror that would lose an ACL:
+// removals can wait for the next pass.
 func (p *Part) justDeleted(ctx context.Context, in input) (copies []string) {
 	wanted, of := xslices.SetOf(slices.Concat(in.immediate, in.staged)), make(map[string]string)
 	for b := range in.marks {
@@ -184,12 +184,12 @@ func (p *Part) justDeleted(ctx context.Context, in input) (copies []string) {
 	return copies
 }
 
-// onOneOf reports whether a permission is on one of the topics, by its name alone.
+// onOneOf reports whether an ACL names one of the topics literally.
 func (b Binding) onOneOf(topics []string) bool {
 	return b.Type == kmsg.ACLResourceTypeTopic && !b.resource().wide() && slices.Contains(topics, b.Name)
 }
 
-// outcome reports a plan and what became of it.
+// outcome returns a plan's items, with the condition that err implies.
 func outcome(s drift.Scope, pl plan, err error) drift.Outcome {
 	o := drift.Outcome{Condition: drift.OK, Items: requestedItems(pl.sortedItems(), s.Order)}
 	if err != nil {
@@ -201,12 +201,13 @@ func outcome(s drift.Scope, pl plan, err error) drift.Outcome {
 	return o
 }
 
-// requestedItems leaves what an order is about. A promotion plans nothing else.
+// requestedItems returns the items of the order's topics. A promotion's plan is already limited to them.
 func requestedItems(items []drift.Item, o *drift.Order) []drift.Item {
 	return xslices.Filter(items, func(i drift.Item) bool { return o == nil || o.Promote || o.Covers(i.Topic) })
 }
 
-// apply does what a plan says, and returns the marks of what was done.
+// apply executes a plan, and returns the new marks of the ACLs that it changed. Changes that restrict access are sent before
+// those that widen it.
 func (p *Part) apply(ctx context.Context, pl plan) (map[Binding]mark, error) {
 	newDenies, newAllows := splitDenies(pl.create)
 	oldDenies, oldAllows := splitDenies(pl.remove)
@@ -220,7 +221,6 @@ func (p *Part) apply(ctx context.Context, pl plan) (map[Binding]mark, error) {
 	return done, err
 }
 
-// splitDenies parts denials from the rest.
 func splitDenies(bs []Binding) (denials, rest []Binding) {
 	for _, b := range bs {
 		if b.Deny {
@@ -240,7 +240,7 @@ func (p *Part) remove(ctx context.Context, pl plan, bs []Binding, done map[Bindi
 	return p.recordResults(pl, bs, deleteACLs(ctx, p.o.Target, bs), done, pl.markAfterRemoval)
 }
 
-// recordResults notes what became of permissions, and returns the first error.
+// recordResults stores each ACL's result in its item, and its new mark in done. It returns the first error.
 func (p *Part) recordResults(pl plan, bs []Binding, errs []error, done map[Binding]mark, after func(Binding) mark) error {
 	var first error
 	for n, b := range bs {
@@ -261,7 +261,7 @@ func (p *Part) recordResults(pl plan, bs []Binding, errs []error, done map[Bindi
 	return first
 }
 
-// unavailableOutcome says why permissions cannot be looked after.
+// unavailableOutcome explains why a cluster's ACLs cannot be synced.
 func unavailableOutcome(c *kafka.Cluster, err error) drift.Outcome {
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
@@ -276,8 +276,8 @@ func unavailableOutcome(c *kafka.Cluster, err error) drift.Outcome {
 	return drift.Outcome{Condition: drift.Unreachable, Why: fmt.Sprintf("read the ACLs of cluster %s: %v", c.Name(), err)}
 }
 
-// loadWorld says what the link copies now, and which groups of the target are copies, by their names on the source. A group
-// that was a copy stays one when it expires on the source, or is excluded for a time.
+// loadWorld lists both clusters' groups, if group ACLs are synced. It returns the World, and the source names of the groups
+// that have a copy on the target. A copy stays one when its group expires on the source, or is excluded for a time.
 func (p *Part) loadWorld(ctx context.Context, s drift.Scope, syncedBefore map[string]bool) (w World, synced map[string]bool, err error) {
 	if !s.Link.ACLs.Groups || !s.Link.Groups.Sync {
 		w, err = newWorld(s, nil, nil)
@@ -304,7 +304,7 @@ func (p *Part) loadWorld(ctx context.Context, s drift.Scope, syncedBefore map[st
 	return w, synced, cmp.Or(err, sourceErr, targetErr)
 }
 
-// topicOf returns the source topic that a permission of the target is on, "" where it is on none alone.
+// topicOf returns a function that maps a literal ACL on a mirror to its source topic, and any other ACL to "".
 func topicOf(s drift.Scope) func(Binding) string {
 	of := make(map[string]string, len(s.Topics))
 	for _, t := range s.Topics {

@@ -170,7 +170,7 @@ func TestPart_RoundTrip(t *testing.T) {
 	r.pass(nil)
 	r.has(ownsReading, theirs)
 
-	r.holds(1, theirs) // somebody takes one away on the target
+	r.holds(1, theirs) // another client deletes one ACL on the target
 	r.pass(nil)
 	r.has(theirs)
 	if o := r.pass(&drift.Order{Takeover: true}); o.Condition != drift.OK {
@@ -221,7 +221,7 @@ func TestPart_Conditions(t *testing.T) {
 					t.Fatalf("%+v, %d writes; want %s, %q", o, r.writes.Load(), c.want, c.says)
 				}
 			}
-			r.refuse[c.side].Store(nil) // it starts by itself
+			r.refuse[c.side].Store(nil) // the sync resumes automatically
 			if o := r.pass(nil); o.Condition != drift.OK {
 				t.Fatalf("%+v", o)
 			}

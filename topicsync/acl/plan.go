@@ -10,33 +10,34 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// input is what a plan is made from.
+// input holds everything that a plan depends on.
 type input struct {
 	link              string
-	immediate, staged []Binding        // what the target is to have, see Translate
-	source            []Binding        // what the source has, under the target's names
-	target            []Binding        // what it has
-	marks             map[Binding]mark // what lockstep has to do with
-	takeover          bool             // make what somebody removed on the target anew
-	confirm           int              // removals that an operator agrees to
-	sourceEmpty       bool             // the source has no permissions at all, which is believed only when an operator says so
+	immediate, staged []Binding        // the ACLs that the target should have; see Translate
+	source            []Binding        // the source's ACLs, under the target's names
+	target            []Binding        // the target's current ACLs
+	marks             map[Binding]mark // from the journal; only marked ACLs can be removed
+	takeover          bool             // recreate ACLs that another client removed on the target
+	confirm           int              // the number of removals that an operator accepts
+	sourceEmpty       bool             // the source returned no ACLs at all, so every removal needs confirmation
 	topicOf           func(Binding) string
 }
 
-// plan is what has to be done, and how permissions stand.
+// plan holds the ACLs to create and remove, and an item for each ACL that differs.
 type plan struct {
 	create, remove []Binding
 	newMarks       map[Binding]mark // to be stored before anything is created
-	isStaged       map[Binding]bool // what is staged
-	broad          broadACLs        // of the target
+	isStaged       map[Binding]bool
+	broad          broadACLs // of the target
 	items          map[Binding]*drift.Item
 }
 
-// maxUnconfirmedRemovals removals are done without anybody's word: more than that, and more than one in ten, may be a source that answers
-// with less than it has.
+// maxUnconfirmedRemovals guards against an incomplete response from the source. Removals need an operator's confirmation if
+// they exceed both this number and a tenth of the owned ACLs.
 const maxUnconfirmedRemovals = 10
 
-// plan compares. It is pure, and a plan made after all of it was done is empty.
+// plan compares the wanted ACLs with the target and the journal. It is pure. Once a plan has been applied, the next one
+// changes nothing.
 func (in input) plan() plan {
 	p := plan{newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
 	onTarget, wanted := xslices.SetOf(in.target), xslices.SetOf(in.immediate)
@@ -69,10 +70,11 @@ func (in input) plan() plan {
 	return p
 }
 
+// addWanted plans an ACL that the target should have now. If another client removed it, only a takeover recreates it.
 func (p *plan) addWanted(in input, b Binding, onTarget bool) {
 	m := in.marks[b]
 	if m == inherited && !onTarget {
-		if _, covered := p.broad.covering(b); covered { // a copy would outlive the revocation of the broader one
+		if _, covered := p.broad.covering(b); covered { // if created, b would outlive the revocation of the broader ACL
 			return
 		}
 	}
@@ -83,7 +85,7 @@ func (p *plan) addWanted(in input, b Binding, onTarget bool) {
 		if m == pending {
 			p.newMarks[b] = created
 		} else if m == staged || m == removedByOther {
-			p.newMarks[b] = 0 // somebody else made it: it is theirs
+			p.newMarks[b] = 0 // another client created the ACL, and owns it
 		}
 		return
 	case (m == created || m == inherited || m == removedByOther) && !in.takeover:
@@ -102,7 +104,7 @@ func (p *plan) addWanted(in input, b Binding, onTarget bool) {
 	p.items[b] = i
 }
 
-// markAfterRemoval is what is noted of a permission that was removed.
+// markAfterRemoval keeps a removed ACL in the journal only if it is staged.
 func (p plan) markAfterRemoval(b Binding) mark {
 	if p.isStaged[b] {
 		return staged
@@ -110,12 +112,12 @@ func (p plan) markAfterRemoval(b Binding) mark {
 	return 0
 }
 
-// addStaged plans a permission that waits for the promotion. One that lockstep created before it had to wait is removed.
+// addStaged plans an ACL that waits for the promotion. If Lockstep created it before it was staged, input.plan removes it.
 func (p *plan) addStaged(in input, b Binding, onTarget bool) {
 	if onTarget {
 		return
 	}
-	if m := in.marks[b]; (m == inherited || m == removedByOther) && !in.takeover { // or the promotion would grant what was revoked
+	if m := in.marks[b]; (m == inherited || m == removedByOther) && !in.takeover { // otherwise the promotion would recreate a revoked ACL
 		p.addWanted(in, b, onTarget)
 		return
 	}
@@ -129,7 +131,8 @@ func (p *plan) addStaged(in input, b Binding, onTarget bool) {
 	p.items[b] = i
 }
 
-// addRemovals plans what the source does not have any more, or holds it back.
+// addRemovals plans the removal of owned ACLs that are no longer wanted. If the source has lost too many at once, those are
+// held; see maxUnconfirmedRemovals.
 func (p *plan) addRemovals(in input, gone []Binding) {
 	lost, narrowed := 0, make(map[Binding]bool)
 	for _, b := range gone {
@@ -167,7 +170,7 @@ func (p *plan) addRemovals(in input, gone []Binding) {
 	}
 }
 
-// includes reports whether a permission covers everything that another one does.
+// includes reports whether b has the same principal, host, operation and permission type as o, and covers every name that o does.
 func (b Binding) includes(o Binding) bool {
 	if b.Type != o.Type || b.entry() != o.entry() {
 		return false
@@ -182,8 +185,7 @@ func (in input) item(b Binding) *drift.Item {
 	return &drift.Item{Kind: drift.ACL, Topic: in.topicOf(b), Name: b.String()}
 }
 
-// sortForWrite sorts permissions so that nobody is allowed too much while they are being written: denials first when they are
-// created, last when they are removed.
+// sortForWrite sorts ACLs so that no principal has too much access midway: DENYs are created first and removed last.
 func sortForWrite(bs []Binding, deniesFirst bool) {
 	slices.SortFunc(bs, func(a, b Binding) int {
 		if a.Deny != b.Deny {
@@ -196,7 +198,6 @@ func sortForWrite(bs []Binding, deniesFirst bool) {
 	})
 }
 
-// sortedItems returns the items in order.
 func (p plan) sortedItems() []drift.Item {
 	var items []drift.Item
 	for _, b := range slices.SortedFunc(maps.Keys(p.items), Binding.compare) {

@@ -11,8 +11,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Whatever is on both sides, a second plan after the first was carried out is empty, what somebody else made is still
-// there, and nothing was removed that lockstep had not created.
+// For any ACLs on source and target, the plan after an applied plan is empty, other clients' ACLs remain, and only ACLs that
+// Lockstep created are removed.
 func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -26,7 +26,7 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 					target[x], foreign[x] = true, true
 				}
 			}
-			for _, x := range slices.SortedFunc(maps.Keys(target), Binding.compare) { // somebody takes things away by hand
+			for _, x := range slices.SortedFunc(maps.Keys(target), Binding.compare) { // an operator deletes some ACLs
 				if !foreign[x] && rapid.IntRange(0, 5).Draw(t, "taken away") == 0 {
 					delete(target, x)
 				}

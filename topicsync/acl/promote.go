@@ -32,7 +32,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 		o.Items = slices.Concat(o.Items, remaining, p.stillSyncedItems(s.Moved))
 		return o
 	}
-	if partial(s) { // not noted as created: the link keeps running, and would stage them again
+	if partial(s) { // not marked as created: the link keeps running, and would stage the ACLs again
 		done, err := p.apply(ctx, pl)
 		for b := range done {
 			done[b] = promoted
@@ -49,7 +49,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 	return outcome(s, pl, errors.Join(err, p.o.Journal.storeMarks(ctx, done)))
 }
 
-// promote has the plan create what is staged, and leave the rest as it is.
+// promote changes the input so that the plan creates the staged ACLs and removes none.
 func (in *input) promote() {
 	in.takeover = false
 	for b, m := range in.marks {
@@ -95,7 +95,7 @@ func (in *input) restrictTo(topics []drift.Topic) {
 	in.marks = marks
 }
 
-// remainingDifferences gives the plan's items that a promotion will not fix their effect, and returns items for the stored differences.
+// remainingDifferences sets Effect on the plan's items that a promotion will not fix, and returns items for the stored differences.
 func (p *Part) remainingDifferences(ctx context.Context, s drift.Scope, in input, pl plan) []drift.Item {
 	found := p.o.Journal.findings()
 	denied := len(pl.create) > 0 && p.mayNotAlter(ctx)
@@ -130,7 +130,7 @@ func (p *Part) mayNotAlter(ctx context.Context) bool {
 	if err != nil || resp.ErrorCode != 0 {
 		return false
 	}
-	// A principal that has read the ACLs may describe the cluster: a response without that operation lists none.
+	// Reading the ACLs needed DESCRIBE on the cluster, so a response without it comes from a broker that reports no operations.
 	ops := resp.ClusterAuthorizedOperations
 	return ops&(1<<kmsg.ACLOperationDescribe) != 0 && ops&(1<<kmsg.ACLOperationAlter) == 0
 }
@@ -144,7 +144,7 @@ func (p *Part) unenforcedItems(s drift.Scope) []drift.Item {
 	return append(p.incompleteItems(s, found.sourceRead), differences(s, found, nil)...)
 }
 
-// incompleteItems returns an item if the stored differences are not the whole truth.
+// incompleteItems returns an item if the stored differences are incomplete, because the source's ACLs or the groups were not read.
 func (p *Part) incompleteItems(s drift.Scope, read *reason) []drift.Item {
 	i := drift.Item{Kind: drift.ACL, State: drift.Unavailable, Side: drift.Source, Effect: "applications may lack ACLs on the target"}
 	i.Remedy, i.Advice = model.CmdSync.With(s.Link.Name, string(drift.ACL)).In("while the source is up: ", "").Fields()
@@ -169,14 +169,14 @@ func (p *Part) incompleteItems(s drift.Scope, read *reason) []drift.Item {
 	return []drift.Item{i}
 }
 
-// differences returns the stored differences that concern the scope and that the target's present ACLs do not settle.
+// differences returns the stored differences that concern the scope and that the target's current ACLs have not resolved.
 func differences(s drift.Scope, found findings, target map[Binding]bool) (items []drift.Item) {
-	w, _ := newWorld(s, nil, nil) // without names, ACLs count as they are
+	w, _ := newWorld(s, nil, nil) // after an error, ACLs are compared without renaming
 	sources := invert(w.Topics)
 	for _, b := range sortedBindings(found.differs) {
 		r, topics, topic := found.differs[b], w.Topics, b.Name
 		renamed, _ := w.withTargetName(b)
-		settled := target[renamed] || r.Cause == rejected // the plan has its item
+		settled := target[renamed] || r.Cause == rejected // the plan already has an item for a rejected ACL
 		if slices.Contains([]cause{revoked, targetOnlyDeny, targetOnlyAllow, neededByMoved, movedDenied, movedRevoked}, r.Cause) {
 			topics, topic, settled = sources, sources[b.Name], target[b] == (r.Cause == movedDenied || r.Cause == movedRevoked)
 		}
@@ -192,7 +192,7 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 	return items
 }
 
-// item puts a difference into words.
+// item describes a difference for the operator, with its effect and remedy.
 func (r reason) item(link string, b Binding) drift.Item {
 	i := drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: drift.Excluded, Side: drift.Target, Effect: effectIfMissing(b),
 		Remedy: "create it on the target if applications need it"}
@@ -265,7 +265,7 @@ func effectIfExtra(b Binding) string {
 	return fmt.Sprintf("%s keeps %s on %s", b.Principal, b.Operation, b.subject())
 }
 
-// subject names what an ACL is on, such as "groups that start with app-".
+// subject describes an ACL's resource, such as "groups that start with app-".
 func (b Binding) subject() string {
 	kind := strings.ReplaceAll(strings.ToLower(b.Type.String()), "_", " ")
 	switch {

@@ -12,8 +12,8 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Restore gives topics of the source again what their copies' permissions, also the staged ones, tell of them. c is the source,
-// and topics has its names by those on the target. It returns how many permissions were missing.
+// Restore recreates the literal ACLs of source topics from those journalled for their mirrors, including staged ones. c is the
+// source, and topics maps target names to source names. It returns how many ACLs were missing.
 func (p *Part) Restore(ctx context.Context, c *kafka.Cluster, topics map[string]string) (int, error) {
 	missing, err := p.ToRestore(ctx, c, topics)
 	if err != nil || len(missing) == 0 {
@@ -43,7 +43,7 @@ func (p *Part) ToRestore(ctx context.Context, c *kafka.Cluster, topics map[strin
 		}
 	}
 	all := slices.Concat(have, missing)
-	missing = slices.DeleteFunc(missing, func(b Binding) bool { // of one for everything, the copy has reading at once
+	missing = slices.DeleteFunc(missing, func(b Binding) bool { // skip the READ that stage derives from an ALL
 		whole := b
 		whole.Operation = kmsg.ACLOperationAll
 		return b.Operation == kmsg.ACLOperationRead && slices.Contains(all, whole)

@@ -9,8 +9,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Somebody deletes a topic of the source and its permissions. The copy keeps its own, and the topic gets them again when it is made
-// anew: all that it had, and nothing more.
+// An operator deletes a source topic and its ACLs. The mirror keeps its ACLs, and the recreated topic gets back exactly those
+// that it had.
 func TestPart_RestoresPermissionsOfALostTopic(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -24,7 +24,7 @@ func TestPart_RestoresPermissionsOfALostTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.holds(0, others)
-	r.pass(nil) // nobody has noticed yet that the topic is gone
+	r.pass(nil) // the Syncer has not noticed the deletion yet
 	r.scope = scope(link(".*"), []string{"payments"})
 	r.scope.Orphans = []string{"orders"}
 	for range 2 {

@@ -10,24 +10,23 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// World says which names a link copies, and what else there is on the target.
+// World is the context for translating ACLs: the topics and groups that a link copies, their names on the target, and the
+// target's other names.
 type World struct {
-	// Topics are copied topics and Groups kept groups, source name → name on the target.
+	// Topics and Groups map the source names of copied topics and synced groups to their target names.
 	Topics, Groups map[string]string
-	// ForeignTopics and ForeignGroups are on the target and are no copies.
+	// ForeignTopics and ForeignGroups exist on the target and are not this link's copies.
 	ForeignTopics, ForeignGroups []string
-	// Topic and Group give any name of the source the name that it has, or would have, on the target; false where the link
-	// does not copy it.
+	// Topic and Group return the target name for any source name, existing or not; false if the link does not select it.
 	Topic, Group func(string) (string, bool)
-	// TopicPrefix and GroupPrefix give a prefix of names on the source the prefix that they have on the target; false where
-	// renamed names have none in common.
+	// TopicPrefix and GroupPrefix translate a prefix of source names; false if the target names have no common prefix.
 	TopicPrefix, GroupPrefix func(string) (string, bool)
-	WithGroups               bool // permissions of groups are carried over
+	WithGroups               bool // group ACLs are synced
 
-	// literalNames are names that permissions of the source are on, by themselves, whether they are there or not: what is given
-	// or denied for each copy alone is so for them too.
+	// literalNames maps the names in the source's literal ACLs, existing or not, to target names. A narrowed ACL is written for
+	// these names too.
 	literalNames map[kmsg.ACLResourceType]map[string]string
-	// orphans are copies that no longer follow a source topic, by their names on the target. They keep their ACLs.
+	// orphans are the target names of mirrors whose source topics were deleted or failed over. They keep their ACLs.
 	orphans []string
 	// groupExcluded says why a group is not synced.
 	groupExcluded func(string) string
@@ -35,12 +34,12 @@ type World struct {
 	contested func(string) bool
 }
 
-// Translate returns the permissions that the target is to have for the source's, in order: now are those that it gets at
-// once, staged those that wait for the promotion. In a migration (mode migrate) nothing waits.
+// Translate returns the ACLs that the target should have, sorted: now are created immediately, and staged at promotion. Mode
+// migrate stages only a DENY that would lock Lockstep out.
 //
-// None of them allows somebody more on a copied topic or a kept group than the source does. A permission on a prefix or on
-// everything that would also cover names which are no copies is given for each copy alone instead. The one exception is a topic that
-// nobody at all may write to, as a planned failover leaves it on the source: the target would refuse lockstep, and then its new writers.
+// The result allows no principal more on a mirror or a synced group than the source does. A prefixed or wildcard ACL that
+// would also cover foreign names becomes one literal ACL per copy. The one exception is the fence that a planned failover
+// leaves on a source topic. It is dropped, since on the target it would block Lockstep, and later the producers.
 func Translate(source []Binding, w World, mode string) (now, staged []Binding) {
 	source = slices.DeleteFunc(slices.Clone(source), isFence)
 	w.literalNames = w.literalNamesOf(source)
@@ -59,13 +58,13 @@ func Translate(source []Binding, w World, mode string) (now, staged []Binding) {
 	return unique(now), unique(staged)
 }
 
-// everyUser is the principal that stands for all.
+// everyUser is the wildcard principal.
 const everyUser = "User:" + wildcard
 
-// principals are those that may do something with a copied topic.
+// principals is the set of principals with an ALLOW on a copied topic.
 type principals map[string]bool
 
-// has reports whether an ACL for the principal concerns one of them.
+// has reports whether an ACL for principal applies to a member of the set.
 func (ps principals) has(principal string) bool {
 	return ps[principal] || ps[everyUser] || principal == everyUser && len(ps) > 0
 }
@@ -80,8 +79,9 @@ func (w World) topicPrincipals(source []Binding, split map[resource]bool) princi
 	return users
 }
 
-// stage splits a permission into what the target gets at once and what waits. Denials never wait: without them, what is
-// allowed would allow too much. The exception is one that would deny Lockstep its own transactional id.
+// stage splits an ACL into the part that the target gets immediately and the part that waits for the promotion. A standby
+// allows only reading and describing. A DENY is immediate, since the ALLOWs would allow too much without it, unless it would
+// deny Lockstep its own transactional id.
 func stage(b Binding, mode string) (now, later []Binding) {
 	if b.Deny && b.Principal == everyUser && b.Type == kmsg.ACLResourceTypeTransactionalId && b.resource().covers("lockstep.") {
 		return nil, []Binding{b}
@@ -103,7 +103,7 @@ func stage(b Binding, mode string) (now, later []Binding) {
 	return nil, []Binding{b}
 }
 
-// mappingFor returns what concerns a type of resource; false where the link does not carry its permissions over.
+// mappingFor returns the name mapping for topics, or for groups if their ACLs are synced; otherwise false.
 func (w World) mappingFor(t kmsg.ACLResourceType) (nameMapping, bool) {
 	switch {
 	case t == kmsg.ACLResourceTypeTopic:
@@ -114,7 +114,7 @@ func (w World) mappingFor(t kmsg.ACLResourceType) (nameMapping, bool) {
 	return nameMapping{}, false
 }
 
-// literalNamesOf returns the names that permissions are on by themselves, with those of the target.
+// literalNamesOf computes World.literalNames from the source's ACLs.
 func (w World) literalNamesOf(source []Binding) map[kmsg.ACLResourceType]map[string]string {
 	named := make(map[kmsg.ACLResourceType]map[string]string)
 	for _, b := range source {
@@ -132,8 +132,8 @@ func (w World) literalNamesOf(source []Binding) map[kmsg.ACLResourceType]map[str
 	return named
 }
 
-// allowsToNarrow returns the wide resources that the target gets for each copy alone, because of a denial: what is denied for each
-// copy alone must not be allowed as a whole, or a new copy would be allowed until the next pass.
+// allowsToNarrow returns the resources of wide ALLOWs that overlap a narrowed DENY. They must be narrowed too, or a new copy
+// would have the ALLOW without the DENY until the next pass.
 func (w World) allowsToNarrow(source []Binding) map[resource]bool {
 	var narrow []resource
 	for _, b := range source {
@@ -155,8 +155,8 @@ func (w World) allowsToNarrow(source []Binding) map[resource]bool {
 	return split
 }
 
-// translateOne returns a permission of the source on a topic or a group as the target is to have it, none where it does not
-// concern what the link copies. split are wide resources that are to be given for each copy alone.
+// translateOne returns the target's ACLs for one topic or group ACL of the source; none if it does not concern the link. split
+// is the result of allowsToNarrow.
 func (w World) translateOne(b Binding, split map[resource]bool) []Binding {
 	n, ok := w.mappingFor(b.Type)
 	if !ok {
@@ -171,7 +171,7 @@ func (w World) translateOne(b Binding, split map[resource]bool) []Binding {
 	return n.expandToLiterals(b)
 }
 
-// nameMapping are those of one type of resource; see World.
+// nameMapping is the part of a World for one resource type.
 type nameMapping struct {
 	copies       map[string]string
 	literalNames map[string]string
@@ -180,11 +180,12 @@ type nameMapping struct {
 	targetPrefix func(string) (string, bool)
 	orphans      []string
 	contested    func(string) bool
-	// transient names, those of groups, come and go with their clients: a prefix counts while no name has it.
+	// transient is set for groups, which come and go with their clients: a prefixed ACL is synced even while no group matches it.
 	transient bool
 }
 
-// translateLiteral returns a permission on a single name. A name that stands for something else on the target gets none.
+// translateLiteral translates an ACL on a single name. It returns none if the name is not selected, is foreign on the target,
+// or has to wait for its copy.
 func (n nameMapping) translateLiteral(b Binding) []Binding {
 	name, ok := n.targetName(b.Name)
 	if !ok || slices.Contains(n.foreign, name) || n.waitsForCopy(b, b.Name) {
@@ -194,13 +195,13 @@ func (n nameMapping) translateLiteral(b Binding) []Binding {
 	return []Binding{b}
 }
 
-// waitsForCopy reports whether an ACL is written for a name only once that has a copy: before, it could allow access to another's.
+// waitsForCopy reports whether an ALLOW must wait until its topic has a mirror: until then, another topic could get the target name.
 func (n nameMapping) waitsForCopy(b Binding, src string) bool {
 	return !b.Deny && n.contested != nil && n.contested(src)
 }
 
-// translateWide returns a permission on a prefix or on everything with the target's names, if it covers the same there as on the source: no
-// name that is no copy, and every copy of a name that it covers.
+// translateWide translates a prefixed or wildcard ACL as a whole. It reports true if the result concerns the link, covers no
+// foreign name, and covers exactly the copies of the names that b covers.
 func (n nameMapping) translateWide(b Binding) (Binding, bool) {
 	t := b
 	if b.Name != wildcard || b.Pattern == kmsg.ACLResourcePatternTypePrefixed {
@@ -227,7 +228,7 @@ func (n nameMapping) translateWide(b Binding) (Binding, bool) {
 	return t, relevant
 }
 
-// expandToLiterals returns a permission for every copy that it covers, and every name that others are on.
+// expandToLiterals narrows a wide ACL to one literal ACL for each copy, and each of literalNames, that it covers.
 func (n nameMapping) expandToLiterals(b Binding) (out []Binding) {
 	from := b.resource()
 	for _, of := range []map[string]string{n.copies, n.literalNames} {
@@ -242,7 +243,7 @@ func (n nameMapping) expandToLiterals(b Binding) (out []Binding) {
 	return out
 }
 
-// newWorld says what a link copies. The groups are all of each side's.
+// newWorld returns the World of a scope. source and target list all groups of each cluster.
 func newWorld(s drift.Scope, source, target []string) (World, error) {
 	link := s.Link
 	groups, err := link.Groups.Filter()
@@ -275,7 +276,7 @@ func newWorld(s drift.Scope, source, target []string) (World, error) {
 			copies[w.Groups[g]] = true
 		}
 	}
-	// The copies that a drill makes come and go; permissions on many groups are not to change with them.
+	// A drill's temporary groups do not count as foreign, or each drill would narrow the wide group ACLs.
 	w.ForeignGroups = slices.DeleteFunc(slices.Clone(target), func(g string) bool { return copies[g] || strings.HasPrefix(g, config.DrillGroups) })
 	return w, nil
 }
@@ -299,8 +300,8 @@ func (w *World) applyRenamePatterns(link config.Link) {
 	}
 }
 
-// foreignTopics returns the topics that a permission on many names must not reach. On a standby lockstep's own and the brokers'
-// are among them; a migration carries everything over as it is.
+// foreignTopics returns the topics that a wide ACL must not cover. On a standby these include the internal topics of Kafka and
+// Lockstep. In a migration they do not, so that wide ACLs stay as on the source.
 func foreignTopics(s drift.Scope) []string {
 	if s.Link.ACLs.Mode == "migrate" {
 		return s.Foreign
@@ -308,8 +309,8 @@ func foreignTopics(s drift.Scope) []string {
 	return slices.Concat(s.Foreign, s.Own)
 }
 
-// renamePrefix returns the beginning that renamed names have in common when their names on the source begin with p. src and dst
-// are the templates of the names on both sides.
+// renamePrefix translates the source prefix p. src and dst are the name templates of source and target. It reports false if p
+// does not start with the fixed prefix of src.
 func renamePrefix(src, dst, variable, p string) (string, bool) {
 	removed, _, _ := strings.Cut(src, variable)
 	added, _, _ := strings.Cut(dst, variable)

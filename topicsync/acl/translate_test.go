@@ -165,9 +165,8 @@ func TestTranslate_FenceStaysOnTheSource(t *testing.T) {
 	}
 }
 
-// Whatever is on both sides: nobody may do more with a copy than with what it is a copy of, with what is foreign nobody
-// may do anything, a copy that is still to come is no exception, and after the promotion the permissions of copies are
-// just the source's.
+// For any ACLs and names: no principal may do more with a copy, existing or future, than with its original; foreign names get
+// no access; and after the promotion, access to copies equals that on the source.
 func TestTranslate_NobodyMayMore(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -38,12 +38,12 @@ type Claimer struct {
 	log            *slog.Logger
 	source, target peers
 
-	claims       map[string]claim     // of this link, by source topic; nil before the first check
-	changes      int                  // of the journal when claims were taken from it
-	waitingSince map[string]time.Time // since when a topic has waited for its claim
-	targetUnread bool                 // a state topic of the target could not be read, and is expected to be later
+	claims       map[string]claim     // this link's, by source topic; nil before the first check
+	changes      int                  // Journal.Changes when claims was loaded
+	waitingSince map[string]time.Time // by source topic, while its claim is undecided
+	targetUnread bool                 // reading a state topic of the target failed transiently
 	logged       []Warning
-	// nextCheck is when to check again if nothing changes, nextTargetRead when that check reads the target's state topics too.
+	// nextCheck is when to check again if nothing changes. From nextTargetRead on, a check also reads the target's state topics.
 	nextCheck, nextTargetRead time.Time
 }
 
@@ -66,7 +66,7 @@ func (c *Claimer) Close() {
 	clear(c.waitingSince)
 }
 
-// Request is what a pass over the topics has found.
+// Request lists the mirrors to claim, with the metadata of the current pass.
 type Request struct {
 	Link     config.Link
 	Src, Dst kafka.Meta // with all topics
@@ -76,8 +76,8 @@ type Request struct {
 }
 
 // Claim claims the mirrors of the request and releases those of topics that are no longer selected. It returns the topics
-// whose mirrors must not be created, changed or written: with a [*Refusal], or with what they wait for. While all claims are
-// held and nothing changes, most calls send no request.
+// whose mirrors must not be created, changed or written, each with a [*Refusal] or the reason for waiting. While all claims
+// are held and nothing changes, most calls send no request.
 func (c *Claimer) Claim(ctx context.Context, r Request) map[string]error {
 	c.load()
 	f := c.newInput(r)
@@ -104,7 +104,8 @@ func (c *Claimer) Claim(ctx context.Context, r Request) map[string]error {
 	return blocked
 }
 
-// Preview returns what Claim would refuse, by source topic, and warn about. It stores nothing, and reads for at most timeout.
+// Preview returns the refusals, by source topic, and the warnings that Claim would produce. It stores nothing, and reads for
+// at most timeout.
 func (c *Claimer) Preview(ctx context.Context, r Request, timeout time.Duration) (map[string]Refusal, []Warning) {
 	c.load()
 	c.readPeers(ctx, r.Src, r.Dst, true, timeout)
@@ -121,7 +122,7 @@ func (c *Claimer) Preview(ctx context.Context, r Request, timeout time.Duration)
 	return refusals, warnings
 }
 
-// load takes over what the journal has read since the last call.
+// load updates c.claims from the journal.
 func (c *Claimer) load() {
 	switch changes := c.journal.Changes(); {
 	case c.claims == nil:
@@ -138,7 +139,8 @@ func (c *Claimer) newInput(r Request) input {
 		srcID: r.Src.ClusterID, dstID: r.Dst.ClusterID, srcName: c.source.cluster.Name(), dstName: c.target.cluster.Name()}
 }
 
-// releaseUnused returns the releases of claims that the link has no use for. The mirror of a deleted source topic stays claimed.
+// releaseUnused returns, for the caller to store, a released claim for each one that the link no longer needs. The mirror of a
+// deleted source topic stays claimed.
 func (c *Claimer) releaseUnused(r Request) map[string]claim {
 	wanted := xslices.Set(r.Topics, func(t Topic) string { return t.Name })
 	out := make(map[string]claim)
@@ -174,7 +176,7 @@ func (c claim) holds(t Topic, failovers int) bool {
 	return c.State == held && c.Mirror == t.Mirror && c.Stops == failovers
 }
 
-// readPeers reads the state topics of the source, and those of the target if asked to.
+// readPeers reads the other links' state topics on the source, and optionally on the target.
 func (c *Claimer) readPeers(ctx context.Context, src, dst kafka.Meta, withTarget bool, timeout time.Duration) {
 	var reading sync.WaitGroup
 	if withTarget {
@@ -200,8 +202,8 @@ func (c *Claimer) rereadPeers(ctx context.Context) error {
 	return nil
 }
 
-// withPeerClaims adds what was read last. source and target say for how long an unreadable state topic there holds up new claims
-// before it is only a warning.
+// withPeerClaims adds the other links' claims from the last read. The timeouts say how long an unreadable state topic on each
+// cluster blocks new claims before it becomes a warning.
 func (c *Claimer) withPeerClaims(f input, srcTimeout, dstTimeout time.Duration) input {
 	f.now = time.Now()
 	f.source = c.source.summarize(srcTimeout, "a cycle of links would not be detected")
@@ -212,8 +214,8 @@ func (c *Claimer) withPeerClaims(f input, srcTimeout, dstTimeout time.Duration) 
 	return f
 }
 
-// decideAndStore judges every claim by what was read last, and stores the result together with the given changes. A pending claim is
-// stored again before each reading: an earlier write with an unknown outcome may have replaced it.
+// decideAndStore decides every claim from the last read, stores the results with the given changes, and returns the blocked
+// topics. A pending claim is stored again before each reread: an earlier write with an unknown outcome may have replaced it.
 func (c *Claimer) decideAndStore(ctx context.Context, r Request, f input, changes map[string]claim) (map[string]error, error) {
 	f = c.withPeerClaims(f, waitTimeout, math.MaxInt64) // another writer's claim may be in any state topic of the target
 	blocked, write := make(map[string]error), make(map[string]claim, len(changes))

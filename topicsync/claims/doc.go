@@ -1,5 +1,6 @@
 // Package claims makes sure that a mirror has one writer, and that no copy returns to a cluster that it came from. It works
-// across links, processes and configuration files, through the links' state topics alone.
+// across links, processes and configuration files, through the links' state topics alone. Read claimer.go first; the rules are
+// in decide.go.
 //
 // One writer: a link stores a pending claim in its own state topic, and then reads the other state topics of the target to
 // their high watermarks. It holds the claim only if it found no other claim on the mirror. Of two links that do this at the
@@ -10,7 +11,7 @@
 // state topics of its source, and keeps following them, so that a change travels down a chain of links. A list that contains
 // the link's target is a cycle.
 //
-// A link without claims, as older releases are, holds the mirrors of its lanes. A link that was failed over holds nothing.
+// A link of a release without claims holds the mirrors of its lanes. A link that was failed over holds nothing.
 //
 // Goroutines: one for each state topic that is being followed, until [Claimer.Close].
 package claims

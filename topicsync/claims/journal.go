@@ -27,7 +27,7 @@ type Journal struct {
 
 	claims   *statelog.Table[string, claim] // by source topic
 	warnings *statelog.Table[statelog.Only, warningsRecord]
-	changes  atomic.Int64 // of claims; counted after they show
+	changes  atomic.Int64 // counts changes of claims, each after it is visible
 }
 
 var claimKeys = statelog.Spread(kindClaim)
@@ -42,7 +42,7 @@ func NewJournal(view *offsetsync.View, log *statelog.Log) *Journal {
 	return j
 }
 
-// decodeClaim takes a tombstone for a released claim.
+// decodeClaim treats a tombstone as a released claim.
 func decodeClaim(e statelog.Entry) (*claim, error) {
 	c := &claim{State: released, Stored: e.Value != nil}
 	if !c.Stored {
@@ -66,7 +66,7 @@ func (j *Journal) readClaim(e statelog.Entry) error {
 	return nil
 }
 
-// Warnings returns what the link could not verify at its last check.
+// Warnings returns the conflicts that the link could not rule out at its last check.
 func (j *Journal) Warnings() []Warning {
 	r, _ := j.warnings.Get(statelog.Only{})
 	return slices.Clone(r.Warnings)
@@ -118,7 +118,7 @@ func (j *Journal) failovers() (n int, active bool) {
 	return n, active
 }
 
-// put stores claims, and the warnings if they have changed. It returns when the journal shows them.
+// put stores claims, and the warnings if they have changed. It returns once the journal has read them back.
 func (j *Journal) put(ctx context.Context, claims map[string]claim, warnings []Warning) error {
 	var changes []statelog.Change
 	for topic, c := range claims {

@@ -18,10 +18,10 @@ const settleTime = 5 * time.Second
 // Topic is a source topic that a link is to copy.
 type Topic struct {
 	Name, Mirror string
-	Exists       bool // the mirror does
+	Exists       bool // the mirror exists on the target
 }
 
-// input are what a claim is judged by.
+// input holds everything that the decision on a claim depends on.
 type input struct {
 	link             string
 	reverse          bool // the link has reverse_of, and may copy back
@@ -34,8 +34,8 @@ type input struct {
 	announced bool
 }
 
-// decide returns what becomes of a link's claim, and why the link may not write the mirror: a *Refusal, or what it waits for.
-// overdue says that it has waited long enough for other pending claims. It is pure.
+// decide returns the next state of a link's claim. Unless that is held, the error is a *Refusal or the reason for waiting.
+// overdue says that the wait for other links' pending claims has timed out. It is pure.
 func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
 	own := hop{Cluster: f.srcID, Link: f.link, Pending: true, Since: f.now.UnixMilli()}
 	continued := was.State != released && was.Mirror == t.Mirror && was.Stops == f.failovers
@@ -80,8 +80,8 @@ func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
 	return next, nil
 }
 
-// upstream returns the links that a source topic came through. While a state topic of the source cannot be read, those that
-// were stored still count.
+// upstream returns the links that a source topic came through. While a state topic of the source cannot be read, it falls back
+// on the stored origins.
 func (f input) upstream(t Topic, was claim) []hop {
 	if c, ok := winningClaim(f.source.claims[t.Name]); ok {
 		return c.Origins
@@ -92,8 +92,8 @@ func (f input) upstream(t Topic, was claim) []hop {
 	return nil
 }
 
-// splitCycle splits a topic's way where it left the link's target. The origins to store start after that hop, so that they do not
-// grow while links pass them round.
+// splitCycle finds the last hop of a topic's path that reads from this link's target. The cycle starts at that hop; a reverse
+// link has none. The origins to store start after it, so that they do not grow endlessly around a cycle.
 func (f input) splitCycle(path []hop) (origins, cycle []hop) {
 	for i, h := range slices.Backward(path) {
 		if h.Cluster != f.dstID {
@@ -108,7 +108,7 @@ func (f input) splitCycle(path []hop) (origins, cycle []hop) {
 	return path, nil
 }
 
-// winningClaim returns the claim that counts among several on one mirror: the oldest held one, else that of the first link.
+// winningClaim picks among the claims on one mirror: the oldest held one, else that of the first link by name.
 func winningClaim(cs []linkClaim) (best linkClaim, ok bool) {
 	for _, c := range cs {
 		if !ok || c.State == held && (best.State != held || older(c.lastHop(), best.lastHop())) {

@@ -18,16 +18,16 @@ import (
 	"lockstep/offsetsync"
 )
 
-// probeEvery is how long it is remembered whether state topics are visible: a denied request is logged by the broker.
+// probeEvery is how long the result of probe is cached, since the broker logs each denied request.
 const probeEvery = 5 * time.Minute
 
 // peers reads the state topics of other links on one cluster. It is used by one goroutine at a time.
 type peers struct {
 	cluster *kafka.Cluster
-	ownLink string // the link whose state topic is left out
+	ownLink string // its state topic is skipped
 
-	byLink   map[string]*peer // by link
-	hidden   bool             // the user may not describe the state topics of other links
+	byLink   map[string]*peer
+	hidden   bool // the user may not describe the state topics of other links
 	probedAt time.Time
 }
 
@@ -39,9 +39,9 @@ type peer struct {
 	stop    func()
 
 	claims       map[string]claim // as last read
-	changes      int              // of the journal at that time
+	changes      int              // Journal.Changes at the last read
 	err          error            // of the last read
-	failingSince time.Time        // since when reads fail
+	failingSince time.Time        // meaningful while err is set
 }
 
 // linkClaim is a claim of another link.
@@ -50,11 +50,11 @@ type linkClaim struct {
 	claim
 }
 
-// peerClaims is what the state topics of a cluster say.
+// peerClaims holds the claims in the other links' state topics on one cluster.
 type peerClaims struct {
 	claims   map[string][]linkClaim // by mirror, in the order of link names; none is released
 	warnings []Warning
-	err      error // a state topic cannot be read now, and is expected to be later
+	err      error // reading a state topic failed transiently
 }
 
 // stateTopics returns the state topics in a cluster's metadata, by link.
@@ -68,7 +68,7 @@ func (ps *peers) stateTopics(meta kafka.Meta) map[string]kafka.TopicMeta {
 	return out
 }
 
-// changed reports, without a request, whether a state topic is new or a followed one has other claims than were read.
+// changed reports, without a request, whether a state topic is new, or a followed one's claims have changed since the last read.
 func (ps *peers) changed(meta kafka.Meta) bool {
 	for link, t := range ps.stateTopics(meta) {
 		p := ps.byLink[link]
@@ -103,7 +103,7 @@ func (ps *peers) read(ctx context.Context, meta kafka.Meta, timeout time.Duratio
 	reading.Wait()
 }
 
-// probe finds out whether state topics can be seen at all: metadata leaves out topics that the user may not describe.
+// probe tests whether the user may describe other links' state topics. If not, metadata silently omits them.
 func (ps *peers) probe(ctx context.Context) {
 	if time.Since(ps.probedAt) < probeEvery {
 		return
@@ -116,6 +116,7 @@ func (ps *peers) probe(ctx context.Context) {
 
 var errNoStateTopic = fmt.Errorf("it does not have the %d partitions of a state topic", statelog.Partitions)
 
+// read reads the state topic to its high watermark, and keeps the claims that no failover has voided.
 func (p *peer) read(ctx context.Context, c *kafka.Cluster, link string, t kafka.TopicMeta) error {
 	switch {
 	case t.Err != nil:
@@ -175,15 +176,15 @@ func (p *peer) close() {
 	}
 }
 
-// close stops following. What was read is kept.
+// close stops following the state topics, and keeps the claims last read.
 func (ps *peers) close() {
 	for _, p := range ps.byLink {
 		p.close()
 	}
 }
 
-// summarize sums up the last read. A state topic that has failed for patience, or fails for good, is a warning with the given
-// consequence; what was read of it earlier still counts.
+// summarize returns the result of the last read. A state topic that fails permanently, or has failed for timeout, yields a
+// warning with the given consequence. The claims read from it earlier still count.
 func (ps *peers) summarize(timeout time.Duration, consequence string) peerClaims {
 	s := peerClaims{claims: make(map[string][]linkClaim)}
 	if ps.hidden {

@@ -7,7 +7,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// state says how far a claim has come.
+// state is the stage of a claim. Only a held claim allows writing the mirror.
 type state string
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // claim is the stored claim of a link on the mirror of one source topic.
 type claim struct {
-	Stored bool   `json:"-"` // it was read from the state topic
+	Stored bool   `json:"-"` // the claim was read from the state topic
 	Mirror string `json:"mirror"`
 	State  state  `json:"state"`
 	// Stops is how often the link had been failed over when it made the claim. After another failover it has to claim again.
@@ -29,7 +29,7 @@ type claim struct {
 	Refusal *Refusal `json:"refusal,omitempty"`
 }
 
-// hop is one link on the way of a topic.
+// hop is one link on a topic's path from cluster to cluster.
 type hop struct {
 	Cluster string `json:"cluster"` // id of the link's source
 	Link    string `json:"link"`

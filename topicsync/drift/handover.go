@@ -12,8 +12,8 @@ type Handover struct {
 	Forth, Back config.Link
 	// Topics are those that Back copies and that both clusters have. Dst is the name on the old source.
 	Topics []Topic
-	// Lost are topics that were deleted on the old source, and Replaced says that it is a new cluster. What it lacks for these
-	// reasons was not revoked.
+	// Lost lists the topics that were deleted on the old source, and Replaced says that it is a new cluster. ACLs and quotas that
+	// are missing for these reasons do not count as revoked.
 	Lost     []string
 	Replaced bool
 	// DryRun changes nothing. The reverse link's journal is nil then if that link has no state yet.

@@ -1,6 +1,9 @@
-// Package drift is the vocabulary of what keeps a link's target like its source besides the records: one thing that
-// differs, why, and who has to act. Packages that look after one kind of things fill it; a dry run, a real pass, a
-// promotion and the comparison that an operator asks for all speak it.
+// Package drift defines the types shared by the packages that sync topic configs, ACLs and quotas. Read part.go first.
+//
+// A [Part] syncs one [Kind]. Each of its passes returns an [Item] for every difference between source and target, with the
+// reason and the remedy. Regular passes, dry runs, comparisons and promotions all report this way. A "promotion" is the pass
+// of a failover that prepares the target for applications. A "wave" is a failover of some topics. Parts record their writes in
+// the state topic through a [Journal].
 package drift
 
 import (
@@ -9,55 +12,54 @@ import (
 	"lockstep/internal/model"
 )
 
-// Kind is what an item is about.
+// Kind is the category of an Item.
 type Kind string
 
 // The kinds.
 const (
 	Partitions  Kind = "partitions"  // a topic's number of partitions
 	Replication Kind = "replication" // a topic's replication factor
-	Config      Kind = "configs"     // a setting of a topic
-	ACL         Kind = "acls"        // one permission
-	Quota       Kind = "quotas"      // one limit of an entity
+	Config      Kind = "configs"     // a topic config
+	ACL         Kind = "acls"        // one ACL binding
+	Quota       Kind = "quotas"      // one client quota of an entity
 	User        Kind = "users"       // a SCRAM user
 )
 
-// State says what an item is, and so what becomes of it.
+// State classifies a difference, and says how it is handled.
 type State string
 
-// The states. Only what is InSync is not shown unless everything is asked for.
+// The states. InSync items are shown only on request.
 const (
 	InSync      State = "in_sync"
-	Pending     State = "pending"     // lockstep writes it: in this pass, or in the next one
-	Staged      State = "staged"      // it is written at promotion
-	Opened      State = "opened"      // it differs on purpose while the topic is a mirror, and is set right at promotion
-	Kept        State = "kept"        // somebody else wrote it on the target; it is not overwritten
+	Pending     State = "pending"     // Lockstep writes it in this pass or the next
+	Staged      State = "staged"      // written at promotion
+	Opened      State = "opened"      // relaxed on purpose while the topic is a mirror; restored at promotion
+	Kept        State = "kept"        // another client wrote it on the target; not overwritten
 	Held        State = "held"        // a change that waits for an operator
-	Refused     State = "refused"     // the target does not take it
-	Excluded    State = "excluded"    // the configuration, or its nature, leaves it out
-	Default     State = "default"     // neither side sets it, and the brokers' defaults differ
-	Missing     State = "missing"     // only an operator can make it on the target
-	Unavailable State = "unavailable" // a side may not be read or written
+	Refused     State = "refused"     // the target rejects it
+	Excluded    State = "excluded"    // excluded by the configuration, or never synced
+	Default     State = "default"     // neither cluster sets it, and the brokers' defaults differ
+	Missing     State = "missing"     // only an operator can create it on the target
+	Unavailable State = "unavailable" // a cluster does not allow reading or writing it
 )
 
-// Item is one thing that is to be alike on both sides.
+// Item compares one topic config, ACL, quota, user or count between source and target.
 type Item struct {
 	Kind  Kind
-	Topic string // on the source; "" for what concerns no single topic
+	Topic string // on the source; "" if the item belongs to no single topic
 	// DstTopic is the topic's name on the target.
 	DstTopic string
-	Name     string // a setting's key, a permission in one line, an entity and its limit, a user
-	// Source and Target are what the sides have now, Wanted what the target is to have while it is a mirror; nil where
-	// there is none.
+	Name     string // a config name, an ACL in one line, an entity and its quota key, or a user
+	// Source and Target are the current values, and Wanted is the value that the target should have as a standby; nil if unset.
 	Source, Target, Wanted *string
 	State                  State
-	Why                    string        // in words; "" where the state says it all
-	Remedy                 string        // a command or a setting; "" when nothing is to be done
+	Why                    string        // the reason; "" if State is enough
+	Remedy                 string        // a command or configuration change; "" if no action is needed
 	Advice                 *model.Advice // Remedy as data
-	Side                   Side          // who has to change for the difference to go; "" when lockstep does it by itself
-	Does                   string        // what the pass does about it, such as "set retention.ms to 60000"; "" for nothing
-	Done                   bool          // it has been done
-	Err                    error         // doing it failed
+	Side                   Side          // where a change would resolve the difference; "" if Lockstep resolves it
+	Does                   string        // the pass's action, such as "set retention.ms to 60000"; "" for none
+	Done                   bool          // the action succeeded
+	Err                    error         // why the action failed
 	// Effect is the consequence for applications after a failover, as one plain clause; "" when there is none to name.
 	Effect string
 	// Destroys says that the target would delete or compact away records that the source keeps.
@@ -66,7 +68,7 @@ type Item struct {
 	Warning bool
 }
 
-// Side is a place where something can be changed.
+// Side is where an operator can resolve a difference.
 type Side string
 
 // The sides.
@@ -76,7 +78,7 @@ const (
 	Configuration Side = "configuration"
 )
 
-// Text returns a pointer to a value that there is.
+// Text returns a pointer to s, for the values of an Item.
 func Text(s string) *string { return &s }
 
 // String returns an item's name in one line, such as "configs orders retention.ms".

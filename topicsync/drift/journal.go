@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// StateReader gives records of a link's state topic away; see offsetsync.View.
+// StateReader delivers the records of a link's state topic to handlers; see offsetsync.View.
 type StateReader interface {
 	Handle(kind string, fn func(statelog.Entry) error)
 }
@@ -39,7 +39,7 @@ type Journal[K comparable, R any] struct {
 	log    StateWriter
 
 	mu     sync.Mutex            // guards the fields below
-	logged *statelog.Table[K, R] // what the view has read
+	logged *statelog.Table[K, R] // the records that the view has read
 	unread map[K][]*write[R]     // this process's writes that the view has not read yet, oldest first
 }
 
@@ -64,6 +64,7 @@ func NewJournal[K comparable, R any](view StateReader, log StateWriter, format F
 	return j
 }
 
+// read applies a record from the view. If this process wrote it, that write and all earlier ones of the key leave unread.
 func (j *Journal[K, R]) read(e statelog.Entry) error {
 	key, ok := j.format.Parse(e.Key)
 	if !ok {
@@ -120,8 +121,8 @@ func (j *Journal[K, R]) All() map[K]R {
 	return records
 }
 
-// Put makes records durable and then shows them; nil deletes a key. After an error, those that reached the state topic show
-// when the view reads them.
+// Put makes records durable and then visible to Get and All; nil deletes a key. After an error, records that did reach the
+// state topic become visible when the view reads them.
 func (j *Journal[K, R]) Put(ctx context.Context, records map[K]*R) error {
 	if len(records) == 0 {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// partition stands for the broker: it keeps entries in order, and the test decides when each reader gets them.
+// partition simulates the broker: it keeps entries in order, and the test decides when each reader gets them.
 type partition struct {
 	entries []statelog.Entry
 	lost    error // the response to writes, which are appended all the same

@@ -10,35 +10,35 @@ import (
 	"lockstep/internal/model"
 )
 
-// Part looks after one kind of things of a link. One goroutine at a time calls it.
+// Part syncs one Kind for a link. One goroutine at a time calls it.
 type Part interface {
 	Kind() Kind
-	// Pass looks at both sides and makes the target like the source as far as that is lockstep's to do, or as far as the
-	// order says. It asks nothing of a cluster where its kind is switched off, and changes nothing in a dry run. It stores
-	// what it is about to write in the state topic before it writes it.
+	// Pass compares source and target, and applies the changes that Lockstep may make automatically or that the Order allows. It
+	// sends no request if its kind is disabled, and changes nothing in a dry run. It records each change in the state topic before
+	// making it.
 	Pass(ctx context.Context, s Scope) Outcome
 }
 
-// Scope is what a pass is about.
+// Scope is the input of a pass: the link, its topics, and an operator's command, if any.
 type Scope struct {
 	Link config.Link
-	// Topics are those that the link copies and that both sides have, by their name on the source.
+	// Topics are the link's topics that exist on both clusters, sorted by source name.
 	Topics []Topic
-	// Foreign are the target's topics that are no copies of this link's, without the brokers' own and lockstep's own, which
-	// are Own.
+	// Foreign and Own are the target's topics that are not this link's mirrors. Own are the internal topics of Kafka and Lockstep,
+	// Foreign the rest.
 	Foreign, Own []string
-	// Orphans are copies, by their names on the target, whose source topics are gone or failed over. They stay as they are.
+	// Orphans are the target names of mirrors whose source topics were deleted or failed over. They are left unchanged.
 	Orphans []string
 	// Moved are the applications that waves have moved to the target. In the promotion of a wave, they are that wave's.
 	Moved ownership.Applications
 	Now   time.Time
-	// Full asks for everything that differs, brokers' defaults included.
+	// Full reports every difference, including those of broker defaults.
 	Full bool
-	// Order is what an operator wants beyond an ordinary pass; nil for one.
+	// Order is nil in a regular pass.
 	Order *Order
 }
 
-// Topic is a topic that a link copies, as both sides have it.
+// Topic describes a source topic and its mirror.
 type Topic struct {
 	Src, Dst                  string
 	SrcID, DstID              model.TopicID
@@ -49,29 +49,28 @@ type Topic struct {
 	DstInSync int
 }
 
-// Order makes a pass do more than it does by itself.
+// Order holds the options of a pass that an operator's command or a failover requests.
 type Order struct {
-	Topics []string // on the source, those that it is about; empty for all, and for what concerns no topic
+	Topics []string // source names; empty for all topics, and for items without a topic
 	Kinds  []Kind   // empty for all
 	DryRun bool
-	// Takeover overwrites what somebody else wrote on the target and does what is held. Removals of things that somebody
-	// else made are not part of it.
+	// Takeover overwrites other clients' changes on the target, and applies held changes. It removes nothing that another client created.
 	Takeover bool
-	// Confirm is the number of removals that the operator agrees to. A pass with more of them does none.
+	// Confirm is the number of held removals that the operator accepts. If there are more, all stay held.
 	Confirm int
 	// Trim are source topics whose mirrors count as created by Lockstep from now on, so that their records may be deleted.
 	Trim []string
-	// Promote makes the target ready for work: everything opened is closed, everything staged is written, from what the
-	// state topic holds; the source is not asked.
+	// Promote prepares the target for applications: it restores Opened items and writes Staged ones. It works from the state
+	// topic, without querying the source.
 	Promote bool
 }
 
-// Wants reports whether a pass is about a kind.
+// Wants reports whether the pass includes a kind.
 func (s Scope) Wants(k Kind) bool {
 	return s.Order == nil || len(s.Order.Kinds) == 0 || slices.Contains(s.Order.Kinds, k)
 }
 
-// Covers reports whether the order is about a source topic; "" is what concerns no topic.
+// Covers reports whether the order includes a source topic; "" means items without a topic. A nil order includes none.
 func (o *Order) Covers(topic string) bool {
 	return o != nil && (len(o.Topics) == 0 || slices.Contains(o.Topics, topic))
 }
@@ -79,36 +78,36 @@ func (o *Order) Covers(topic string) bool {
 // DryRun reports whether nothing is to be changed.
 func (s Scope) DryRun() bool { return s.Order != nil && s.Order.DryRun }
 
-// Promotes reports whether the pass makes the target ready for work.
+// Promotes reports whether the pass is a promotion; see Order.Promote.
 func (s Scope) Promotes() bool { return s.Order != nil && s.Order.Promote }
 
-// Outcome is what a pass saw and did.
+// Outcome is the result of one Part's pass.
 type Outcome struct {
 	Condition Condition
-	Why       string // in words; "" for OK
+	Why       string // the reason; "" for OK
 	Remedy    string
 	Advice    *model.Advice // Remedy as data
-	Items     []Item        // what differs or differed when the pass began; by topic and name
-	// Lasting says that the condition is Partly or Unreachable only because a cluster does not offer a request, or its policy
-	// forbids it. No retry and no ACL helps, so it is a warning and does not keep a failover from finishing.
+	Items     []Item        // the differences at the start of the pass, by topic and name
+	// Lasting says that the condition is Partly or Unreachable only because a cluster does not support a request, or its policy
+	// forbids it. No retry or ACL helps, so it is a warning and does not block a failover.
 	Lasting bool
 }
 
-// Blocks reports whether something could not be done that a retry or an operator can still do.
+// Blocks reports whether the pass failed in a way that a retry or an operator can fix.
 func (o Outcome) Blocks() bool {
 	return (o.Condition == Partly || o.Condition == Unreachable) && !o.Lasting
 }
 
-// Condition says whether things of a kind can be looked after.
+// Condition says whether a Kind can be synced.
 type Condition string
 
 // The conditions.
 const (
 	OK            Condition = "ok"
-	Off           Condition = "off"            // the configuration does not ask for it
-	NotApplicable Condition = "not_applicable" // a side has nothing of the kind, such as no authorizer
-	Partly        Condition = "partly"         // some things cannot be read or written; the items tell which
-	Unreachable   Condition = "unavailable"    // a side cannot be asked, refuses, or does not know the request
+	Off           Condition = "off"            // disabled in the configuration
+	NotApplicable Condition = "not_applicable" // a cluster lacks the feature, such as an authorizer
+	Partly        Condition = "partly"         // some items cannot be read or written
+	Unreachable   Condition = "unavailable"    // a cluster is unreachable, or denies or does not support the request
 )
 
 // Adoptions knows which topics a link took over from another program.

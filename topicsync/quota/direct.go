@@ -16,7 +16,7 @@ type Limit struct {
 	Value *float64    // nil in a change: the limit is removed
 }
 
-// Component is one part of whom a quota is for. A nil Name stands for all that have no quota of their own.
+// Component is one part of a quota entity. A nil Name is the default, which applies to names without a quota of their own.
 type Component struct {
 	Type string // user, client-id or ip
 	Name *string
@@ -59,13 +59,14 @@ func (e entity) components() (out []Component) {
 	return out
 }
 
-// Write sets and removes quotas as they are, and returns what became of each. It is for operators: no link remembers them.
+// Write sets and removes quotas, and returns one error or nil for each. It serves operators' commands, so no link's journal
+// records the changes.
 func Write(ctx context.Context, c *kafka.Cluster, ls []Limit) []error {
 	ws := xslices.Map(ls, func(l Limit) write { return write{limit: l.limit(), value: l.Value} })
 	return alterQuotas(ctx, c, ws)
 }
 
-// ReadUsers returns the SCRAM users of a cluster with their mechanisms, sorted. No broker tells more of them.
+// ReadUsers returns the SCRAM users of a cluster, each with its sorted mechanisms. Brokers never return the credentials.
 func ReadUsers(ctx context.Context, c *kafka.Cluster) (map[string][]string, error) {
 	has, err := describeUsers(ctx, c)
 	if err != nil {

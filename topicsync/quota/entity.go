@@ -18,18 +18,18 @@ const (
 
 var entityTypes = []string{typeUser, typeClient, typeIP}
 
-// entityPart is one component of an entity. The zero limb is one that the entity does not have.
+// entityPart is one component of an entity. The zero value is an absent component.
 type entityPart struct {
 	present   bool
-	isDefault bool // the default: for every name without a limit of its own
+	isDefault bool // applies to every name without a quota of its own
 	name      string
 }
 
-// entity is whom a quota is for: a user, a client id, a user's client id, an address, or the default of those. It has
-// one limb for each of types.
+// entity is the subject of a quota: a user, a client id, both, or an IP address, each named or the default. It is indexed like
+// entityTypes.
 type entity [3]entityPart
 
-// limit is one value of an entity.
+// limit identifies one quota of an entity.
 type limit struct {
 	entity entity
 	key    string // producer_byte_rate and the like
@@ -57,8 +57,7 @@ func (e entity) user() (string, bool) { return e[0].name, e[0].present && !e[0].
 
 func (e entity) owner(moved ownership.Applications) ownership.Owner { return moved.Quota(e[0].name) }
 
-// matchesClient reports whether the entity is a client id of one of the given clients: theirs are these ids, and these with a dash
-// and more behind.
+// matchesClient reports whether the entity's client id is one of clients, or starts with one of them and a dash.
 func (e entity) matchesClient(clients []string) bool {
 	c := e[1]
 	return c.present && !c.isDefault && slices.ContainsFunc(clients, func(own string) bool {
@@ -66,7 +65,7 @@ func (e entity) matchesClient(clients []string) bool {
 	})
 }
 
-// limbKeys of a state record's key tell an absent limb, the default and a name apart.
+// The encodings of an entityPart in a state record's key.
 const (
 	keyAbsent     = "-"
 	keyDefault    = "*"

@@ -15,16 +15,16 @@ import (
 
 const (
 	producerRate = "producer_byte_rate"
-	// fenceRate is the rate that writers are left, in bytes a second: a broker takes one request of each connection and then
-	// does not listen to it for hours.
+	// fenceRate is the quota of fenced producers, in bytes per second. A broker accepts one more request on each connection, and
+	// then mutes it for hours.
 	fenceRate = 1
 )
 
-// Slowed is a limit that Slow has changed, and what it was.
+// Slowed is a producer quota that Slow changes, with its previous value.
 type Slowed struct {
-	User   *string  `json:"user,omitempty"` // "" is the default; nil: the limit is not a user's
+	User   *string  `json:"user,omitempty"` // "" is the default user; nil if the entity has no user
 	Client *string  `json:"client,omitempty"`
-	Was    *float64 `json:"was,omitempty"` // nil: there was none
+	Was    *float64 `json:"was,omitempty"` // nil if the quota was not set
 }
 
 func (s Slowed) limit() limit {
@@ -37,8 +37,8 @@ func (s Slowed) limit() limit {
 	return limit{e, producerRate}
 }
 
-// Slowing returns the limits that Slow has to change so that nobody writes more than a trickle: those of every entity that has
-// one of its own, and the defaults for all others.
+// Slowing returns the quotas that Slow must change to throttle every producer: each existing producer_byte_rate, and the
+// defaults for users and client ids.
 func Slowing(ctx context.Context, c *kafka.Cluster) ([]Slowed, error) {
 	if err := c.Require(ctx, kmsg.DescribeClientQuotas, kmsg.AlterClientQuotas); err != nil {
 		return nil, fmt.Errorf("throttle producers: %w; stop them yourself, and leave out --fence", err)
@@ -68,7 +68,7 @@ func Slowing(ctx context.Context, c *kafka.Cluster) ([]Slowed, error) {
 	return out, nil
 }
 
-// isFenced reports whether Slow is in force: it leaves both defaults at a trickle, which nobody else would.
+// isFenced reports whether Slow is active: both defaults are at fenceRate, which no operator would set.
 func isFenced(have map[limit]float64) bool {
 	for _, l := range defaultProducerQuotas() {
 		if have[l.limit()] != fenceRate {
@@ -78,13 +78,13 @@ func isFenced(have map[limit]float64) bool {
 	return true
 }
 
-// defaultProducerQuotas are the limits of whoever has none of his own.
+// defaultProducerQuotas returns the quotas of the default user and the default client id.
 func defaultProducerQuotas() []Slowed {
 	none := ""
 	return []Slowed{{User: &none}, {Client: &none}}
 }
 
-// Slow leaves writers a trickle.
+// Slow fences producers by setting the given quotas to one byte per second.
 func Slow(ctx context.Context, c *kafka.Cluster, limits []Slowed) error {
 	rate := float64(fenceRate)
 	return setProducerRates(ctx, c, limits, func(Slowed) *float64 { return &rate })
@@ -103,7 +103,7 @@ func Original(changes []Slowed) (out []Slowed) {
 	return out
 }
 
-// Unslow restores the quotas that Slow changed. One that an operator has given another value since stays.
+// Unslow restores the quotas that Slow changed, except those that an operator has changed since.
 func Unslow(ctx context.Context, c *kafka.Cluster, limits []Slowed) error {
 	have, err := describeQuotas(ctx, c)
 	if err != nil {

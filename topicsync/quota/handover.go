@@ -45,7 +45,7 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal, slow
 	return items, to.store(ctx, updates)
 }
 
-// inherit replaces the bases by the values that both clusters had last, and returns the changes to store.
+// inherit sets in.written to the last values that both clusters shared, and returns the journal updates.
 func (in input) inherit(synced map[limit]lastWrite) map[limit]*lastWrite {
 	updates := make(map[limit]*lastWrite)
 	for _, l := range in.limits() {

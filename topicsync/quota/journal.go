@@ -8,37 +8,38 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// kindQuota begins the keys of what lockstep wrote of quotas: quota/USER/CLIENT/IP, one record for each entity.
+// kindQuota starts the keys of quota records in the state topic: quota/USER/CLIENT/IP, one for each entity.
 const kindQuota = "quota"
 
 const recordVersion = 1
 
-// record is what the state topic holds of one entity.
+// record holds Lockstep's last writes to one entity's quotas.
 type record struct {
 	V       int                  `json:"v"`
-	Written map[string]lastWrite `json:"written"` // by key
+	Written map[string]lastWrite `json:"written"` // by quota key
 }
 
-// lastWrite is a limit that lockstep wrote. While a write is under way Was is what stood there before: whether the write took
-// effect is not known after a crash.
+// lastWrite is the value that Lockstep last wrote for a limit. While the write is Pending, Was holds the previous value, since
+// the target may have either after a crash.
 type lastWrite struct {
-	Value   *float64 `json:"value"` // nil: it is being removed
+	Value   *float64 `json:"value"` // nil while the limit is being removed
 	Was     *float64 `json:"was,omitempty"`
 	Pending bool     `json:"pending,omitempty"`
-	// Found says that somebody else's limit stood there when lockstep wrote it on an operator's order. It is never removed.
+	// Found says that Lockstep overwrote another client's value at an operator's command. Such a limit is never removed.
 	Found bool `json:"found,omitempty"`
-	// Held says that its removal was held for a moved application. That lasts after its topic is deleted, since it may be created again.
+	// Held says that the limit's removal was held for a moved application. The hold outlasts the application's topic, which may be
+	// recreated.
 	Held bool `json:"held,omitempty"`
 }
 
-// matches reports whether what the target has is what lockstep left there.
+// matches reports whether the target's current value is the one that Lockstep left there.
 func (b lastWrite) matches(current *float64) bool {
 	return same(b.Value, current) || b.Pending && same(b.Was, current)
 }
 
 func same(a, b *float64) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Journal keeps what lockstep wrote of quotas, in the state topic of a link. Its methods may be called from any goroutine.
+// Journal records Lockstep's quota writes in a link's state topic. Its methods may be called from any goroutine.
 type Journal struct {
 	records *drift.Journal[entity, record]
 }
@@ -52,7 +53,7 @@ func newJournal(view drift.StateReader, log drift.StateWriter) *Journal {
 		Key: func(e entity) (string, int32) { return e.recordKey(), statelog.PartitionOf(e.recordKey(), 0) }, Parse: parseRecordKey})}
 }
 
-// all returns every limit that lockstep wrote.
+// all returns the last write of every limit that Lockstep owns.
 func (j *Journal) all() map[limit]lastWrite {
 	out := make(map[limit]lastWrite)
 	for e, r := range j.records.All() {
@@ -63,8 +64,7 @@ func (j *Journal) all() map[limit]lastWrite {
 	return out
 }
 
-// store makes changes durable and then shows them; a nil base is forgotten. Nothing that builds upon them may be written
-// before.
+// store makes changes durable and then visible; nil deletes an entry. It must succeed before the matching quotas are altered.
 func (j *Journal) store(ctx context.Context, changes map[limit]*lastWrite) error {
 	after := make(map[entity]*record)
 	for l, b := range changes {

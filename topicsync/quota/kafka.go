@@ -12,7 +12,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// describeQuotas returns all quotas of a cluster. Entities of types that this lockstep does not know are left out.
+// describeQuotas returns all quotas of a cluster, except those of unknown entity types.
 func describeQuotas(ctx context.Context, c *kafka.Cluster) (map[limit]float64, error) {
 	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, c.Admin())
 	if err == nil {
@@ -51,14 +51,13 @@ func (e *entity) add(kind string, name *string) bool {
 	return true
 }
 
-// entitiesPerRequest is how many entities one request changes.
+// entitiesPerRequest bounds one AlterClientQuotas request.
 const entitiesPerRequest = 500
 
-// errOmitted says that an answer does not tell what became of a change.
 var errOmitted = errors.New("the quota is missing from the broker's response")
 
-// alterQuotas carries out changes of the target, and returns what became of each. Changes of one entity stand or fall together
-// in Kafka: those of a refused one are tried one by one.
+// alterQuotas applies writes, and returns one error or nil for each. Kafka accepts or rejects an entity's changes together, so
+// those of a rejected entity are retried one by one.
 func alterQuotas(ctx context.Context, c *kafka.Cluster, ws []write) []error {
 	errs := make([]error, len(ws))
 	var alone []int
@@ -78,12 +77,12 @@ func alterQuotas(ctx context.Context, c *kafka.Cluster, ws []write) []error {
 	return errs
 }
 
-// isRejection reports whether a broker did not like a change itself.
+// isRejection reports whether a broker found the change itself invalid or unsupported.
 func isRejection(err error) bool {
 	return kafka.Rejects(err) || kafka.Unsupported(err)
 }
 
-// byEntity groups writes, by their indices.
+// byEntity returns the indices of the writes, grouped by entity.
 func byEntity(ws []write) (groups [][]int) {
 	at := make(map[entity]int)
 	for i, w := range ws {

@@ -17,23 +17,23 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Options are what a Part and Users need.
+// Options configure a Part or Users.
 type Options struct {
 	Source, Target *kafka.Cluster
-	Journal        *Journal        // of a Part
-	Own            []string        // client ids of lockstep's own clients: an id, and what begins with it and a dash
+	Journal        *Journal        // only a Part needs it
+	Own            []string        // Lockstep's own client ids; each also matches as a prefix before a dash
 	Adoptions      drift.Adoptions // optional
 	Logger         *slog.Logger
 }
 
-// Part keeps client quotas. It implements drift.Part.
+// Part syncs client quotas. It implements drift.Part.
 type Part struct {
 	o          Options
 	log        *slog.Logger
 	rejections map[limit]rejection
 }
 
-// rejection is what the target did not take.
+// rejection is a write that the target rejected or denied.
 type rejection struct {
 	value string
 	err   error
@@ -41,13 +41,13 @@ type rejection struct {
 }
 
 const (
-	// rejectedBackoff is how long a limit that the target refused is not asked for again: its brokers may be other ones by then.
+	// rejectedBackoff is the pause before a rejected value is retried. The brokers may have changed by then.
 	rejectedBackoff = time.Hour
-	// deniedBackoff is the same where a permission was missing.
+	// deniedBackoff is that pause after an authorization failure.
 	deniedBackoff = 5 * time.Minute
 )
 
-// blocksRetry reports whether a write is not to be tried again yet.
+// blocksRetry reports whether w repeats the rejected value before its backoff has expired.
 func (r rejection) blocksRetry(w write, now time.Time) bool {
 	age := rejectedBackoff
 	if drift.Denied(r.err) {
@@ -64,7 +64,7 @@ func New(o Options) *Part {
 // Kind implements drift.Part.
 func (p *Part) Kind() drift.Kind { return drift.Quota }
 
-// Pass implements drift.Part. Quotas concern no single topic: an order for some topics does not touch them.
+// Pass implements drift.Part. Quotas belong to no topic, so a pass for specific topics does not change them.
 func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if !s.Link.Quotas.Sync {
 		return drift.Outcome{Condition: drift.Off}
@@ -86,20 +86,20 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		return unavailableOutcome(p.o.Target, "client quotas", "DescribeConfigs", err)
 	}
 	if s.Promotes() {
-		in.source = writtenValues(in.written) // without the source: what was under way is finished
+		in.source = writtenValues(in.written) // only finish pending writes, without querying the source
 	} else {
 		in.source, err = describeQuotas(ctx, p.o.Source)
 		if err != nil {
 			return unavailableOutcome(p.o.Source, "client quotas", "DescribeConfigs", err)
 		}
 		if isFenced(in.source) {
-			in.source = writtenValues(in.written) // the target's writers are to be as fast as they were
+			in.source = writtenValues(in.written) // a failover's fence must not throttle the target's producers
 		}
 	}
 	return p.applyAndReport(ctx, s, in.plan())
 }
 
-// stillSyncedItems returns, for the plan of a wave, the quotas of its applications.
+// stillSyncedItems returns the quotas of a wave's applications, for the wave's dry run.
 func (p *Part) stillSyncedItems(s drift.Scope) (items []drift.Item) {
 	if !s.Promotes() || !s.DryRun() {
 		return nil
@@ -112,7 +112,7 @@ func (p *Part) stillSyncedItems(s drift.Scope) (items []drift.Item) {
 	return items
 }
 
-// writtenValues returns the limits that lockstep wrote.
+// writtenValues returns the values that Lockstep wrote, without pending removals.
 func writtenValues(writes map[limit]lastWrite) map[limit]float64 {
 	out := make(map[limit]float64)
 	for l, b := range writes {
@@ -123,7 +123,7 @@ func writtenValues(writes map[limit]lastWrite) map[limit]float64 {
 	return out
 }
 
-// applyAndReport carries a plan out and says how things stand.
+// applyAndReport applies a plan, unless the pass is a dry run, and returns the outcome.
 func (p *Part) applyAndReport(ctx context.Context, s drift.Scope, pl plan) drift.Outcome {
 	p.skipRecentlyRejected(s, &pl)
 	o := drift.Outcome{Condition: drift.OK}
@@ -147,7 +147,7 @@ func (p *Part) applyAndReport(ctx context.Context, s drift.Scope, pl plan) drift
 	return o
 }
 
-// skipRecentlyRejected takes writes out of a plan that the target refused not long ago, unless an operator orders the pass.
+// skipRecentlyRejected removes from a regular pass's plan the writes that are still in backoff.
 func (p *Part) skipRecentlyRejected(s drift.Scope, pl *plan) {
 	if s.Order != nil {
 		return
@@ -171,7 +171,7 @@ func formatValue(v *float64) string {
 	return *text(v)
 }
 
-// markRejected says that the target does not take a write.
+// markRejected records a write's error in its item.
 func (p plan) markRejected(w write, err error) {
 	i := p.items[w.limit]
 	i.State = drift.Refused
@@ -185,7 +185,8 @@ func (p plan) markRejected(w write, err error) {
 	}
 }
 
-// apply notes and then does what a plan says. It returns the first failure that is not one limit's own.
+// apply journals the planned writes, alters the quotas, and journals the results. It returns the journal's error, or the first
+// error other than the rejection of a value.
 func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) error {
 	before := p.o.Journal.all()
 	if err := p.o.Journal.store(ctx, pl.updates); err != nil {
@@ -203,7 +204,7 @@ func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) error {
 			continue
 		}
 		pl.markRejected(w, err)
-		if isRejection(err) || drift.Denied(err) { // it was not written
+		if isRejection(err) || drift.Denied(err) { // certainly not written, so restore the journal entry
 			p.rejections[w.limit] = rejection{formatValue(w.value), err, s.Now}
 			after[w.limit] = nil
 			if b, ok := before[w.limit]; ok {
@@ -220,7 +221,8 @@ func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) error {
 	return cmp.Or(p.o.Journal.store(ctx, after), firstErr)
 }
 
-// unavailableOutcome says why things of a cluster cannot be looked after.
+// unavailableOutcome explains why a cluster's quotas or users cannot be synced. operation is the ACL operation that reading
+// them needs.
 func unavailableOutcome(c *kafka.Cluster, what, operation string, err error) drift.Outcome {
 	switch {
 	case drift.Denied(err):

@@ -208,7 +208,7 @@ func upsert(t *testing.T, c *kafka.Cluster, user string, mechanism int8) {
 	}
 }
 
-// A target that may not be read or written, or does not know the request, is told with what helps.
+// A target that denies reads or writes, or does not support the request, is reported with a remedy.
 func TestPart_Refusals(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -12,17 +12,17 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// input is what a plan is made from.
+// input holds everything that a plan depends on.
 type input struct {
 	link           string
 	source, target map[limit]float64
-	written        map[limit]lastWrite // what lockstep wrote
-	ownClients     []string            // client ids of lockstep's clients
-	takeover       bool                // overwrite what somebody else set
-	full           bool                // show what only the target has, too
-	confirm        int                 // removals that an operator agrees to
+	written        map[limit]lastWrite // from the journal: the limits that Lockstep owns
+	ownClients     []string            // see Options.Own
+	takeover       bool                // overwrite other clients' values
+	full           bool                // also report limits that only the target has
+	confirm        int                 // the number of removals that an operator accepts
 	moved          ownership.Applications
-	adopted        bool // another program synced before, so the limits that are equal become lockstep's
+	adopted        bool // another program synced before, so Lockstep takes ownership of equal limits
 }
 
 // write is one change of the target; a nil value removes the limit.
@@ -31,18 +31,18 @@ type write struct {
 	value *float64
 }
 
-// plan is what has to be done, and how the limits stand.
+// plan holds the writes to make, and an item for each limit that differs.
 type plan struct {
 	writes  []write
-	updates map[limit]*lastWrite // to be stored before anything is written
+	updates map[limit]*lastWrite // journal changes to store before the writes; nil deletes
 	items   map[limit]*drift.Item
 }
 
-// maxUnconfirmedRemovals removals are done without anybody's word: more than that, and more than one in ten, may be a source that answers
-// with less than it has.
+// maxUnconfirmedRemovals guards against an incomplete response from the source. Removals need an operator's confirmation if
+// they exceed both this number and a tenth of the owned limits.
 const maxUnconfirmedRemovals = 10
 
-// plan compares. It is pure, and a plan made after all of it was done is empty.
+// plan compares source, target and journal. It is pure. Once a plan has been applied, the next one has no writes.
 func (in input) plan() plan {
 	p := plan{updates: make(map[limit]*lastWrite), items: make(map[limit]*drift.Item)}
 	var gone []limit
@@ -58,12 +58,12 @@ func (in input) plan() plan {
 	return p
 }
 
-// limits returns every limit that there is on a side, or that lockstep wrote, in order.
+// limits returns every limit on either cluster or in the journal, sorted.
 func (in input) limits() []limit {
 	return slices.SortedFunc(xslices.Union(maps.Keys(in.source), maps.Keys(in.target), maps.Keys(in.written)), limit.compare)
 }
 
-// planLimit says how one limit stands and plans its write. It reports true for one that is to be removed.
+// planLimit fills in one limit's item and plans its write. A removal is only reported, for addRemovals to decide.
 func (in input) planLimit(l limit, i *drift.Item, p *plan) (remove bool) {
 	wanted, current := value(in.source, l), value(in.target, l)
 	last, owned := in.written[l]
@@ -100,8 +100,8 @@ func (in input) planLimit(l limit, i *drift.Item, p *plan) (remove bool) {
 	return false
 }
 
-// mustHold reports whether a write that would follow the source has to wait for a moved application: any write if the limit is its
-// user's, and a removal if it may be, since the default can be lower.
+// mustHold reports whether a write is held to protect a moved application. Every write to the quota of its user is held. If
+// the application only might depend on the quota, a removal is held, since the default can be lower.
 func (in input) mustHold(l limit, wanted, current *float64) bool {
 	last, owned := in.written[l]
 	writes := owned && last.matches(current) || !owned && current == nil || in.takeover && wanted != nil
@@ -130,12 +130,12 @@ func keptReason(owned bool, current *float64) string {
 	return "another client changed it on the target"
 }
 
-// reconcileJournal brings what is known to have been written in line with what both sides have.
+// reconcileJournal updates the journal entry of a limit on which source and target agree.
 func (p *plan) reconcileJournal(l limit, b lastWrite, owned bool, current *float64) {
 	switch {
 	case !owned:
 	case current == nil:
-		p.updates[l] = nil // what is set there from now on is somebody else's
+		p.updates[l] = nil // any later value on the target belongs to another client
 	case b.Pending && same(b.Value, current):
 		p.updates[l] = b.confirmed()
 	}
@@ -153,7 +153,7 @@ func (p *plan) addWrite(l limit, wanted, current *float64, found bool) {
 	p.writes = append(p.writes, write{l, wanted})
 }
 
-// addRemovals plans them all, or none.
+// addRemovals plans all removals, or holds all of them; see maxUnconfirmedRemovals.
 func (p *plan) addRemovals(in input, gone []limit) {
 	if len(gone) > max(maxUnconfirmedRemovals, len(in.written)/10) && in.confirm < len(gone) {
 		for _, l := range gone {
@@ -168,7 +168,7 @@ func (p *plan) addRemovals(in input, gone []limit) {
 	}
 }
 
-// entryAfter returns what is to be noted after a write was carried out; nil forgets it.
+// entryAfter returns the journal entry after a successful write; nil after a removal.
 func (p plan) entryAfter(w write) *lastWrite {
 	if w.value == nil {
 		return nil
@@ -176,7 +176,6 @@ func (p plan) entryAfter(w write) *lastWrite {
 	return p.updates[w.limit].confirmed()
 }
 
-// sortedItems returns the items by name.
 func (p plan) sortedItems() []drift.Item {
 	out := make([]drift.Item, 0, len(p.items))
 	for _, l := range slices.SortedFunc(maps.Keys(p.items), limit.compare) {

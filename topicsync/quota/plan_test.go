@@ -31,8 +31,8 @@ func drawLimits(t *rapid.T, name string) map[limit]float64 {
 	return rapid.MapOfN(rapid.Custom(drawLimit), rapid.Custom(func(t *rapid.T) float64 { return float64(rapid.IntRange(1, 3).Draw(t, "value")) }), 0, 6).Draw(t, name)
 }
 
-// Whatever is on both sides, a plan after the first was carried out is empty; what somebody else set is as it was, and so
-// are the limits of lockstep's own clients.
+// For any quotas on source and target, the plan after an applied plan is empty. Other clients' values and the quotas of
+// Lockstep's own clients are unchanged.
 func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -40,7 +40,7 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 		target, foreign := map[limit]float64{}, map[limit]float64{}
 		for range rapid.IntRange(1, 5).Draw(t, "rounds") {
 			source := drawLimits(t, "source")
-			for l, v := range drawLimits(t, "foreign") { // somebody sets limits by hand, also over lockstep's
+			for l, v := range drawLimits(t, "foreign") { // an operator sets limits, and may overwrite Lockstep's
 				if old, ok := target[l]; !ok || old != v {
 					target[l], foreign[l] = v, v
 				}
@@ -72,8 +72,8 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 	})
 }
 
-// foreignStays reports whether a value that was set by hand is just what lockstep had written there: then nothing tells
-// them apart, and lockstep's own rule counts.
+// foreignStays reports whether an operator's value equals Lockstep's last write. The two cannot be distinguished, so Lockstep
+// treats the value as its own.
 func foreignStays(l limit, v float64, bases map[limit]lastWrite) bool {
 	b, ok := bases[l]
 	return ok && b.Value != nil && *b.Value == v

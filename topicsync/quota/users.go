@@ -16,8 +16,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Users tell which SCRAM users of the source the target lacks. It implements drift.Part, and writes nothing: no broker
-// gives a secret away.
+// Users is the drift.Part that reports the source's SCRAM users that the target lacks. It writes nothing, since brokers never
+// return credentials.
 type Users struct{ o Options }
 
 // NewUsers returns Users. It does no I/O.
@@ -26,7 +26,7 @@ func NewUsers(o Options) *Users { return &Users{o} }
 // Kind implements drift.Part.
 func (u *Users) Kind() drift.Kind { return drift.User }
 
-// Pass implements drift.Part. Users are looked at where permissions or quotas, which name them, are carried over.
+// Pass implements drift.Part. Users are compared only if the link syncs ACLs or quotas, which refer to them.
 func (u *Users) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if !s.Link.Quotas.Sync && !s.Link.ACLs.Sync || u.o.Source.IsArchive() || s.Promotes() || s.Order != nil && !s.Order.Covers("") {
 		return drift.Outcome{Condition: drift.Off}
@@ -48,8 +48,8 @@ func (u *Users) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	return drift.Outcome{Condition: drift.OK, Items: missingCredentials(source, target, named)}
 }
 
-// usersWithQuotas returns the users that quotas of the source name. Without a word on quotas there are none: what that misses is
-// told by the quotas' own outcome.
+// usersWithQuotas returns the users that the source's quotas name. It returns none if quotas are not synced or cannot be read;
+// Part reports that error.
 func (u *Users) usersWithQuotas(ctx context.Context, s drift.Scope) map[string]bool {
 	out := make(map[string]bool)
 	if !s.Link.Quotas.Sync {
@@ -67,7 +67,7 @@ func (u *Users) usersWithQuotas(ctx context.Context, s drift.Scope) map[string]b
 	return out
 }
 
-// mechanisms are those of one user.
+// mechanisms is the set of one user's SCRAM mechanisms.
 type mechanisms map[string]bool
 
 // scramNames are the mechanisms by their numbers in the protocol.
@@ -86,7 +86,7 @@ func describeUsers(ctx context.Context, c *kafka.Cluster) (map[string]mechanisms
 	for _, r := range resp.Results {
 		if err := drift.BrokerError(r.ErrorCode, r.ErrorMessage); err != nil {
 			if errors.Is(err, kerr.ResourceNotFound) {
-				continue // removed while the broker answered
+				continue // deleted during the request
 			}
 			return nil, fmt.Errorf("read SCRAM user %s of cluster %s: %w", r.User, c.Name(), err)
 		}
@@ -124,7 +124,8 @@ func missingCredentials(source, target map[string]mechanisms, named map[string]b
 	return items
 }
 
-// missingQuotaUsers returns the users that quotas name and the target does not have, where the source's users are not known.
+// missingQuotaUsers returns the users that have quotas but no credentials on the target. It is the fallback if the source's
+// users cannot be read.
 func missingQuotaUsers(named map[string]bool, target map[string]mechanisms) (items []drift.Item) {
 	for _, user := range slices.Sorted(maps.Keys(named)) {
 		if _, ok := target[user]; ok {
@@ -144,7 +145,7 @@ func missingUserItem(user, mechanism string) drift.Item {
 	return drift.Item{Kind: drift.User, Name: user + " " + mechanism, State: drift.Missing, Side: drift.Target, Remedy: remedy, Advice: advice}
 }
 
-// shellQuote returns a word for a shell.
+// shellQuote quotes s as one shell word, if needed.
 func shellQuote(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.@", r)

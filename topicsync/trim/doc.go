@@ -1,18 +1,21 @@
-// Package trim has a mirror drop what its source has dropped, while the mirror's own retention is open.
+// Package trim deletes from mirrors the records that the source has deleted. It applies to mirrors with "open" retention, on
+// which Lockstep has set retention.ms to -1. Read trimmer.go first; the decisions are in plan.go.
 //
-// It never deletes by a clock or a size of its own: it asks where the source's logs begin, and moves the target's to the
-// translation of that. What it holds to:
+// It has no time or size limit of its own. It polls the source's log start offsets, translates them, and sends DeleteRecords
+// to the target, under these rules:
 //
-//   - only topics that lockstep made or an operator handed over, whose retention.ms it set to -1 itself, and whose cleanup.policy has delete;
-//   - only lanes whose durable offset map joins just the topic ids that both sides have now; both have to be known;
-//   - never at or behind the durable cursor: recovery reads the target's headers from there on, and the newest record, or the
-//     marker, below it tells whether an election cut the log. So a mirror always keeps its newest record;
-//   - nothing for a lane whose source did not answer, or whose start went back;
-//   - a start is followed only after it stood for a while (Options.Hold), and after all starts before it. One that leaves
-//     nothing of what the log held a look ago is followed after a day (Options.EmptiedHold), also when new records come
-//     meanwhile: nothing tells retention of an idle topic from somebody's mistake, and the mirror is what such a mistake is
-//     mended from. What was seen is kept in memory only. A new process waits anew; of a log that was emptied before it
-//     began, and has records again, it does not know that, and waits the short time.
+//   - Lockstep created the topic or an operator handed it over, Lockstep itself set the retention.ms, and
+//     cleanup.policy includes delete.
+//   - The lane has a stored offset map, whose topic ids do not differ from the current ones.
+//   - The last offset before the stored cursor, and all later ones, stay. Recovery reads the target's headers
+//     from the cursor on, and uses the record or marker before it to detect truncation by a leader election.
+//   - Nothing is deleted for a partition whose source did not respond, or whose log start offset just decreased.
+//   - A log start offset is applied only after Options.Hold, and after all earlier ones. If it removed every
+//     record of the previous poll, it waits for Options.EmptiedHold, even if new records arrive. Retention on
+//     an idle topic cannot be told from an accidental deletion, which only the mirror could repair.
 //
-// Only the owner of a link runs it.
+// The observed offsets are kept in memory only, so the waits restart with the process. A log that was emptied before the
+// restart, and has records again, waits only for Options.Hold.
+//
+// Only the owner of a link may trim.
 package trim

@@ -7,7 +7,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Durable are the maps of a link's lanes as its state topic holds them.
+// Durable reads the offset maps of a link's lanes from its state topic.
 type Durable struct{ View *offsetsync.View }
 
 // Lanes implements Maps.

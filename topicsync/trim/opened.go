@@ -11,8 +11,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// withOpenRetention returns, of the topics that parts belong to, those that delete at all and whose unlimited retention Lockstep wrote, by
-// their names on the target. A topic whose configs cannot be read is left alone.
+// withOpenRetention reports, for each target topic in parts, whether its cleanup.policy includes delete and Lockstep set its
+// unlimited retention. It is false for a topic whose configs cannot be read.
 func (t *Trimmer) withOpenRetention(ctx context.Context, topics []drift.Topic, parts map[kafka.Part]int64) map[string]bool {
 	out := make(map[string]bool)
 	for p := range parts {

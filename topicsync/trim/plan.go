@@ -7,36 +7,35 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Lane is what the state topic holds of a lane.
+// Lane is a lane's stored identity and offset map.
 type Lane struct {
 	Identity model.Identity
-	// Start is the first source offset that the map answers for, Cursor the target offset up to which all is copied.
+	// Start is the first source offset in the map. Cursor is the target offset up to which everything is copied.
 	Start, Cursor int64
-	// Translate returns the target offset of the first copied record at or behind a source offset, the cursor when there
-	// is none.
+	// Translate returns the target offset of the first copied record at or after a source offset; Cursor if there is none.
 	Translate func(src int64) int64
 }
 
-// logOffsets are a source log's first offset and the one behind its last record.
+// logOffsets are a source partition's log start offset and high watermark.
 type logOffsets struct{ start, end int64 }
 
-// observedStart is a start that a source log had, and since when.
+// observedStart is a log start offset of a source partition, and when it was first observed.
 type observedStart struct {
 	start   int64
 	at      time.Time
-	emptied bool // all that the log held when it was looked at before is gone
+	emptied bool // the log is empty, or has lost every record of the previous poll
 }
 
-// history is what was seen of one source log. Its starts are the oldest first, and ascend.
+// history holds the observed log start offsets of one source partition, in ascending order of time and offset.
 type history struct {
 	starts []observedStart
-	end    int64 // when it was looked at last
+	end    int64 // the high watermark at the last poll
 }
 
-// maxHistory bounds a history.
+// maxHistory bounds the entries of a history.
 const maxHistory = 32
 
-// observe adds what a log shows now. A start that went back, as that of a log that was put back or cut, forgets everything.
+// observe adds the result of a poll. A log start offset that has decreased, as after a restore or truncation, resets the history.
 func (h history) observe(e logOffsets, now time.Time) history {
 	first := len(h.starts) == 0
 	s := observedStart{e.start, now, e.start >= e.end || !first && e.start >= h.end}
@@ -46,7 +45,7 @@ func (h history) observe(e logOffsets, now time.Time) history {
 	case e.start == h.starts[len(h.starts)-1].start:
 	case len(h.starts) < maxHistory:
 		h.starts = append(h.starts, s)
-	default: // later than need be, never too early
+	default: // full: replacing the newest entry can delay a trim, but never makes it early
 		last := &h.starts[maxHistory-1]
 		s.emptied = s.emptied || last.emptied
 		*last = s
@@ -55,8 +54,8 @@ func (h history) observe(e logOffsets, now time.Time) history {
 	return h
 }
 
-// due returns the newest start of those that have stood long enough, and the history without what lies before it. A
-// start waits for all that are before it. It reports false when there is none.
+// due returns the newest log start offset whose hold has expired, as have those of all earlier ones, and the history from that
+// entry on. ok is false if there is none.
 func (h history) due(now time.Time, hold, emptied time.Duration) (start int64, rest history, ok bool) {
 	for n, s := range h.starts {
 		wait := hold
@@ -75,8 +74,8 @@ func (h history) due(now time.Time, hold, emptied time.Duration) (start int64, r
 	return start, rest, true
 }
 
-// trimOffset returns the target offset below which a lane's mirror may drop what it holds, when its source log begins at
-// srcStart. It reports false where nothing may be dropped.
+// trimOffset returns the target offset below which a lane's records may be deleted, given the source's log start offset. It
+// reports false if none may be.
 func trimOffset(t drift.Topic, l Lane, srcStart int64) (int64, bool) {
 	now := model.Identity{DstTopic: t.Dst, Src: t.SrcID, Dst: t.DstID}
 	if l.Identity.Differs(now) || srcStart <= l.Start {

@@ -121,7 +121,7 @@ func TestHistory_Waits(t *testing.T) {
 	}
 }
 
-// However often a start moves, none is followed before it stood long enough, and a history stays small.
+// However often the log start offset moves, none is applied before its hold has expired, and the history stays bounded.
 func TestHistory_NeverEarly(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

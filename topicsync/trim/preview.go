@@ -15,11 +15,12 @@ import (
 // ErrCompacted says that a source topic is only compacted.
 var ErrCompacted = errors.New("the source topic is only compacted, so there is nothing to trim")
 
-// Loss is what trimming would delete of the records that a mirror holds now, counted in target offsets.
+// Loss counts the target offsets of a mirror that trimming would delete.
 type Loss struct {
-	// Due precede the copy of the source's first record.
+	// Due counts the offsets before the copy of the source's first record.
 	Due int64
-	// Unmapped precede the offset map, in partitions whose source log start has not passed the map's start. They all go when it has.
+	// Unmapped counts the offsets before the offset map, in partitions whose source log start offset has not passed the map's
+	// start. All of them are deleted once it has.
 	Unmapped int64
 	Err      error // why the mirror cannot be trimmed
 }

@@ -25,7 +25,7 @@ const (
 	defaultInterval    = 30 * time.Second
 	defaultHold        = 10 * time.Minute
 	defaultEmptiedHold = 24 * time.Hour
-	// reprobeAfter is how long a denied topic is left alone.
+	// reprobeAfter is the pause before a denied topic is probed again.
 	reprobeAfter = 5 * time.Minute
 )
 
@@ -36,25 +36,25 @@ type Maps interface {
 	Lanes(ctx context.Context) (map[model.Lane]Lane, error)
 }
 
-// Options are what a Trimmer needs.
+// Options configure a Trimmer.
 type Options struct {
 	Link           string
 	Source, Target *kafka.Cluster
 	Maps           Maps
-	Made           func(topic string, dst model.TopicID) bool // whether lockstep made the topic of that id, which a source topic is copied to
+	Made           func(topic string, dst model.TopicID) bool // whether Lockstep created the source topic's mirror with that id
 	// Opened reports whether Lockstep wrote the retention.ms among the explicit configs of a source topic's mirror. Without it,
 	// every topic that Topics returns and that sets -1 is trimmed.
 	Opened func(topic string, explicit map[string]string) bool
-	// Topics returns the topics that the link copies; none while retention is not to be opened.
+	// Topics returns the topics that the link copies; none unless it uses open retention.
 	Topics func() []drift.Topic
-	// Interval is the time between two passes; 30 s when 0. Hold is how long a source's start stands before it is followed,
-	// 10 min when 0; EmptiedHold the same for a log that holds nothing any more, a day when 0.
+	// Interval is the time between passes; 30 s when 0. Hold is the delay before a source's log start offset is applied; 10 min
+	// when 0. EmptiedHold is that delay for a log that lost all its records; a day when 0.
 	Interval, Hold, EmptiedHold time.Duration
 	Now                         func() time.Time
 	Logger                      *slog.Logger
 }
 
-// Trimmer drops from a link's target what the source has dropped.
+// Trimmer advances the log start offsets of a link's mirrors to match the source's, and tracks where the target denies that.
 type Trimmer struct {
 	o         Options
 	log       *slog.Logger
@@ -62,18 +62,18 @@ type Trimmer struct {
 	logged    map[string]bool // see logFirstTrim
 
 	mu     sync.Mutex        // guards the fields below
-	probed map[string]bool   // target topics of which it is known whether they may be trimmed
+	probed map[string]bool   // target topics with a conclusive DeleteRecords response
 	denied map[string]denial // by target topic
 	warned bool
 }
 
-// denial is the last DeleteRecords that the target refused for a topic.
+// denial is the last DeleteRecords that the target rejected for a topic.
 type denial struct {
 	at  time.Time
 	err error
 }
 
-// srcPartition is a partition of a source topic; one that was made again is another.
+// srcPartition identifies a source partition. The id gives a recreated topic a new history.
 type srcPartition struct {
 	topic     string
 	id        model.TopicID
@@ -90,7 +90,7 @@ func New(o Options) *Trimmer {
 		probed: make(map[string]bool), denied: make(map[string]denial)}
 }
 
-// Can reports whether nothing forbids to delete in a topic of the target, as far as it was tried.
+// Can reports whether a target topic may be trimmed: true unless its last DeleteRecords was denied.
 func (t *Trimmer) Can(topic string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,7 +109,7 @@ func (t *Trimmer) Forbidden(topic string) error {
 	return nil
 }
 
-// CanNew is Can for topics that are still to be made: unless it is forbidden in every topic that was tried.
+// CanNew is Can for topics that do not exist yet: true unless every probed topic was denied.
 func (t *Trimmer) CanNew() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,7 +129,7 @@ func (t *Trimmer) Run(ctx context.Context) {
 	}
 }
 
-// Pass looks at the source once, and drops what is due. What fails is tried again by the next pass.
+// Pass polls the source once, and deletes the records that are due. The next pass retries failures.
 func (t *Trimmer) Pass(ctx context.Context) {
 	topics := t.ownedTopics()
 	if len(topics) > 0 && configs.Trimming(ctx, t.o.Target) != nil {
@@ -161,13 +161,13 @@ func (t *Trimmer) Pass(ctx context.Context) {
 	t.deleteRecords(ctx, topics, deleteBefore)
 }
 
-// ownedTopics returns those that may be trimmed.
+// ownedTopics returns the topics whose mirrors count as created by Lockstep.
 func (t *Trimmer) ownedTopics() []drift.Topic {
 	return xslices.Filter(t.o.Topics(), func(topic drift.Topic) bool { return t.o.Made(topic.Src, topic.DstID) })
 }
 
-// pollSource asks where the source's logs begin and end, and returns the starts that are to be followed. A partition that did
-// not answer both is left out.
+// pollSource adds the source's current offsets to the histories, and returns the log start offsets that are due. It skips a
+// partition if either ListOffsets request fails.
 func (t *Trimmer) pollSource(ctx context.Context, topics []drift.Topic) map[srcPartition]int64 {
 	var parts []kafka.Part
 	for _, topic := range topics {
@@ -179,7 +179,7 @@ func (t *Trimmer) pollSource(ctx context.Context, topics []drift.Topic) map[srcP
 		t.histories = make(map[srcPartition]history)
 		return nil
 	}
-	// The end last: a log that gets its first records in between does not look emptied.
+	// The high watermark is read last, so that a log that gets its first records in between does not appear emptied.
 	starts := t.o.Source.ListOffsets(ctx, parts, kafka.AtStart, false)
 	ends := t.o.Source.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	now, due, histories := t.o.Now(), make(map[srcPartition]int64), make(map[srcPartition]history, len(parts))
@@ -199,7 +199,7 @@ func (t *Trimmer) pollSource(ctx context.Context, topics []drift.Topic) map[srcP
 	return due
 }
 
-// deleteRecords moves the starts of target logs that begin earlier, of topics whose retention is open.
+// deleteRecords advances the target's log start offsets to deleteBefore, where they are lower and the topic's retention is open.
 func (t *Trimmer) deleteRecords(ctx context.Context, topics []drift.Topic, deleteBefore map[kafka.Part]int64) {
 	parts := slices.Collect(maps.Keys(deleteBefore))
 	if len(parts) == 0 {
@@ -235,7 +235,8 @@ func (t *Trimmer) logFirstTrim(responses map[kafka.Part]kafka.Offset) {
 	}
 }
 
-// probe finds out whether topics may be trimmed: new ones, and from time to time those that were denied. An offset at the very beginning deletes nothing.
+// probe tests whether DeleteRecords is allowed on new topics, and periodically on denied ones. It sends offset 0, which
+// deletes nothing.
 func (t *Trimmer) probe(ctx context.Context, topics []drift.Topic) {
 	parts := make(map[kafka.Part]int64)
 	t.mu.Lock()
@@ -260,8 +261,8 @@ func (t *Trimmer) probe(ctx context.Context, topics []drift.Topic) {
 	t.recordResponses(responses, t.withOpenRetention(ctx, topics, parts))
 }
 
-// recordResponses takes what became of deletions. POLICY_VIOLATION is Kafka's response for a topic that is only compacted, so it is a
-// denial only for the topics in open.
+// recordResponses updates probed and denied from DeleteRecords responses. Kafka also returns POLICY_VIOLATION for a topic that
+// is only compacted, so that is a denial only for topics in open, or already denied.
 func (t *Trimmer) recordResponses(responses map[kafka.Part]kafka.Offset, open map[string]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -279,8 +280,8 @@ func (t *Trimmer) recordResponses(responses map[kafka.Part]kafka.Offset, open ma
 					"remedy", drift.Grant("Delete", "--topic "+p.Topic))
 			}
 		case kafka.Unsupported(a.Err), errors.Is(a.Err, kerr.PolicyViolation) && (open[p.Topic] || t.denied[p.Topic].err != nil):
-			t.denied[p.Topic], t.probed[p.Topic] = denial{t.o.Now(), a.Err}, true // the pass over the configs reports it
-		default: // also of a topic that is only compacted
+			t.denied[p.Topic], t.probed[p.Topic] = denial{t.o.Now(), a.Err}, true // config sync reports the denial
+		default: // includes topics that are only compacted
 			t.probed[p.Topic] = t.probed[p.Topic] || errors.Is(a.Err, kerr.PolicyViolation)
 			t.log.Debug("cannot delete from the mirror the records that the source deleted", "topic", p.Topic, "partition", p.Partition, "error", a.Err)
 		}
