@@ -140,8 +140,9 @@ func sendBisecting(rs []*Result, batch *int, send func([]*Result), rejectedAlone
 		return false
 	}
 	half := len(rs) / 2
-	accepted := sendBisecting(rs[:half], batch, send, rejectedAlone)
-	accepted = sendBisecting(rs[half:], batch, send, rejectedAlone) || accepted
+	firstAccepted := sendBisecting(rs[:half], batch, send, rejectedAlone)
+	secondAccepted := sendBisecting(rs[half:], batch, send, rejectedAlone)
+	accepted := firstAccepted || secondAccepted
 	if accepted {
 		*batch = min(*batch, half)
 	}

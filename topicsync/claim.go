@@ -13,7 +13,8 @@ import (
 // UseClaims makes the Syncer claim each mirror before it creates, changes or offers it. Call it before the first pass, and
 // Close after the last.
 func (s *Syncer) UseClaims(j *claims.Journal) {
-	s.claims, s.claimer = j, claims.New(j, s.o.Src, s.o.Dst, s.log)
+	s.claims = j
+	s.claimer = claims.New(j, s.o.Src, s.o.Dst, s.log)
 }
 
 // Close stops following the state topics of other links. No pass may be under way; a later one starts following again.

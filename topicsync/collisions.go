@@ -42,7 +42,8 @@ type collisionCache struct {
 }
 
 func (c *collisionCache) get(link config.Link, links []config.Link, src map[string]kafka.TopicMeta, journal *claims.Journal) map[string]string {
-	names, changes := sortedKeys(src), 0
+	names := sortedKeys(src)
+	changes := 0
 	if journal != nil {
 		changes = journal.Changes()
 	}

@@ -39,8 +39,10 @@ func (c creator) createAll(ctx context.Context, rs []*Result) {
 		if r.Err != nil {
 			continue
 		}
-		if r.applyFitted(f); !r.Strict || len(r.Refused) == 0 {
-			retries, actions = append(retries, r), append(actions, r.Action)
+		r.applyFitted(f)
+		if !r.Strict || len(r.Refused) == 0 {
+			retries = append(retries, r)
+			actions = append(actions, r.Action)
 		}
 	}
 	if c.validateOnly || len(retries) == 0 {
@@ -120,7 +122,8 @@ func (a Action) spec() kafka.TopicSpec {
 
 // applyFitted changes the action to the form that the target accepts, and records the rejected configs.
 func (r *Result) applyFitted(f kafka.Fitted) {
-	r.Settings, r.Replication = settingsOf(f.Configs), f.Replication
+	r.Settings = settingsOf(f.Configs)
+	r.Replication = f.Replication
 	for _, x := range f.Rejected {
 		if x.Key == kafka.KeyReplication {
 			r.Reason += "; the target rejects " + x.String()
@@ -142,7 +145,8 @@ func (r *Result) applyFitted(f kafka.Fitted) {
 				continue
 			}
 		}
-		if why = "the target rejects it: " + why; replaced {
+		why = "the target rejects it: " + why
+		if replaced {
 			why += "; set to " + value
 		}
 		r.Left = slices.DeleteFunc(slices.Clone(r.Left), func(l configs.Left) bool { return l.Key == x.Key })

@@ -142,7 +142,8 @@ func (s *Syncer) countMissing(name string, why model.Reason) (lanes []model.Lane
 		if why == model.ReasonTargetLost {
 			count = &t.dstMissing
 		}
-		if *count++; *count < missingThreshold {
+		*count++
+		if *count < missingThreshold {
 			return
 		}
 		for p := range t.offered {

@@ -93,7 +93,10 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // waitForNextPass waits for d, or until Wake once minKeeperPause has passed. It returns false if ctx is done.
 func (k *Keeper) waitForNextPass(ctx context.Context, d time.Duration) bool {
-	return pause.For(ctx, min(d, minKeeperPause)) && pause.OrWake(ctx, d-minKeeperPause, k.wake)
+	if !pause.For(ctx, min(d, minKeeperPause)) {
+		return false
+	}
+	return pause.OrWake(ctx, d-minKeeperPause, k.wake)
 }
 
 // Wake starts the next pass early.
@@ -178,7 +181,9 @@ func (k *Keeper) runParts(ctx context.Context, s drift.Scope) Report {
 func (k *Keeper) logConditionChanges(was, now Report) {
 	for _, kind := range slices.Sorted(maps.Keys(now.Outcomes)) {
 		before, after := was.Outcomes[kind], now.Outcomes[kind]
-		if before.Condition == after.Condition && (before.Why == after.Why || isTransientFailure(before) && isTransientFailure(after)) || before.Condition == "" && (after.Condition == drift.OK || after.Condition == drift.Off) {
+		unchanged := before.Condition == after.Condition && (before.Why == after.Why || isTransientFailure(before) && isTransientFailure(after))
+		startsHealthy := before.Condition == "" && (after.Condition == drift.OK || after.Condition == drift.Off)
+		if unchanged || startsHealthy {
 			continue
 		}
 		switch after.Condition {
@@ -204,7 +209,8 @@ func (k *Keeper) logNewKeptItems(was, now Report) {
 	count, first := 0, drift.Item{}
 	for _, i := range now.Items() {
 		if i.State == drift.Kept && !known[itemKey(i)] {
-			if count++; count == 1 {
+			count++
+			if count == 1 {
 				first = i
 			}
 		}

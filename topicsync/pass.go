@@ -56,7 +56,9 @@ func (s *Syncer) runPass(ctx context.Context) (waiting int, err error) {
 	}
 	r, retires := s.o.Lanes.(Retirer)
 	if retires {
-		if err := errors.Join(s.retire(ctx, l, r), r.Abandon(ctx, l.unmoved(), l.dst)); err != nil {
+		retireErr := s.retire(ctx, l, r)
+		abandonErr := r.Abandon(ctx, l.unmoved(), l.dst)
+		if err := errors.Join(retireErr, abandonErr); err != nil {
 			return 0, fmt.Errorf("retire topics: %w", err)
 		}
 	}

@@ -65,7 +65,8 @@ func (s *Syncer) countOffered(w Wanted) (n int) {
 
 // setStatus stores a status, and logs a change of state once.
 func (s *Syncer) setStatus(st TopicStatus, now time.Time) {
-	st.Link, st.Since = s.o.Link.Name, now
+	st.Link = s.o.Link.Name
+	st.Since = now
 	var was TopicStatus
 	s.withTopic(st.Topic, func(t *trackedTopic) {
 		was = t.status

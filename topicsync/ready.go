@@ -25,7 +25,8 @@ func (s *Syncer) offerLanes(ctx context.Context, l *passState) {
 		return
 	}
 	reachable := s.checkLeaders(ctx, l, candidates)
-	if reachable = s.prepareMirrors(ctx, l, reachable); len(reachable) == 0 {
+	reachable = s.prepareMirrors(ctx, l, reachable)
+	if len(reachable) == 0 {
 		return
 	}
 	ready := s.withLimits(ctx, reachable)
@@ -160,7 +161,8 @@ func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
 	for i := range ready {
 		ready[i].Limits = limits[ready[i].Identity.DstTopic]
 		source := srcLimits[ready[i].Lane.Topic]
-		ready[i].Limits.SourceMaxBytes, ready[i].Limits.SourceMaxDecompressed = source.MaxMessageBytes, source.MaxDecompressed
+		ready[i].Limits.SourceMaxBytes = source.MaxMessageBytes
+		ready[i].Limits.SourceMaxDecompressed = source.MaxDecompressed
 	}
 	return ready
 }

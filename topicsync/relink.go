@@ -13,7 +13,8 @@ import (
 // never copied by both. An error means that ctx was done while a pass was running; the next pass then stops the lanes.
 func (s *Syncer) Narrow(ctx context.Context, next config.Link) error {
 	s.mu.Lock()
-	s.nextLink, s.linkChanged = &next, true
+	s.nextLink = &next
+	s.linkChanged = true
 	s.mu.Unlock()
 	select {
 	case s.passLock <- struct{}{}:
@@ -33,7 +34,10 @@ func (s *Syncer) SetLink(link config.Link, links []config.Link) {
 		was := s.link
 		s.previousLink = &was
 	}
-	s.link, s.links, s.nextLink, s.linkChanged = link, slices.Clone(links), nil, true
+	s.link = link
+	s.links = slices.Clone(links)
+	s.nextLink = nil
+	s.linkChanged = true
 	for _, t := range s.topics {
 		t.retry = retry{}
 	}

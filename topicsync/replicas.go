@@ -38,7 +38,8 @@ func Durability(ctx context.Context, link config.Link, src *kafka.Cluster) (d st
 	var names []string
 	for _, w := range wanted {
 		n, _ := w.Src.Replicas()
-		if n = cmp.Or(link.ReplicationFactor, n); n > statelog.MinReplicas {
+		n = cmp.Or(link.ReplicationFactor, n)
+		if n > statelog.MinReplicas {
 			names = append(names, w.Src.Name)
 		}
 		d.Replicas = max(d.Replicas, n)
@@ -66,7 +67,8 @@ func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.I
 			r, _ := z.Journal.Of(t.Src)
 			t.Replicas = r.Replicas
 		}
-		topics[n], mirrors.Replicas = t, max(mirrors.Replicas, wantedReplicas(s, t))
+		topics[n] = t
+		mirrors.Replicas = max(mirrors.Replicas, wantedReplicas(s, t))
 	}
 	stateReplicas, live, brokers := z.describeTarget(ctx, s.Link.Name, max(statelog.MinReplicas, mirrors.Replicas))
 	for _, t := range topics {
@@ -81,7 +83,8 @@ func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.I
 			items = append(items, i)
 		}
 	}
-	if want := min(mirrors.StateReplicas(live), brokers); stateReplicas > 0 && stateReplicas < want && (s.Order.Covers("") || s.Order == nil || s.Promotes()) {
+	stateInScope := s.Order.Covers("") || s.Order == nil || s.Promotes()
+	if want := min(mirrors.StateReplicas(live), brokers); stateReplicas > 0 && stateReplicas < want && stateInScope {
 		name := statelog.Topic(s.Link.Name)
 		items = append(items, tooFewReplicasItem(drift.Item{Kind: drift.Replication, DstTopic: name, Name: name, Target: drift.Text(strconv.Itoa(stateReplicas))}, s.Link.Name, stateReplicas, want))
 	}
@@ -106,7 +109,9 @@ func wantedReplicas(s drift.Scope, t drift.Topic) int {
 }
 
 func tooFewReplicasItem(i drift.Item, link string, has, want int) drift.Item {
-	i.State, i.Side, i.Wanted = drift.Missing, drift.Target, drift.Text(strconv.Itoa(want))
+	i.State = drift.Missing
+	i.Side = drift.Target
+	i.Wanted = drift.Text(strconv.Itoa(want))
 	i.Why, i.Effect = fmt.Sprintf("%s instead of %d", phrase.Count(has, "replica"), want), fewerFailures
 	i.Remedy, i.Advice = model.CmdRepair.With(link).In("", "").Fields()
 	return i
@@ -125,7 +130,8 @@ func (z Sizes) describeTarget(ctx context.Context, link string, enough int) (sta
 		return 0, 0, 0
 	}
 	stateReplicas, _ = meta.Topics[statelog.Topic(link)].Replicas()
-	if brokers = len(meta.Brokers); brokers < enough {
+	brokers = len(meta.Brokers)
+	if brokers < enough {
 		all, _ := z.Target.AllBrokers(ctx) // on failure, only the live brokers count
 		brokers = max(brokers, len(all))
 	}

@@ -104,7 +104,8 @@ func (s *Syncer) obsoleteLanes(l *passState) map[model.Lane]model.Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, t := range s.topics {
-		lane, was := model.Lane{Link: l.link.Name, Topic: name}, model.Identity{DstTopic: t.status.DstTopic}
+		lane := model.Lane{Link: l.link.Name, Topic: name}
+		was := model.Identity{DstTopic: t.status.DstTopic}
 		if (t.mirrorLost || t.status.State == TopicSourceDeleted) && l.isObsolete(lane, was) {
 			if _, stored := s.o.Known(lane); !stored {
 				obsolete[lane] = was
@@ -157,7 +158,8 @@ func (s *Syncer) loadDeletedTopics(ctx context.Context, l *passState) []model.La
 			return true
 		}
 		s.withTopic(lane.Topic, func(t *trackedTopic) {
-			if offered = len(t.offered) > 0; !offered { // stopDeletedTopics handles offered lanes
+			offered = len(t.offered) > 0
+			if !offered { // stopDeletedTopics handles offered lanes
 				t.status = TopicStatus{Link: lane.Link, Topic: lane.Topic, DstTopic: stored[lane].DstTopic}
 				t.status.setSourceDeleted()
 			}

@@ -16,7 +16,9 @@ func (s *Syncer) stopRemovedPartitions(ctx context.Context, l *passState) {
 		parts, why := len(w.Src.Parts), model.ReasonSourceDeleted
 		var known []model.Lane
 		if s.dstShrunk(w) {
-			parts, why, known = len(w.Dst.Parts), model.ReasonTargetLost, s.knownLanes(w)
+			parts = len(w.Dst.Parts)
+			why = model.ReasonTargetLost
+			known = s.knownLanes(w)
 		}
 		if lanes := s.countShrunk(w, parts, known); len(lanes) > 0 {
 			s.o.Lanes.Gone(ctx, lanes, why)

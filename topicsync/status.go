@@ -78,5 +78,6 @@ func (s *TopicStatus) setSourceDeleted() {
 	s.Since = time.Now()
 	s.Ready = 0
 	s.Err = nil
-	s.Detail, s.Remedy = "the source topic is gone; the target keeps its copy", ""
+	s.Detail = "the source topic is gone; the target keeps its copy"
+	s.Remedy = ""
 }

@@ -188,11 +188,15 @@ func (s *Syncer) Run(ctx context.Context) error {
 
 // logPass logs that passes fail, once for each reason, and that they work again.
 func (s *Syncer) logPass(failure *grace.Failure, err error) {
-	switch _, reason := kafka.Classify(err); {
-	case err != nil && failure.Failed(time.Now(), string(reason), kafka.Transient(err)):
+	if err == nil {
+		if failure.Ended(time.Now()) > 0 {
+			s.log.Info("topics can be checked again")
+		}
+		return
+	}
+	_, reason := kafka.Classify(err)
+	if failure.Failed(time.Now(), string(reason), kafka.Transient(err)) {
 		s.log.Warn("cannot check topics", "error", err)
-	case err == nil && failure.Ended(time.Now()) > 0:
-		s.log.Info("topics can be checked again")
 	}
 }
 
@@ -272,7 +276,8 @@ const longestRetry = 10 * time.Second
 
 func (r *retry) recordFailure(now time.Time, first time.Duration) {
 	r.pause = pause.Backoff{First: first, Max: longestRetry}.Delay(r.failures)
-	r.after, r.failures = now.Add(r.pause), r.failures+1
+	r.after = now.Add(r.pause)
+	r.failures++
 }
 
 func (r *retry) due(now time.Time) bool { return !now.Before(r.after) }

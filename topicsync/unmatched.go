@@ -18,7 +18,8 @@ func (s *Syncer) trackUnmatched(l *passState) {
 	passes := make(map[string]int, len(misses))
 	s.unmatched = nil
 	for _, w := range warnings {
-		if passes[w] = 1; s.unmatchedFor[w] == 0 {
+		passes[w] = 1
+		if s.unmatchedFor[w] == 0 {
 			s.log.Warn("check the link's topic patterns", "finding", w)
 		}
 	}
@@ -26,7 +27,8 @@ func (s *Syncer) trackUnmatched(l *passState) {
 		if s.unmatchedFor[m.Pattern] == 0 {
 			s.log.Warn("check the link's topic patterns", "finding", m.String())
 		}
-		if passes[m.Pattern] = s.unmatchedFor[m.Pattern] + 1; passes[m.Pattern] >= unmatchedAfter {
+		passes[m.Pattern] = s.unmatchedFor[m.Pattern] + 1
+		if passes[m.Pattern] >= unmatchedAfter {
 			s.unmatched = append(s.unmatched, m)
 		}
 	}

@@ -197,7 +197,8 @@ func (p *Part) storeSourceError(ctx context.Context, s drift.Scope, err error) {
 	found := p.o.Journal.findings()
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
-		found.sourceRead, found.differs = &reason{Cause: sourceNoAuthorizer}, nil
+		found.sourceRead = &reason{Cause: sourceNoAuthorizer}
+		found.differs = nil
 	case drift.Unsupported(err):
 		found.sourceRead = &reason{sourceUnsupported, err.Error()}
 	case drift.Denied(err):
@@ -220,12 +221,15 @@ func (p *Part) storeUnenforced(ctx context.Context, s drift.Scope) {
 		return // only for a configuration that Load has not validated
 	}
 	found := p.o.Journal.findings()
-	found.sourceRead, found.differs = &reason{}, make(map[Binding]reason)
+	found.sourceRead = &reason{}
+	found.differs = make(map[Binding]reason)
 	w.WithGroups = false
 	users := w.topicPrincipals(source, nil)
 	for _, b := range source {
-		if b.Type == kmsg.ACLResourceTypeTopic && coversOneOf(b, w.Topics) || b.Type == kmsg.ACLResourceTypeGroup && w.onSyncedGroup(b, s.Link) ||
-			b.Type == kmsg.ACLResourceTypeTransactionalId && users.has(b.Principal) {
+		onTopic := b.Type == kmsg.ACLResourceTypeTopic && coversOneOf(b, w.Topics)
+		onGroup := b.Type == kmsg.ACLResourceTypeGroup && w.onSyncedGroup(b, s.Link)
+		onTransactionalID := b.Type == kmsg.ACLResourceTypeTransactionalId && users.has(b.Principal)
+		if onTopic || onGroup || onTransactionalID {
 			found.differs[b] = reason{Cause: noAuthorizer}
 		}
 	}

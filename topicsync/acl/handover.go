@@ -220,13 +220,15 @@ func (bs broadACLs) covering(b Binding) (Binding, bool) {
 // keepInherited leaves out of the plan the inherited ACLs that the source still has in a form that the link would not write, and
 // those that the link does not sync.
 func (in *input) keepInherited(w World, source []Binding) {
-	wanted, has := xslices.SetOf(slices.Concat(in.immediate, in.staged)), w.selected(source)
+	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
+	has := w.selected(source)
 	maps.DeleteFunc(in.marks, func(b Binding, m mark) bool { return m == inherited && !wanted[b] && (has[b] || !w.syncsType(b)) })
 }
 
 // shared returns the wanted ACLs that another client has already created on the target.
 func (in input) shared() map[Binding]bool {
-	out, onTarget := make(map[Binding]bool), xslices.SetOf(in.target)
+	out := make(map[Binding]bool)
+	onTarget := xslices.SetOf(in.target)
 	for _, b := range slices.Concat(in.immediate, in.staged) {
 		if m := in.marks[b]; onTarget[b] && m != created && m != pending && m != inherited {
 			out[b] = true

@@ -194,7 +194,8 @@ func recordsOf(marks map[Binding]mark, f findings) map[resource]*record {
 		m := marks[b]
 		if m == promoted {
 			r := of(b.resource())
-			r.Promoted, m = append(r.Promoted, b.entry()), inherited
+			r.Promoted = append(r.Promoted, b.entry())
+			m = inherited
 		}
 		if m != 0 {
 			list := of(b.resource()).lists()[m]

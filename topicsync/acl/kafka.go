@@ -56,7 +56,10 @@ func createACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 			x.ResourceType = b.Type
 			x.ResourceName = b.Name
 			x.ResourcePatternType = b.Pattern
-			x.Principal, x.Host, x.Operation, x.PermissionType = b.Principal, b.Host, b.Operation, permissionType(b)
+			x.Principal = b.Principal
+			x.Host = b.Host
+			x.Operation = b.Operation
+			x.PermissionType = permissionType(b)
 			req.Creations = append(req.Creations, x)
 		}
 		resp, err := req.RequestWith(ctx, c.Controller())
@@ -78,8 +81,13 @@ func deleteACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 		req := kmsg.NewPtrDeleteACLsRequest()
 		for _, b := range bs {
 			f := kmsg.NewDeleteACLsRequestFilter()
-			f.ResourceType, f.ResourceName, f.ResourcePatternType = b.Type, kmsg.StringPtr(b.Name), b.Pattern
-			f.Principal, f.Host, f.Operation, f.PermissionType = kmsg.StringPtr(b.Principal), kmsg.StringPtr(b.Host), b.Operation, permissionType(b)
+			f.ResourceType = b.Type
+			f.ResourceName = kmsg.StringPtr(b.Name)
+			f.ResourcePatternType = b.Pattern
+			f.Principal = kmsg.StringPtr(b.Principal)
+			f.Host = kmsg.StringPtr(b.Host)
+			f.Operation = b.Operation
+			f.PermissionType = permissionType(b)
 			req.Filters = append(req.Filters, f)
 		}
 		resp, err := req.RequestWith(ctx, c.Controller())

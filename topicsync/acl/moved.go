@@ -56,7 +56,9 @@ func (b Binding) stagedOwner(moved ownership.Applications) ownership.Owner {
 // deleted, since its application may recreate the topic.
 func (in *input) excludeMoved(moved ownership.Applications, before map[Binding]reason) map[Binding]reason {
 	held := in.heldCreations(moved)
-	wanted, now, onTarget := xslices.SetOf(slices.Concat(in.immediate, in.staged)), xslices.SetOf(in.immediate), xslices.SetOf(in.target)
+	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
+	now := xslices.SetOf(in.immediate)
+	onTarget := xslices.SetOf(in.target)
 	replaced := func(b Binding) bool {
 		return b.Deny && slices.ContainsFunc(sortedBindings(held), func(o Binding) bool { return o.Deny && o.includes(b) })
 	}

@@ -58,7 +58,9 @@ func (p *Part) adoptedMirrors(s drift.Scope) map[string]string {
 // topics, without a cause, and the ALLOWs that only the target has now.
 func (in *input) stillShared(shared map[Binding]bool, moved ownership.Applications) map[Binding]reason {
 	out := make(map[Binding]reason)
-	onTarget, wanted, admins := xslices.SetOf(in.target), xslices.SetOf(slices.Concat(in.immediate, in.staged)), in.admins()
+	onTarget := xslices.SetOf(in.target)
+	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
+	admins := in.admins()
 	for b := range shared {
 		switch {
 		case b.owner(moved) == ownership.Target:

@@ -100,7 +100,8 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 		w.WithGroups = false
 		in.keepGroups()
 	}
-	in.sourceEmpty, in.source = len(source) == 0, w.withTargetNames(source, s.Link.ACLs.Mode)
+	in.sourceEmpty = len(source) == 0
+	in.source = w.withTargetNames(source, s.Link.ACLs.Mode)
 	in.immediate, in.staged = Translate(source, w, s.Link.ACLs.Mode)
 	in.keepInherited(w, source)
 	stillShared := in.stillShared(found.shared, s.Moved)
@@ -139,7 +140,8 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 			found.shared[b] = true
 		}
 	}
-	return outcome(s, pl, cmp.Or(errors.Join(err, p.o.Journal.store(ctx, done, found)), groupsErr))
+	storeErr := p.o.Journal.store(ctx, done, found)
+	return outcome(s, pl, cmp.Or(errors.Join(err, storeErr), groupsErr))
 }
 
 // partial reports whether the scope holds only some of the link's topics.
@@ -166,7 +168,8 @@ func (in *input) keepOrphans(orphans []string) {
 // often deleted together, before the Syncer notices. If the request fails, it returns every mirror that would lose an ACL:
 // removals can wait for the next pass.
 func (p *Part) justDeleted(ctx context.Context, in input) (copies []string) {
-	wanted, of := xslices.SetOf(slices.Concat(in.immediate, in.staged)), make(map[string]string)
+	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
+	of := make(map[string]string)
 	for b := range in.marks {
 		if src := in.topicOf(b); src != "" && !wanted[b] {
 			of[src] = b.Name
@@ -193,7 +196,9 @@ func (b Binding) onOneOf(topics []string) bool {
 func outcome(s drift.Scope, pl plan, err error) drift.Outcome {
 	o := drift.Outcome{Condition: drift.OK, Items: requestedItems(pl.sortedItems(), s.Order)}
 	if err != nil {
-		o.Condition, o.Why, o.Lasting = drift.Partly, err.Error(), drift.Unsupported(err)
+		o.Condition = drift.Partly
+		o.Why = err.Error()
+		o.Lasting = drift.Unsupported(err)
 		if drift.Denied(err) {
 			o.Remedy, o.Advice = grants.Advice("Alter", "--cluster").Fields()
 		}
@@ -213,8 +218,10 @@ func (p *Part) apply(ctx context.Context, pl plan) (map[Binding]mark, error) {
 	oldDenies, oldAllows := splitDenies(pl.remove)
 	done := make(map[Binding]mark)
 	err := errors.Join(
-		p.create(ctx, pl, newDenies, done), p.remove(ctx, pl, oldAllows, done),
-		p.create(ctx, pl, newAllows, done), p.remove(ctx, pl, oldDenies, done))
+		p.create(ctx, pl, newDenies, done),
+		p.remove(ctx, pl, oldAllows, done),
+		p.create(ctx, pl, newAllows, done),
+		p.remove(ctx, pl, oldDenies, done))
 	if len(done) > 0 {
 		p.log.Info("changed ACLs on the target", "count", len(done))
 	}
@@ -246,10 +253,13 @@ func (p *Part) recordResults(pl plan, bs []Binding, errs []error, done map[Bindi
 	for n, b := range bs {
 		i := pl.items[b]
 		if errs[n] == nil {
-			i.Done, done[b] = true, after(b)
+			i.Done = true
+			done[b] = after(b)
 			continue
 		}
-		i.Err, i.Why, i.State = errs[n], errs[n].Error(), drift.Refused
+		i.Err = errs[n]
+		i.Why = errs[n].Error()
+		i.State = drift.Refused
 		if drift.Denied(errs[n]) {
 			i.State = drift.Unavailable
 			i.Remedy, i.Advice = grants.Advice("Alter", "--cluster").Fields()

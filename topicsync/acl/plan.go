@@ -134,10 +134,12 @@ func (p *plan) addStaged(in input, b Binding, onTarget bool) {
 // addRemovals plans the removal of owned ACLs that are no longer wanted. If the source has lost too many at once, those are
 // held; see maxUnconfirmedRemovals.
 func (p *plan) addRemovals(in input, gone []Binding) {
-	lost, narrowed := 0, make(map[Binding]bool)
+	lost := 0
+	narrowed := make(map[Binding]bool)
 	for _, b := range gone {
 		includesIt := func(o Binding) bool { return o.includes(b) }
-		if narrowed[b] = slices.ContainsFunc(in.source, includesIt) || slices.ContainsFunc(in.immediate, includesIt); !narrowed[b] {
+		narrowed[b] = slices.ContainsFunc(in.source, includesIt) || slices.ContainsFunc(in.immediate, includesIt)
+		if !narrowed[b] {
 			lost++
 		}
 	}
@@ -147,7 +149,8 @@ func (p *plan) addRemovals(in input, gone []Binding) {
 			owned++
 		}
 	}
-	held := (lost > max(maxUnconfirmedRemovals, owned/10) || in.sourceEmpty && lost > 0) && in.confirm < lost
+	needsConfirmation := lost > max(maxUnconfirmedRemovals, owned/10) || in.sourceEmpty && lost > 0
+	held := needsConfirmation && in.confirm < lost
 	for _, b := range gone {
 		i := in.item(b)
 		i.Target = drift.Text("set")

@@ -66,7 +66,8 @@ func (in *input) excludePromoted(topics []string) map[Binding]bool {
 	made := make(map[Binding]bool)
 	for b, m := range in.marks {
 		if b.onOneOf(topics) {
-			if delete(in.marks, b); m == staged {
+			delete(in.marks, b)
+			if m == staged {
 				made[b] = true
 			}
 		}
@@ -84,7 +85,8 @@ func (in *input) restrictTo(topics []drift.Topic) {
 			continue
 		}
 		for _, t := range topics {
-			if one := b; b.resource().covers(t.Dst) {
+			if b.resource().covers(t.Dst) {
+				one := b
 				if m == staged {
 					one.Name, one.Pattern = t.Dst, kmsg.ACLResourcePatternTypeLiteral
 				}
@@ -174,11 +176,16 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 	w, _ := newWorld(s, nil, nil) // after an error, ACLs are compared without renaming
 	sources := invert(w.Topics)
 	for _, b := range sortedBindings(found.differs) {
-		r, topics, topic := found.differs[b], w.Topics, b.Name
+		r := found.differs[b]
+		topics := w.Topics
+		topic := b.Name
 		renamed, _ := w.withTargetName(b)
 		settled := target[renamed] || r.Cause == rejected // the plan already has an item for a rejected ACL
 		if slices.Contains([]cause{revoked, targetOnlyDeny, targetOnlyAllow, neededByMoved, movedDenied, movedRevoked}, r.Cause) {
-			topics, topic, settled = sources, sources[b.Name], target[b] == (r.Cause == movedDenied || r.Cause == movedRevoked)
+			topics = sources
+			topic = sources[b.Name]
+			missingOnTarget := r.Cause == movedDenied || r.Cause == movedRevoked
+			settled = target[b] == missingOnTarget
 		}
 		if settled || b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, topics) {
 			continue
@@ -221,17 +228,30 @@ func (r reason) item(link string, b Binding) drift.Item {
 		i.Why, i.Remedy = "the target has no authorizer", "set authorizer.class.name on the target's brokers"
 		i.Effect = "every client has full access to " + b.subject()
 	case revoked:
-		i.Source, i.Target, i.State, i.Side = nil, i.Source, drift.Held, drift.Source
-		i.Why, i.Effect, i.Remedy = "the source no longer has it, and its removal is held", effectIfExtra(b), r.Detail
+		i.Source, i.Target = nil, i.Source
+		i.State = drift.Held
+		i.Side = drift.Source
+		i.Why = "the source no longer has it, and its removal is held"
+		i.Effect = effectIfExtra(b)
+		i.Remedy = r.Detail
 		i.Advice = new(model.RemovalAdvice(link, string(drift.ACL), int(model.NumberAfter("--confirm", r.Detail))))
 	case targetOnlyDeny:
-		i.Source, i.Target, i.State = nil, i.Source, drift.Kept
-		i.Why, i.Effect, i.Remedy = "only the target has it", effectIfExtra(b), "remove it on the target at the failover"
+		i.Source, i.Target = nil, i.Source
+		i.State = drift.Kept
+		i.Why = "only the target has it"
+		i.Effect = effectIfExtra(b)
+		i.Remedy = "remove it on the target at the failover"
 	case targetOnlyAllow:
-		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Kept, true, ""
+		i.Source, i.Target = nil, i.Source
+		i.State = drift.Kept
+		i.Warning = true
+		i.Effect = ""
 		i.Why, i.Remedy = "the source no longer has it, but another client created it on the target", "if it was revoked, remove it on the target too"
 	case neededByMoved:
-		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Held, true, ""
+		i.Source, i.Target = nil, i.Source
+		i.State = drift.Held
+		i.Warning = true
+		i.Effect = ""
 		i.Why, i.Remedy = "its removal could take access from an application that has moved", "if no application on the target needs it, remove it there"
 	case movedRevoked:
 		i.State = drift.Held

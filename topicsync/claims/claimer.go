@@ -87,7 +87,8 @@ func (c *Claimer) Claim(ctx context.Context, r Request) map[string]error {
 	if !mayConflict && len(unused) == 0 && time.Now().Before(c.nextCheck) && !c.source.changed(r.Src) {
 		return refused
 	}
-	c.readPeers(ctx, r.Src, r.Dst, mayConflict || len(refused) > 0 || c.targetUnread || time.Now().After(c.nextTargetRead), readTimeout)
+	withTarget := mayConflict || len(refused) > 0 || c.targetUnread || time.Now().After(c.nextTargetRead)
+	c.readPeers(ctx, r.Src, r.Dst, withTarget, readTimeout)
 	blocked, err := c.decideAndStore(ctx, r, f, unused)
 	if err == nil && slices.ContainsFunc(r.Topics, func(t Topic) bool { return c.claims[t.Name].State == pending }) {
 		if err = c.rereadPeers(ctx); err == nil {
@@ -110,7 +111,8 @@ func (c *Claimer) Preview(ctx context.Context, r Request, timeout time.Duration)
 	c.load()
 	c.readPeers(ctx, r.Src, r.Dst, true, timeout)
 	f := c.withPeerClaims(c.newInput(r), 0, 0)
-	refusals, warnings := make(map[string]Refusal), slices.Concat(f.source.warnings, f.target.warnings)
+	refusals := make(map[string]Refusal)
+	warnings := slices.Concat(f.source.warnings, f.target.warnings)
 	for _, t := range r.Topics {
 		next, why := f.decide(t, c.claims[t.Name], false)
 		if next.State == released && next.Refusal != nil {
@@ -218,7 +220,8 @@ func (c *Claimer) withPeerClaims(f input, srcTimeout, dstTimeout time.Duration) 
 // topics. A pending claim is stored again before each reread: an earlier write with an unknown outcome may have replaced it.
 func (c *Claimer) decideAndStore(ctx context.Context, r Request, f input, changes map[string]claim) (map[string]error, error) {
 	f = c.withPeerClaims(f, waitTimeout, math.MaxInt64) // another writer's claim may be in any state topic of the target
-	blocked, write := make(map[string]error), make(map[string]claim, len(changes))
+	blocked := make(map[string]error)
+	write := make(map[string]claim, len(changes))
 	maps.Copy(write, changes)
 	warnings := slices.Concat(f.source.warnings, f.target.warnings)
 	for _, t := range r.Topics {
@@ -242,7 +245,8 @@ func (c *Claimer) decideAndStore(ctx context.Context, r Request, f input, change
 	c.targetUnread = f.target.err != nil
 	if err := c.store(ctx, write, warnings); err != nil {
 		for _, t := range r.Topics {
-			if blocked[t.Name] == nil && !c.claims[t.Name].holds(t, f.failovers) || errors.Is(blocked[t.Name], errAnnouncing) {
+			newlyHeld := blocked[t.Name] == nil && !c.claims[t.Name].holds(t, f.failovers)
+			if newlyHeld || errors.Is(blocked[t.Name], errAnnouncing) {
 				blocked[t.Name] = fmt.Errorf("claim target topic %s: %w", t.Mirror, err)
 			}
 		}

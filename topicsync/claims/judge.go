@@ -40,7 +40,8 @@ func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
 	own := hop{Cluster: f.srcID, Link: f.link, Pending: true, Since: f.now.UnixMilli()}
 	continued := was.State != released && was.Mirror == t.Mirror && was.Stops == f.failovers
 	if continued {
-		own.Pending, own.Since = was.State == pending, was.lastHop().Since
+		own.Pending = was.State == pending
+		own.Since = was.lastHop().Since
 	}
 	upstream := f.upstream(t, was)
 	origins, cycle := f.splitCycle(append(slices.Clone(upstream), own))
@@ -57,10 +58,11 @@ func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
 	}
 	next.State, next.Refusal = pending, was.Refusal
 	overdue = overdue || was.State == released && was.Refusal != nil
+	newerPendingInCycle := slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending && older(own, h) })
 	switch {
 	case contested && (rival.State == held || overdue || was.Refusal != nil && rival.link < f.link):
 		return refuse(t, f.otherWriterRefusal(t, rival))
-	case len(cycle) > 0 && (overdue || !slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending && older(own, h) })):
+	case len(cycle) > 0 && (overdue || !newerPendingInCycle):
 		return refuse(t, f.cycleRefusal(t, cycle))
 	case len(cycle) > 0:
 		return next, fmt.Errorf("links %s claim a cycle at the same time; the last one withdraws", linkNames(cycle))

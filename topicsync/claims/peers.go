@@ -110,7 +110,8 @@ func (ps *peers) probe(ctx context.Context) {
 	}
 	name := statelog.Topic("any-other-link")
 	if meta, err := ps.cluster.Metadata(ctx, name); err == nil {
-		ps.hidden, ps.probedAt = errors.Is(meta.Topics[name].Err, kerr.TopicAuthorizationFailed), time.Now()
+		ps.hidden = errors.Is(meta.Topics[name].Err, kerr.TopicAuthorizationFailed)
+		ps.probedAt = time.Now()
 	}
 }
 
@@ -158,7 +159,8 @@ func (p *peer) follow(ctx context.Context, c *kafka.Cluster, link string) {
 	log := statelog.New(c, link, statelog.Options{})
 	view := offsetsync.NewView(log)
 	running, end := context.WithCancelCause(context.WithoutCancel(ctx))
-	p.journal, p.running = NewJournal(view, log), running
+	p.journal = NewJournal(view, log)
+	p.running = running
 	wait := view.Start(running)
 	var following sync.WaitGroup
 	following.Go(func() { end(wait()) })
@@ -194,7 +196,8 @@ func (ps *peers) summarize(timeout time.Duration, consequence string) peerClaims
 		})
 	}
 	for _, link := range slices.Sorted(maps.Keys(ps.byLink)) {
-		p, topic := ps.byLink[link], statelog.Topic(link)
+		p := ps.byLink[link]
+		topic := statelog.Topic(link)
 		for _, c := range p.claims {
 			if c.State != released {
 				s.claims[c.Mirror] = append(s.claims[c.Mirror], linkClaim{link, c})

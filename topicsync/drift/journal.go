@@ -139,7 +139,8 @@ func (j *Journal[K, R]) Put(ctx context.Context, records map[K]*R) error {
 				return fmt.Errorf("encode state record %q: %w", e.Key, err)
 			}
 		}
-		entries, writes[key] = append(entries, e), &write[R]{record: record, value: e.Value}
+		entries = append(entries, e)
+		writes[key] = &write[R]{record: record, value: e.Value}
 	}
 	j.mu.Lock()
 	for key, w := range writes { // before they are sent: the view may read them before Put returns
@@ -150,7 +151,8 @@ func (j *Journal[K, R]) Put(ctx context.Context, records map[K]*R) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for key, w := range writes {
-		w.durable, w.at = err == nil, time.Now()
+		w.durable = err == nil
+		w.at = time.Now()
 		if err != nil {
 			j.dropLocked(key, func(o *write[R]) bool { return o == w })
 		}

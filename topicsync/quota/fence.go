@@ -95,7 +95,8 @@ func Original(changes []Slowed) (out []Slowed) {
 	index := make(map[limit]int)
 	for _, s := range changes {
 		if i, seen := index[s.limit()]; !seen {
-			index[s.limit()], out = len(out), append(out, s)
+			index[s.limit()] = len(out)
+			out = append(out, s)
 		} else if s.Was == nil || *s.Was != fenceRate {
 			out[i] = s
 		}

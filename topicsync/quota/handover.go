@@ -20,7 +20,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal, slow
 	}
 	for _, s := range slowed {
 		if l := s.limit(); onOldSource[l] == fenceRate {
-			if delete(onOldSource, l); s.Was != nil {
+			delete(onOldSource, l)
+			if s.Was != nil {
 				onOldSource[l] = *s.Was
 			}
 		}
@@ -60,7 +61,8 @@ func (in input) inherit(synced map[limit]lastWrite) map[limit]*lastWrite {
 		}
 	}
 	for l, b := range updates {
-		if delete(in.written, l); b != nil {
+		delete(in.written, l)
+		if b != nil {
 			in.written[l] = *b
 		}
 	}

@@ -26,7 +26,9 @@ func describeQuotas(ctx context.Context, c *kafka.Cluster) (map[limit]float64, e
 		var e entity
 		known := len(q.Entity) > 0
 		for _, part := range q.Entity {
-			known = e.add(part.Type, part.Name) && known
+			if !e.add(part.Type, part.Name) {
+				known = false
+			}
 		}
 		if !known {
 			continue
@@ -89,7 +91,8 @@ func byEntity(ws []write) (groups [][]int) {
 		n, ok := at[w.entity]
 		if !ok {
 			n = len(groups)
-			at[w.entity], groups = n, append(groups, nil)
+			at[w.entity] = n
+			groups = append(groups, nil)
 		}
 		groups[n] = append(groups[n], i)
 	}
@@ -99,9 +102,11 @@ func byEntity(ws []write) (groups [][]int) {
 // alterGroup sends one request, and returns one error for each entity.
 func alterGroup(ctx context.Context, c *kafka.Cluster, ws []write, groups [][]int) []error {
 	var entries []kmsg.AlterClientQuotasRequestEntry
-	at, errs := make(map[entity]int), make([]error, len(groups))
+	at := make(map[entity]int)
+	errs := make([]error, len(groups))
 	for n, group := range groups {
-		at[ws[group[0]].entity], errs[n] = n, errOmitted
+		at[ws[group[0]].entity] = n
+		errs[n] = errOmitted
 		entries = append(entries, entryOf(ws, group))
 	}
 	resp, err := c.AlterQuotas(ctx, false, entries...)

@@ -193,7 +193,8 @@ func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) error {
 		return err
 	}
 	var firstErr error
-	done, after := 0, make(map[limit]*lastWrite)
+	done := 0
+	after := make(map[limit]*lastWrite)
 	for n, err := range alterQuotas(ctx, p.o.Target, pl.writes) {
 		w := pl.writes[n]
 		if err == nil {

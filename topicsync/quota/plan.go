@@ -92,9 +92,13 @@ func (in input) planLimit(l limit, i *drift.Item, p *plan) (remove bool) {
 		i.Why = "the source does not have it any more, but another client set it on the target"
 	case !owned && current == nil, owned && last.matches(current), in.takeover:
 		i.Wanted = text(wanted)
-		p.addWrite(l, wanted, current, last.Found || current != nil && !(owned && last.matches(current)))
+		overwritesOther := current != nil && !(owned && last.matches(current))
+		p.addWrite(l, wanted, current, last.Found || overwritesOther)
 	default:
-		i.Wanted, i.State, i.Side, i.Why = text(wanted), drift.Kept, drift.Target, keptReason(owned, current)
+		i.Wanted = text(wanted)
+		i.State = drift.Kept
+		i.Side = drift.Target
+		i.Why = keptReason(owned, current)
 		i.Remedy, i.Advice = model.CmdSync.With(in.link, string(drift.Quota)).In("", " overwrites it").Fields()
 	}
 	return false
@@ -106,7 +110,8 @@ func (in input) mustHold(l limit, wanted, current *float64) bool {
 	last, owned := in.written[l]
 	writes := owned && last.matches(current) || !owned && current == nil || in.takeover && wanted != nil
 	owner := l.entity.owner(in.moved)
-	return writes && (owner == ownership.Target || wanted == nil && !last.Found && (owner == ownership.Both || last.Held))
+	riskyRemoval := wanted == nil && !last.Found && (owner == ownership.Both || last.Held)
+	return writes && (owner == ownership.Target || riskyRemoval)
 }
 
 func (p *plan) hold(l limit, i *drift.Item, b lastWrite, owned bool) {

@@ -28,7 +28,9 @@ func (u *Users) Kind() drift.Kind { return drift.User }
 
 // Pass implements drift.Part. Users are compared only if the link syncs ACLs or quotas, which refer to them.
 func (u *Users) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
-	if !s.Link.Quotas.Sync && !s.Link.ACLs.Sync || u.o.Source.IsArchive() || s.Promotes() || s.Order != nil && !s.Order.Covers("") {
+	enabled := s.Link.Quotas.Sync || s.Link.ACLs.Sync
+	someTopicsOnly := s.Order != nil && !s.Order.Covers("")
+	if !enabled || u.o.Source.IsArchive() || s.Promotes() || someTopicsOnly {
 		return drift.Outcome{Condition: drift.Off}
 	}
 	target, err := describeUsers(ctx, u.o.Target)

@@ -38,10 +38,12 @@ const maxHistory = 32
 // observe adds the result of a poll. A log start offset that has decreased, as after a restore or truncation, resets the history.
 func (h history) observe(e logOffsets, now time.Time) history {
 	first := len(h.starts) == 0
-	s := observedStart{e.start, now, e.start >= e.end || !first && e.start >= h.end}
+	isEmpty := e.start >= e.end
+	lostAllSinceLastPoll := !first && e.start >= h.end
+	s := observedStart{e.start, now, isEmpty || lostAllSinceLastPoll}
 	switch {
 	case first, e.start < h.starts[len(h.starts)-1].start:
-		h.starts = []observedStart{{e.start, now, e.start >= e.end}}
+		h.starts = []observedStart{{e.start, now, isEmpty}}
 	case e.start == h.starts[len(h.starts)-1].start:
 	case len(h.starts) < maxHistory:
 		h.starts = append(h.starts, s)

@@ -33,11 +33,13 @@ func (t *Trimmer) Preview(ctx context.Context, topics []drift.Topic, lanes map[m
 	for _, topic := range topics {
 		names = append(names, topic.Src)
 		for p := range int32(topic.Partitions) {
-			src, dst = append(src, kafka.Part{Topic: topic.Src, ID: topic.SrcID, Partition: p}), append(dst, kafka.Part{Topic: topic.Dst, ID: topic.DstID, Partition: p})
+			src = append(src, kafka.Part{Topic: topic.Src, ID: topic.SrcID, Partition: p})
+			dst = append(dst, kafka.Part{Topic: topic.Dst, ID: topic.DstID, Partition: p})
 		}
 	}
 	policies := configs.Read(ctx, t.o.Source, names, []string{configs.KeyCleanup}, true)
-	srcStarts, dstStarts := t.o.Source.ListOffsets(ctx, src, kafka.AtStart, false), t.o.Target.ListOffsets(ctx, dst, kafka.AtStart, false)
+	srcStarts := t.o.Source.ListOffsets(ctx, src, kafka.AtStart, false)
+	dstStarts := t.o.Target.ListOffsets(ctx, dst, kafka.AtStart, false)
 	losses := make([]Loss, len(topics))
 	for i, topic := range topics {
 		loss := &losses[i]

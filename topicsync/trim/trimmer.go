@@ -82,7 +82,9 @@ type srcPartition struct {
 
 // New returns a Trimmer. It does no I/O.
 func New(o Options) *Trimmer {
-	o.Interval, o.Hold, o.EmptiedHold = cmp.Or(o.Interval, testInterval(), defaultInterval), cmp.Or(o.Hold, testInterval(), defaultHold), cmp.Or(o.EmptiedHold, defaultEmptiedHold)
+	o.Interval = cmp.Or(o.Interval, testInterval(), defaultInterval)
+	o.Hold = cmp.Or(o.Hold, testInterval(), defaultHold)
+	o.EmptiedHold = cmp.Or(o.EmptiedHold, defaultEmptiedHold)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -182,16 +184,21 @@ func (t *Trimmer) pollSource(ctx context.Context, topics []drift.Topic) map[srcP
 	// The high watermark is read last, so that a log that gets its first records in between does not appear emptied.
 	starts := t.o.Source.ListOffsets(ctx, parts, kafka.AtStart, false)
 	ends := t.o.Source.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	now, due, histories := t.o.Now(), make(map[srcPartition]int64), make(map[srcPartition]history, len(parts))
+	now := t.o.Now()
+	due := make(map[srcPartition]int64)
+	histories := make(map[srcPartition]history, len(parts))
 	for _, p := range parts {
-		l, start, end := srcPartition{p.Topic, p.ID, p.Partition}, starts[p], ends[p]
+		l := srcPartition{p.Topic, p.ID, p.Partition}
+		start := starts[p]
+		end := ends[p]
 		if start.Err != nil || end.Err != nil || start.Offset < 0 {
 			histories[l] = t.histories[l]
 			continue
 		}
 		h := t.histories[l].observe(logOffsets{start.Offset, end.Offset}, now)
 		if to, rest, ok := h.due(now, t.o.Hold, t.o.EmptiedHold); ok {
-			h, due[l] = rest, to
+			h = rest
+			due[l] = to
 		}
 		histories[l] = h
 	}
@@ -227,10 +234,12 @@ func (t *Trimmer) logFirstTrim(responses map[kafka.Part]kafka.Offset) {
 	var topics []string
 	for p, r := range responses {
 		if r.Err == nil && !t.logged[p.Topic] {
-			t.logged[p.Topic], topics = true, append(topics, p.Topic)
+			t.logged[p.Topic] = true
+			topics = append(topics, p.Topic)
 		}
 	}
-	if slices.Sort(topics); len(topics) > 0 {
+	slices.Sort(topics)
+	if len(topics) > 0 {
 		t.log.Info("deleting from mirrors the records that the source has deleted", "dst_topics", phrase.List(topics))
 	}
 }
@@ -273,14 +282,16 @@ func (t *Trimmer) recordResponses(responses map[kafka.Part]kafka.Offset, open ma
 			t.probed[p.Topic] = true
 			t.log.Debug("the mirror begins where the source does", "topic", p.Topic, "partition", p.Partition, "dst_start", a.Offset)
 		case errors.Is(a.Err, kerr.TopicAuthorizationFailed):
-			t.denied[p.Topic], t.probed[p.Topic] = denial{t.o.Now(), a.Err}, true
+			t.denied[p.Topic] = denial{t.o.Now(), a.Err}
+			t.probed[p.Topic] = true
 			if !t.warned {
 				t.warned = true
 				t.log.Warn("not authorized to delete from the mirror the records that the source deleted; the source's retention is used instead", "topic", p.Topic,
 					"remedy", drift.Grant("Delete", "--topic "+p.Topic))
 			}
 		case kafka.Unsupported(a.Err), errors.Is(a.Err, kerr.PolicyViolation) && (open[p.Topic] || t.denied[p.Topic].err != nil):
-			t.denied[p.Topic], t.probed[p.Topic] = denial{t.o.Now(), a.Err}, true // config sync reports the denial
+			t.denied[p.Topic] = denial{t.o.Now(), a.Err} // config sync reports the denial
+			t.probed[p.Topic] = true
 		default: // includes topics that are only compacted
 			t.probed[p.Topic] = t.probed[p.Topic] || errors.Is(a.Err, kerr.PolicyViolation)
 			t.log.Debug("cannot delete from the mirror the records that the source deleted", "topic", p.Topic, "partition", p.Partition, "error", a.Err)
