@@ -10,27 +10,27 @@ import (
 )
 
 // createAndGrow creates missing mirrors, adds missing partitions, and refreshes the metadata of those topics.
-func (s *Syncer) createAndGrow(ctx context.Context, l *passState) {
+func (s *Syncer) createAndGrow(ctx context.Context, pass *passState) {
 	now := time.Now()
-	s.updateBrokerCount(len(l.dst.Brokers))
+	s.updateBrokerCount(len(pass.dst.Brokers))
 	in := Input{
-		Link: l.link, Brokers: len(l.dst.Brokers), Refused: s.copyUnknownConfigs(), Mirror: s.mirrorPolicy(ctx, l),
+		Link: pass.link, Brokers: len(pass.dst.Brokers), Refused: s.copyUnknownConfigs(), Mirror: s.mirrorPolicy(ctx, pass),
 		Lost: make(map[string]bool),
 	}
-	missing := s.topicsToCreate(l, now)
+	missing := s.topicsToCreate(pass, now)
 	for name, err := range in.readSourceConfigs(ctx, s.o.Src, missing) {
-		l.fail(name, err)
+		pass.fail(name, err)
 	}
-	for _, w := range l.unmoved() {
+	for _, w := range pass.unmoved() {
 		if !s.retryDue(w.Src.Name, now) {
 			continue
 		}
 		in.Wanted = append(in.Wanted, w)
-		in.Lost[w.Dst.Name] = l.errs[w.Src.Name] != nil
+		in.Lost[w.Dst.Name] = pass.errs[w.Src.Name] != nil
 	}
 	if err := in.countBrokers(ctx, s.o.Src, s.o.Dst); err != nil {
 		for _, name := range missing {
-			l.fail(name, err)
+			pass.fail(name, err)
 		}
 		clear(in.Explicit) // so that nothing is created
 	}
@@ -40,26 +40,26 @@ func (s *Syncer) createAndGrow(ctx context.Context, l *passState) {
 	}
 	if err := s.recordIntent(ctx, in, actions); err != nil {
 		for _, a := range actions {
-			l.fail(a.Topic, err)
+			pass.fail(a.Topic, err)
 		}
 		return
 	}
 	var changed []string
 	results := creator{dst: s.o.Dst, batchSize: &s.batchSize, recordIntent: func(changed []Action) error { return s.recordIntent(ctx, in, changed) }}.apply(ctx, actions)
 	for _, r := range results {
-		s.handleResult(l, r, now)
+		s.handleResult(pass, r, now)
 		changed = append(changed, r.DstTopic)
 	}
-	s.refreshTargetMetadata(ctx, l, changed)
-	s.recordCreated(ctx, l, in, results)
+	s.refreshTargetMetadata(ctx, pass, changed)
+	s.recordCreated(ctx, pass, in, results)
 }
 
 // mirrorPolicy returns the rules for the configs of new mirrors. It sends no request if no mirror is missing.
-func (s *Syncer) mirrorPolicy(ctx context.Context, l *passState) configs.Mirror {
-	if !slices.ContainsFunc(l.wanted, func(w Wanted) bool { return !w.Exists && !l.moved[w.Src.Name] }) {
+func (s *Syncer) mirrorPolicy(ctx context.Context, pass *passState) configs.Mirror {
+	if !slices.ContainsFunc(pass.wanted, func(w Wanted) bool { return !w.Exists && !pass.moved[w.Src.Name] }) {
 		return configs.Mirror{}
 	}
-	return newMirrorPolicy(ctx, l.link, s.o.Dst, s.defaults, s.o.Open != nil && s.o.Open())
+	return newMirrorPolicy(ctx, pass.link, s.o.Dst, s.defaults, s.o.Open != nil && s.o.Open())
 }
 
 // recordIntent journals the topics that are about to be created. It must succeed first, or Lockstep could not tell its own
@@ -82,7 +82,7 @@ func (s *Syncer) recordIntent(ctx context.Context, in Input, actions []Action) e
 
 // recordCreated journals the created topics with their ids. If that fails, the recorded intent still identifies a topic while
 // its configs are unchanged.
-func (s *Syncer) recordCreated(ctx context.Context, l *passState, in Input, results []Result) {
+func (s *Syncer) recordCreated(ctx context.Context, pass *passState, in Input, results []Result) {
 	if s.o.Journal == nil {
 		return
 	}
@@ -90,7 +90,7 @@ func (s *Syncer) recordCreated(ctx context.Context, l *passState, in Input, resu
 	for _, r := range results {
 		id := r.ID
 		if id.IsZero() {
-			id = l.dst.Topics[r.DstTopic].ID
+			id = pass.dst.Topics[r.DstTopic].ID
 		}
 		if r.Kind == Create && r.Err == nil && !r.Existed {
 			cs = append(cs, configs.Creation{Topic: r.Topic, Dst: r.DstTopic, Settings: mapOf(r.Settings), Source: in.Explicit[r.Topic], ID: id})
@@ -119,9 +119,9 @@ func (s *Syncer) updateBrokerCount(n int) {
 }
 
 // topicsToCreate returns the source topics whose mirrors are to be created in this pass.
-func (s *Syncer) topicsToCreate(l *passState, now time.Time) (names []string) {
-	for _, w := range l.unmoved() {
-		if !w.Exists && l.errs[w.Src.Name] == nil && s.retryDue(w.Src.Name, now) {
+func (s *Syncer) topicsToCreate(pass *passState, now time.Time) (names []string) {
+	for _, w := range pass.unmoved() {
+		if !w.Exists && pass.errs[w.Src.Name] == nil && s.retryDue(w.Src.Name, now) {
 			names = append(names, w.Src.Name)
 		}
 	}
@@ -135,7 +135,7 @@ func (s *Syncer) retryDue(name string, now time.Time) (due bool) {
 }
 
 // handleResult updates the topic's backoff after an action, and records the error or logs the change.
-func (s *Syncer) handleResult(l *passState, r Result, now time.Time) {
+func (s *Syncer) handleResult(pass *passState, r Result, now time.Time) {
 	s.withTopic(r.Topic, func(t *trackedTopic) {
 		if r.Err != nil {
 			t.retry.recordFailure(now, s.o.Interval)
@@ -148,7 +148,7 @@ func (s *Syncer) handleResult(l *passState, r Result, now time.Time) {
 	})
 	s.addUnknownConfigs(r.Unknown)
 	if r.Err != nil {
-		l.fail(r.Topic, r.Err)
+		pass.fail(r.Topic, r.Err)
 		return
 	}
 	if !r.Existed {
@@ -158,16 +158,16 @@ func (s *Syncer) handleResult(l *passState, r Result, now time.Time) {
 }
 
 // refreshTargetMetadata updates the pass with the changed topics' metadata. If the request fails, the next pass sees the changes.
-func (s *Syncer) refreshTargetMetadata(ctx context.Context, l *passState, names []string) {
+func (s *Syncer) refreshTargetMetadata(ctx context.Context, pass *passState, names []string) {
 	meta, err := s.o.Dst.Metadata(ctx, names...)
 	if err != nil {
 		return
 	}
-	maps.Copy(l.dst.Topics, meta.Topics)
-	s.selectTopics(l)
-	for _, w := range l.wanted {
+	maps.Copy(pass.dst.Topics, meta.Topics)
+	s.selectTopics(pass)
+	for _, w := range pass.wanted {
 		if w.Exists && w.Dst.Err != nil {
-			l.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", w.Dst.Err))
+			pass.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", w.Dst.Err))
 		}
 	}
 }

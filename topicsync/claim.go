@@ -38,21 +38,21 @@ func ClaimsOf(wanted []Wanted) []claims.Topic {
 
 // claimMirrors claims the wanted mirrors. The rest of the pass skips topics without a claim. If a claim is refused, the
 // topic's lanes are stopped.
-func (s *Syncer) claimMirrors(ctx context.Context, l *passState) {
+func (s *Syncer) claimMirrors(ctx context.Context, pass *passState) {
 	if s.claimer == nil {
 		return
 	}
-	l.unclaimed = s.claimer.Claim(ctx, claims.Request{Link: l.link, Src: l.src, Dst: l.dst, Topics: ClaimsOf(l.wanted),
+	pass.unclaimed = s.claimer.Claim(ctx, claims.Request{Link: pass.link, Src: pass.src, Dst: pass.dst, Topics: ClaimsOf(pass.wanted),
 		Selected: func(topic string) bool {
-			_, hasSource := l.src.Topics[topic]
-			_, hasMirror := l.dst.Topics[l.link.TargetTopic(topic)]
-			return stillSelects(l.link, l.nextLink, topic) && (hasSource || hasMirror || s.hasState(topic))
+			_, hasSource := pass.src.Topics[topic]
+			_, hasMirror := pass.dst.Topics[pass.link.TargetTopic(topic)]
+			return stillSelects(pass.link, pass.nextLink, topic) && (hasSource || hasMirror || s.hasState(topic))
 		}})
 	stop := make(map[model.Reason][]model.Lane)
-	for _, w := range l.wanted {
-		err := l.unclaimed[w.Src.Name]
+	for _, w := range pass.wanted {
+		err := pass.unclaimed[w.Src.Name]
 		if err != nil {
-			l.errs[w.Src.Name] = err
+			pass.errs[w.Src.Name] = err
 		}
 		refusal, refused := errors.AsType[*claims.Refusal](err)
 		s.withTopic(w.Src.Name, func(t *trackedTopic) {
@@ -82,13 +82,13 @@ type refusedLanes struct {
 }
 
 // applyStoredRefusals fails the topics whose claims the state topic shows as refused. It replaces claimMirrors in a read-only pass.
-func (s *Syncer) applyStoredRefusals(l *passState) {
+func (s *Syncer) applyStoredRefusals(pass *passState) {
 	if s.claims == nil {
 		return
 	}
-	for _, w := range l.wanted {
+	for _, w := range pass.wanted {
 		if r, mirror := s.claims.Refused(w.Src.Name); r != nil && mirror == w.Dst.Name {
-			l.errs[w.Src.Name] = r
+			pass.errs[w.Src.Name] = r
 		}
 	}
 }

@@ -29,15 +29,15 @@ type passState struct {
 }
 
 // fail records a topic's error, unless it already has one in this pass.
-func (l *passState) fail(topic string, err error) {
-	if _, ok := l.errs[topic]; !ok {
-		l.errs[topic] = err
+func (p *passState) fail(topic string, err error) {
+	if _, ok := p.errs[topic]; !ok {
+		p.errs[topic] = err
 	}
 }
 
 // unmoved returns the wanted topics that no partial failover has moved to the target.
-func (l *passState) unmoved() []Wanted {
-	return xslices.Filter(l.wanted, func(w Wanted) bool { return !l.moved[w.Src.Name] })
+func (p *passState) unmoved() []Wanted {
+	return xslices.Filter(p.wanted, func(w Wanted) bool { return !p.moved[w.Src.Name] })
 }
 
 // runPass runs one pass: it claims, creates and grows mirrors, offers new lanes, and stops those of deleted topics. It returns
@@ -50,35 +50,35 @@ func (s *Syncer) runPass(ctx context.Context) (waiting int, err error) {
 		return 0, context.Cause(ctx)
 	}
 	s.stopDeselected(ctx)
-	l, err := s.observe(ctx)
+	pass, err := s.observe(ctx)
 	if err != nil {
 		return 0, err
 	}
 	r, retires := s.o.Lanes.(Retirer)
 	if retires {
-		retireErr := s.retire(ctx, l, r)
-		abandonErr := r.Abandon(ctx, l.unmoved(), l.dst)
+		retireErr := s.retire(ctx, pass, r)
+		abandonErr := r.Abandon(ctx, pass.unmoved(), pass.dst)
 		if err := errors.Join(retireErr, abandonErr); err != nil {
 			return 0, fmt.Errorf("retire topics: %w", err)
 		}
 	}
-	s.claimMirrors(ctx, l)
-	s.markLost(ctx, l)
-	s.createAndGrow(ctx, l)
-	s.offerLanes(ctx, l)
-	s.stopDeletedTopics(ctx, l)
+	s.claimMirrors(ctx, pass)
+	s.markLost(ctx, pass)
+	s.createAndGrow(ctx, pass)
+	s.offerLanes(ctx, pass)
+	s.stopDeletedTopics(ctx, pass)
 	if retires {
-		r.DeletedEarlier(ctx, s.loadDeletedTopics(ctx, l))
+		r.DeletedEarlier(ctx, s.loadDeletedTopics(ctx, pass))
 	}
-	s.stopRemovedPartitions(ctx, l)
-	s.saveScope(l)
-	s.trackUnmatched(l)
-	return s.publishStatus(l), ctx.Err()
+	s.stopRemovedPartitions(ctx, pass)
+	s.saveScope(pass)
+	s.trackUnmatched(pass)
+	return s.publishStatus(pass), ctx.Err()
 }
 
 // saveScope stores the pass's topics for Scope.
-func (s *Syncer) saveScope(l *passState) {
-	scope := scopeOf(l)
+func (s *Syncer) saveScope(pass *passState) {
+	scope := scopeOf(pass)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.scope = &scope
@@ -86,38 +86,38 @@ func (s *Syncer) saveScope(l *passState) {
 
 // observe starts a pass: it fetches all topic metadata from both clusters concurrently, and selects the link's topics.
 func (s *Syncer) observe(ctx context.Context) (*passState, error) {
-	l := s.newPassState()
+	pass := s.newPassState()
 	var errs [2]error
 	var wg sync.WaitGroup
-	wg.Go(func() { l.src, errs[0] = s.o.Src.Metadata(ctx) })
-	wg.Go(func() { l.dst, errs[1] = s.o.Dst.Metadata(ctx) })
+	wg.Go(func() { pass.src, errs[0] = s.o.Src.Metadata(ctx) })
+	wg.Go(func() { pass.dst, errs[1] = s.o.Dst.Metadata(ctx) })
 	wg.Wait()
 	for _, err := range errs {
 		if err != nil {
 			return nil, fmt.Errorf("check topics: %w", err)
 		}
 	}
-	if err := s.checkClusterIDs(l); err != nil {
+	if err := s.checkClusterIDs(pass); err != nil {
 		return nil, err
 	}
-	if s.claims != nil && len(l.dst.Topics) == 0 { // a starting ZooKeeper-mode controller announces the brokers before the topics
+	if s.claims != nil && len(pass.dst.Topics) == 0 { // a starting ZooKeeper-mode controller announces the brokers before the topics
 		return nil, fmt.Errorf("check topics: cluster %s lists no topic, not even the link's state topic", s.o.Dst.Name())
 	}
-	s.partitionCount.Store(countPartitions(l.src) + countPartitions(l.dst))
-	s.recordBaseline(l)
+	s.partitionCount.Store(countPartitions(pass.src) + countPartitions(pass.dst))
+	s.recordBaseline(pass)
 	if s.o.Moved != nil {
-		l.moved = s.o.Moved()
+		pass.moved = s.o.Moved()
 	}
-	s.selectTopics(l)
-	for _, w := range l.wanted {
+	s.selectTopics(pass)
+	for _, w := range pass.wanted {
 		if w.Src.Err != nil {
-			l.fail(w.Src.Name, topicError("describe", w.Src.Name, s.o.Src.Name(), "Describe", w.Src.Err))
+			pass.fail(w.Src.Name, topicError("describe", w.Src.Name, s.o.Src.Name(), "Describe", w.Src.Err))
 		}
 		if w.Dst.Err != nil {
-			l.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", w.Dst.Err))
+			pass.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", w.Dst.Err))
 		}
 	}
-	return l, nil
+	return pass, nil
 }
 
 func countPartitions(m kafka.Meta) (n int64) {
@@ -128,10 +128,10 @@ func countPartitions(m kafka.Meta) (n int64) {
 }
 
 // checkClusterIDs records both cluster ids, and returns ErrClusterChanged if one differs from the recorded id.
-func (s *Syncer) checkClusterIDs(l *passState) error {
+func (s *Syncer) checkClusterIDs(pass *passState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i, id := range []string{l.src.ClusterID, l.dst.ClusterID} {
+	for i, id := range []string{pass.src.ClusterID, pass.dst.ClusterID} {
 		if s.clusterIDs[i] != "" && id != s.clusterIDs[i] {
 			return fmt.Errorf("check topics: %w: id %s, before %s", ErrClusterChanged, id, s.clusterIDs[i])
 		}
@@ -141,30 +141,30 @@ func (s *Syncer) checkClusterIDs(l *passState) error {
 }
 
 // selectTopics sets wanted and skipped from the pass's metadata.
-func (s *Syncer) selectTopics(l *passState) {
-	l.wanted, l.skipped = Select(l.link, l.src.Topics, l.dst.Topics, s.collisions.get(l.link, l.links, l.src.Topics, s.claims))
-	if l.nextLink == nil {
+func (s *Syncer) selectTopics(pass *passState) {
+	pass.wanted, pass.skipped = Select(pass.link, pass.src.Topics, pass.dst.Topics, s.collisions.get(pass.link, pass.links, pass.src.Topics, s.claims))
+	if pass.nextLink == nil {
 		return
 	}
-	l.wanted = slices.DeleteFunc(l.wanted, func(w Wanted) bool {
-		ok, why := l.nextLink.Selects(w.Src.Name)
+	pass.wanted = slices.DeleteFunc(pass.wanted, func(w Wanted) bool {
+		ok, why := pass.nextLink.Selects(w.Src.Name)
 		if !ok {
-			l.skipped = append(l.skipped, Skipped{Topic: w.Src.Name, Why: why})
+			pass.skipped = append(pass.skipped, Skipped{Topic: w.Src.Name, Why: why})
 		}
 		return !ok
 	})
 }
 
 // recordBaseline records the source's topics in the first pass, and the newly selected topics in the first pass after SetLink.
-func (s *Syncer) recordBaseline(l *passState) {
+func (s *Syncer) recordBaseline(pass *passState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	first := s.baseline == nil
 	if first {
-		s.baseline = make(map[string]baselineTopic, len(l.src.Topics))
+		s.baseline = make(map[string]baselineTopic, len(pass.src.Topics))
 	}
-	for name, t := range l.src.Topics {
-		chosen := s.previousLink != nil && !selects(*s.previousLink, name) && selects(l.link, name)
+	for name, t := range pass.src.Topics {
+		chosen := s.previousLink != nil && !selects(*s.previousLink, name) && selects(pass.link, name)
 		if chosen {
 			s.topicLocked(name).newlySelected = true
 		}
@@ -187,15 +187,15 @@ func (s *Syncer) compareWithBaseline(t kafka.TopicMeta, partition int32) (born, 
 
 // markLost fails the topics whose mirrors were deleted, or recreated with too few partitions. If this Syncer never offered a
 // deleted mirror's lanes, it reports the stored ones as gone, so that they show in the status.
-func (s *Syncer) markLost(ctx context.Context, l *passState) {
+func (s *Syncer) markLost(ctx context.Context, pass *passState) {
 	var toStop []model.Lane
-	unconfirmed := s.unconfirmedLosses(ctx, l)
-	for _, w := range l.unmoved() {
-		if l.unclaimed[w.Src.Name] != nil {
+	unconfirmed := s.unconfirmedLosses(ctx, pass)
+	for _, w := range pass.unmoved() {
+		if pass.unclaimed[w.Src.Name] != nil {
 			continue
 		}
 		if err := unconfirmed[w.Dst.Name]; err != nil {
-			l.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", err))
+			pass.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", err))
 			continue
 		}
 		lost := !w.Exists && s.mirrorExisted(w)
@@ -206,9 +206,9 @@ func (s *Syncer) markLost(ctx context.Context, l *passState) {
 			t.mirrorLost = lost
 		})
 		if lost {
-			l.fail(w.Src.Name, errTargetLost)
+			pass.fail(w.Src.Name, errTargetLost)
 		} else if s.mirrorRecreatedSmaller(w) {
-			l.fail(w.Src.Name, errTargetSmaller)
+			pass.fail(w.Src.Name, errTargetSmaller)
 		}
 	}
 	if len(toStop) > 0 {

@@ -6,18 +6,18 @@ import (
 )
 
 // publishStatus sets every topic's status, logs state changes, and returns the number of topics in TopicWaiting.
-func (s *Syncer) publishStatus(l *passState) (waiting int) {
+func (s *Syncer) publishStatus(pass *passState) (waiting int) {
 	now := time.Now()
-	for _, k := range l.skipped {
-		st := TopicStatus{Topic: k.Topic, DstTopic: l.link.TargetTopic(k.Topic), State: TopicSkipped, Detail: k.Why}
+	for _, k := range pass.skipped {
+		st := TopicStatus{Topic: k.Topic, DstTopic: pass.link.TargetTopic(k.Topic), State: TopicSkipped, Detail: k.Why}
 		if k.Fault {
-			st.State, st.Remedy = TopicFailed, "change "+l.link.RenameKey()+", or exclude the topic with topics.exclude"
+			st.State, st.Remedy = TopicFailed, "change "+pass.link.RenameKey()+", or exclude the topic with topics.exclude"
 		}
 		s.setStatus(st, now)
 	}
-	for _, w := range l.wanted {
-		st := statusOf(s.o.Link.Name, w, s.countOffered(w), l.errs[w.Src.Name])
-		if l.moved[w.Src.Name] { // after its failover, a topic's errors no longer concern the link
+	for _, w := range pass.wanted {
+		st := statusOf(s.o.Link.Name, w, s.countOffered(w), pass.errs[w.Src.Name])
+		if pass.moved[w.Src.Name] { // after its failover, a topic's errors no longer concern the link
 			st.State = TopicCopied
 			st.Detail = ""
 			st.Remedy = ""

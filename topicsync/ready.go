@@ -19,13 +19,13 @@ const readyTimeout = 3 * time.Second
 
 // offerLanes offers every lane that is new or has a new identity, once its target leader responds. A leader that serves
 // ListOffsets also accepts Produce, whereas metadata names a new topic's leader up to 0.2 s too early.
-func (s *Syncer) offerLanes(ctx context.Context, l *passState) {
-	candidates := s.candidates(l)
+func (s *Syncer) offerLanes(ctx context.Context, pass *passState) {
+	candidates := s.candidates(pass)
 	if len(candidates) == 0 {
 		return
 	}
-	reachable := s.checkLeaders(ctx, l, candidates)
-	reachable = s.prepareMirrors(ctx, l, reachable)
+	reachable := s.checkLeaders(ctx, pass, candidates)
+	reachable = s.prepareMirrors(ctx, pass, reachable)
 	if len(reachable) == 0 {
 		return
 	}
@@ -34,7 +34,7 @@ func (s *Syncer) offerLanes(ctx context.Context, l *passState) {
 	slices.SortFunc(ready, func(a, b Ready) int { return a.Lane.Compare(b.Lane) })
 	if err := s.o.Lanes.Offer(ctx, s.o.Link.Name, ready); err != nil {
 		for _, r := range ready {
-			l.fail(r.Lane.Topic, err)
+			pass.fail(r.Lane.Topic, err)
 		}
 		return
 	}
@@ -52,21 +52,21 @@ type Preparer interface {
 
 // prepareMirrors calls the Preparer, if any, and returns the lanes that may be offered. A permanent error, such as a missing
 // ACL, does not delay a lane: the Keeper reports the error and its effect.
-func (s *Syncer) prepareMirrors(ctx context.Context, l *passState, ready []Ready) []Ready {
+func (s *Syncer) prepareMirrors(ctx context.Context, pass *passState, ready []Ready) []Ready {
 	p, ok := s.o.Lanes.(Preparer)
 	if !ok || len(ready) == 0 {
 		return ready
 	}
 	offered := xslices.Set(ready, func(r Ready) string { return r.Lane.Topic })
-	scope := drift.Scope{Link: l.link, Now: time.Now()}
-	for _, w := range l.wanted {
+	scope := drift.Scope{Link: pass.link, Now: time.Now()}
+	for _, w := range pass.wanted {
 		if offered[w.Src.Name] {
 			scope.Topics = append(scope.Topics, w.topic())
 		}
 	}
 	for topic, err := range p.Prepare(ctx, scope) {
-		if kafka.Retriable(err) && l.link.Configs.Sync {
-			l.fail(topic, err)
+		if kafka.Retriable(err) && pass.link.Configs.Sync {
+			pass.fail(topic, err)
 			offered[topic] = false
 		}
 	}
@@ -74,11 +74,11 @@ func (s *Syncer) prepareMirrors(ctx context.Context, l *passState, ready []Ready
 }
 
 // candidates returns the claimed lanes that exist on both clusters and are not offered yet, by target partition.
-func (s *Syncer) candidates(l *passState) map[kafka.Part]Ready {
+func (s *Syncer) candidates(pass *passState) map[kafka.Part]Ready {
 	out := make(map[kafka.Part]Ready)
-	for _, w := range l.wanted {
+	for _, w := range pass.wanted {
 		id, ok := w.Identity()
-		if !ok || l.unclaimed[w.Src.Name] != nil {
+		if !ok || pass.unclaimed[w.Src.Name] != nil {
 			continue
 		}
 		for _, p := range s.notOffered(w, id) {
@@ -110,7 +110,7 @@ func offerIsCurrent(offered, now model.Identity) bool {
 
 // checkLeaders sends one ListOffsets request per target leader, and returns the candidates that succeed. It also returns those
 // that the link has copied before: they wait for their leader as lanes, visible in status and metrics.
-func (s *Syncer) checkLeaders(ctx context.Context, l *passState, candidates map[kafka.Part]Ready) []Ready {
+func (s *Syncer) checkLeaders(ctx context.Context, pass *passState, candidates map[kafka.Part]Ready) []Ready {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	parts := slices.Collect(maps.Keys(candidates))
@@ -118,7 +118,7 @@ func (s *Syncer) checkLeaders(ctx context.Context, l *passState, candidates map[
 	for part, end := range s.o.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false) {
 		c := candidates[part]
 		if end.Err != nil && !s.copiedBefore(c) {
-			l.fail(c.Lane.Topic, topicError("list end offsets of", part.Topic, s.o.Dst.Name(), "Describe", end.Err))
+			pass.fail(c.Lane.Topic, topicError("list end offsets of", part.Topic, s.o.Dst.Name(), "Describe", end.Err))
 			continue
 		}
 		out = append(out, c)

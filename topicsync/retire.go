@@ -35,18 +35,18 @@ func goneOrRecreated(m kafka.Meta, name string, id model.TopicID) bool {
 }
 
 // isObsolete reports whether a lane has lost its mirror, and its source topic is gone too or no longer selected.
-func (l *passState) isObsolete(lane model.Lane, was model.Identity) bool {
-	return goneOrRecreated(l.dst, was.DstTopic, was.Dst) && (goneOrRecreated(l.src, lane.Topic, was.Src) || !selects(l.link, lane.Topic))
+func (p *passState) isObsolete(lane model.Lane, was model.Identity) bool {
+	return goneOrRecreated(p.dst, was.DstTopic, was.Dst) && (goneOrRecreated(p.src, lane.Topic, was.Src) || !selects(p.link, lane.Topic))
 }
 
 // retire deletes the state of obsolete lanes, so that a later topic of the same name starts as a new one.
-func (s *Syncer) retire(ctx context.Context, l *passState, r Retirer) error {
-	obsolete := s.obsoleteLanes(l)
+func (s *Syncer) retire(ctx context.Context, pass *passState, r Retirer) error {
+	obsolete := s.obsoleteLanes(pass)
 	for i := 0; i < missingThreshold && len(obsolete) > 0; i++ {
 		if i > 0 {
 			pause.For(ctx, s.o.Interval/2) // a broker's metadata may be stale
 		}
-		if err := s.confirmObsolete(ctx, l, obsolete); err != nil {
+		if err := s.confirmObsolete(ctx, pass, obsolete); err != nil {
 			return err
 		}
 	}
@@ -55,7 +55,7 @@ func (s *Syncer) retire(ctx context.Context, l *passState, r Retirer) error {
 	}
 	lanes := slices.SortedFunc(maps.Keys(obsolete), model.Lane.Compare)
 	topics := topicsOf(lanes)
-	s.stopMirrorless(ctx, l, topics)
+	s.stopMirrorless(ctx, pass, topics)
 	s.o.Lanes.Leave(ctx, topics)
 	s.mu.Lock()
 	for _, name := range topics {
@@ -70,15 +70,15 @@ func (s *Syncer) retire(ctx context.Context, l *passState, r Retirer) error {
 }
 
 // stopMirrorless stops the topics' lanes that have lost their mirror, since they could not drain.
-func (s *Syncer) stopMirrorless(ctx context.Context, l *passState, topics []string) {
+func (s *Syncer) stopMirrorless(ctx context.Context, pass *passState, topics []string) {
 	stop := make(map[model.Reason][]model.Lane)
 	for _, name := range topics {
 		s.withTopic(name, func(t *trackedTopic) {
 			for p, was := range t.offered {
-				switch lane := (model.Lane{Link: l.link.Name, Topic: name, Partition: p}); {
-				case l.isObsolete(lane, was):
+				switch lane := (model.Lane{Link: pass.link.Name, Topic: name, Partition: p}); {
+				case pass.isObsolete(lane, was):
 					stop[model.ReasonSourceDeleted] = append(stop[model.ReasonSourceDeleted], lane)
-				case goneOrRecreated(l.dst, was.DstTopic, was.Dst):
+				case goneOrRecreated(pass.dst, was.DstTopic, was.Dst):
 					stop[model.ReasonTargetLost] = append(stop[model.ReasonTargetLost], lane)
 				}
 			}
@@ -99,14 +99,14 @@ func topicsOf(lanes []model.Lane) (topics []string) {
 
 // obsoleteLanes returns the lanes that appear obsolete in the pass's metadata: the stored ones, and partition 0 of each topic
 // that was never copied.
-func (s *Syncer) obsoleteLanes(l *passState) map[model.Lane]model.Identity {
-	obsolete := s.o.Stored(l.isObsolete)
+func (s *Syncer) obsoleteLanes(pass *passState) map[model.Lane]model.Identity {
+	obsolete := s.o.Stored(pass.isObsolete)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, t := range s.topics {
-		lane := model.Lane{Link: l.link.Name, Topic: name}
+		lane := model.Lane{Link: pass.link.Name, Topic: name}
 		was := model.Identity{DstTopic: t.status.DstTopic}
-		if (t.mirrorLost || t.status.State == TopicSourceDeleted) && l.isObsolete(lane, was) {
+		if (t.mirrorLost || t.status.State == TopicSourceDeleted) && pass.isObsolete(lane, was) {
 			if _, stored := s.o.Known(lane); !stored {
 				obsolete[lane] = was
 			}
@@ -118,7 +118,7 @@ func (s *Syncer) obsoleteLanes(l *passState) map[model.Lane]model.Identity {
 }
 
 // confirmObsolete requests the lanes' topics by name, and removes from obsolete the lanes that the responses do not confirm.
-func (s *Syncer) confirmObsolete(ctx context.Context, l *passState, obsolete map[model.Lane]model.Identity) error {
+func (s *Syncer) confirmObsolete(ctx context.Context, pass *passState, obsolete map[model.Lane]model.Identity) error {
 	sources, mirrors := make(map[string]bool), make(map[string]bool)
 	for lane, was := range obsolete {
 		sources[lane.Topic], mirrors[was.DstTopic] = true, true
@@ -128,7 +128,7 @@ func (s *Syncer) confirmObsolete(ctx context.Context, l *passState, obsolete map
 	if err := errors.Join(srcErr, dstErr); err != nil {
 		return err
 	}
-	named := &passState{link: l.link, src: src, dst: dst}
+	named := &passState{link: pass.link, src: src, dst: dst}
 	for lane, was := range obsolete {
 		if named.isObsolete(lane, was) {
 			continue
@@ -143,13 +143,13 @@ func (s *Syncer) confirmObsolete(ctx context.Context, l *passState, obsolete map
 
 // loadDeletedTopics sets the status of topics that were deleted on the source before this run and still have a mirror, and
 // returns their lanes. It does so once per run.
-func (s *Syncer) loadDeletedTopics(ctx context.Context, l *passState) []model.Lane {
+func (s *Syncer) loadDeletedTopics(ctx context.Context, pass *passState) []model.Lane {
 	if s.o.Stored == nil || s.deletedLoaded {
 		return nil
 	}
 	s.deletedLoaded = true
 	stored := s.o.Stored(func(lane model.Lane, was model.Identity) bool {
-		return goneOrRecreated(l.src, lane.Topic, model.TopicID{}) && !goneOrRecreated(l.dst, was.DstTopic, was.Dst) && selects(l.link, lane.Topic)
+		return goneOrRecreated(pass.src, lane.Topic, model.TopicID{}) && !goneOrRecreated(pass.dst, was.DstTopic, was.Dst) && selects(pass.link, lane.Topic)
 	})
 	lanes := slices.SortedFunc(maps.Keys(stored), model.Lane.Compare)
 	deleted := confirmAbsent(ctx, s.o.Src, topicsOf(lanes))

@@ -20,20 +20,20 @@ func (s *Syncer) Scope() (drift.Scope, bool) {
 }
 
 // scopeOf lists the pass's error-free mirrors, and divides the target's unrelated topics into internal and foreign ones.
-func scopeOf(l *passState) drift.Scope {
-	s := drift.Scope{Link: l.link}
-	isMirror := make(map[string]bool, len(l.wanted))
-	for _, w := range l.wanted {
-		isMirror[w.Dst.Name] = !isClaimRefusal(l.errs[w.Src.Name])
-		if !w.Exists || w.Src.Err != nil || w.Dst.Err != nil || l.errs[w.Src.Name] != nil {
+func scopeOf(pass *passState) drift.Scope {
+	s := drift.Scope{Link: pass.link}
+	isMirror := make(map[string]bool, len(pass.wanted))
+	for _, w := range pass.wanted {
+		isMirror[w.Dst.Name] = !isClaimRefusal(pass.errs[w.Src.Name])
+		if !w.Exists || w.Src.Err != nil || w.Dst.Err != nil || pass.errs[w.Src.Name] != nil {
 			continue
 		}
 		s.Topics = append(s.Topics, w.topic())
 	}
-	for _, name := range slices.Sorted(maps.Keys(l.dst.Topics)) {
+	for _, name := range slices.Sorted(maps.Keys(pass.dst.Topics)) {
 		switch {
 		case isMirror[name]:
-		case isInternalTopic(l.dst.Topics[name]):
+		case isInternalTopic(pass.dst.Topics[name]):
 			s.Own = append(s.Own, name)
 		default:
 			s.Foreign = append(s.Foreign, name)

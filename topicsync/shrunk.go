@@ -8,8 +8,8 @@ import (
 
 // stopRemovedPartitions stops the lanes of partitions that a topic no longer has. Kafka never removes partitions, so the topic
 // was recreated. Its other lanes detect that from the topic id, or from their records.
-func (s *Syncer) stopRemovedPartitions(ctx context.Context, l *passState) {
-	for _, w := range l.wanted {
+func (s *Syncer) stopRemovedPartitions(ctx context.Context, pass *passState) {
+	for _, w := range pass.wanted {
 		if _, ok := w.Identity(); !ok {
 			continue
 		}

@@ -10,9 +10,9 @@ const unmatchedAfter = 2
 
 // trackUnmatched counts the patterns of topics.include that match nothing in this pass, and logs each finding about the
 // selection when it is new.
-func (s *Syncer) trackUnmatched(l *passState) {
-	topics := sortedKeys(l.src.Topics)
-	misses, warnings := l.link.Unmatched(topics), l.link.SelectionWarnings(topics)
+func (s *Syncer) trackUnmatched(pass *passState) {
+	topics := sortedKeys(pass.src.Topics)
+	misses, warnings := pass.link.Unmatched(topics), pass.link.SelectionWarnings(topics)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	passes := make(map[string]int, len(misses))

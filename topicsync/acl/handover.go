@@ -20,8 +20,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	if !h.Forth.ACLs.Sync && !h.Back.ACLs.Sync {
 		return nil, nil
 	}
-	old, oldErr := describeACLs(ctx, p.o.Source)
-	live, liveErr := describeACLs(ctx, p.o.Target)
+	onOldSource, oldErr := describeACLs(ctx, p.o.Source)
+	onNewSource, liveErr := describeACLs(ctx, p.o.Target)
 	forth, forthErr := newWorld(drift.Scope{Link: h.Forth}, nil, nil)
 	back, backErr := newWorld(drift.Scope{Link: h.Back, Topics: h.Topics}, nil, nil)
 	if err := errors.Join(oldErr, liveErr, forthErr, backErr); errors.Is(err, kerr.SecurityDisabled) {
@@ -29,8 +29,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	} else if err != nil {
 		return nil, err
 	}
-	m := handoverInput{Handover: h, forward: forth, reverse: back, onOldSource: xslices.SetOf(old), onNewSource: back.selected(live), users: back.topicPrincipals(live, nil),
-		oldBroad: broadOf(old)}
+	m := handoverInput{Handover: h, forward: forth, reverse: back, onOldSource: xslices.SetOf(onOldSource), onNewSource: back.selected(onNewSource), users: back.topicPrincipals(onNewSource, nil),
+		oldBroad: broadOf(onOldSource)}
 	m.newBroad = broadOf(sortedBindings(m.onNewSource))
 	if h.Forth.ACLs.Sync {
 		m.atFailover = back.selected(p.o.Journal.synced())

@@ -57,7 +57,7 @@ func (b Binding) stagedOwner(moved ownership.Applications) ownership.Owner {
 func (in *input) excludeMoved(moved ownership.Applications, before map[Binding]reason) map[Binding]reason {
 	held := in.heldCreations(moved)
 	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
-	now := xslices.SetOf(in.immediate)
+	immediate := xslices.SetOf(in.immediate)
 	onTarget := xslices.SetOf(in.target)
 	replaced := func(b Binding) bool {
 		return b.Deny && slices.ContainsFunc(sortedBindings(held), func(o Binding) bool { return o.Deny && o.includes(b) })
@@ -65,10 +65,10 @@ func (in *input) excludeMoved(moved ownership.Applications, before map[Binding]r
 	removals := make(map[Binding]reason)
 	for b, m := range in.marks {
 		owner := b.owner(moved)
-		if wanted[b] && !now[b] {
+		if wanted[b] && !immediate[b] {
 			owner = b.stagedOwner(moved)
 		}
-		wouldRemove := onTarget[b] && m != staged && m != removedByOther && !now[b] && (!wanted[b] || m != inherited)
+		wouldRemove := onTarget[b] && m != staged && m != removedByOther && !immediate[b] && (!wanted[b] || m != inherited)
 		if wouldRemove && (owner != ownership.Source || before[b].Cause == neededByMoved || replaced(b)) {
 			removals[b] = reason{Cause: neededByMoved}
 		}

@@ -169,17 +169,17 @@ func (in *input) keepOrphans(orphans []string) {
 // removals can wait for the next pass.
 func (p *Part) justDeleted(ctx context.Context, in input) (copies []string) {
 	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
-	of := make(map[string]string)
+	mirrorOf := make(map[string]string)
 	for b := range in.marks {
 		if src := in.topicOf(b); src != "" && !wanted[b] {
-			of[src] = b.Name
+			mirrorOf[src] = b.Name
 		}
 	}
-	if len(of) == 0 {
+	if len(mirrorOf) == 0 {
 		return nil
 	}
-	meta, err := p.o.Source.Metadata(ctx, slices.Collect(maps.Keys(of))...)
-	for src, dst := range of {
+	meta, err := p.o.Source.Metadata(ctx, slices.Collect(maps.Keys(mirrorOf))...)
+	for src, dst := range mirrorOf {
 		if err != nil || errors.Is(meta.Topics[src].Err, kerr.UnknownTopicOrPartition) {
 			copies = append(copies, dst)
 		}
@@ -316,14 +316,14 @@ func (p *Part) loadWorld(ctx context.Context, s drift.Scope, syncedBefore map[st
 
 // topicOf returns a function that maps a literal ACL on a mirror to its source topic, and any other ACL to "".
 func topicOf(s drift.Scope) func(Binding) string {
-	of := make(map[string]string, len(s.Topics))
+	sourceOf := make(map[string]string, len(s.Topics))
 	for _, t := range s.Topics {
-		of[t.Dst] = t.Src
+		sourceOf[t.Dst] = t.Src
 	}
 	return func(b Binding) string {
 		if b.Type != kmsg.ACLResourceTypeTopic || b.resource().wide() {
 			return ""
 		}
-		return of[b.Name]
+		return sourceOf[b.Name]
 	}
 }

@@ -80,20 +80,20 @@ type Request struct {
 // are held and nothing changes, most calls send no request.
 func (c *Claimer) Claim(ctx context.Context, r Request) map[string]error {
 	c.load()
-	f := c.newInput(r)
+	in := c.newInput(r)
 	unused := c.releaseUnused(r)
-	undecided, refused := c.countUndecided(r, f.failovers)
+	undecided, refused := c.countUndecided(r, in.failovers)
 	mayConflict := undecided > 0 || c.target.changed(r.Dst)
 	if !mayConflict && len(unused) == 0 && time.Now().Before(c.nextCheck) && !c.source.changed(r.Src) {
 		return refused
 	}
 	withTarget := mayConflict || len(refused) > 0 || c.targetUnread || time.Now().After(c.nextTargetRead)
 	c.readPeers(ctx, r.Src, r.Dst, withTarget, readTimeout)
-	blocked, err := c.decideAndStore(ctx, r, f, unused)
+	blocked, err := c.decideAndStore(ctx, r, in, unused)
 	if err == nil && slices.ContainsFunc(r.Topics, func(t Topic) bool { return c.claims[t.Name].State == pending }) {
 		if err = c.rereadPeers(ctx); err == nil {
-			f.announced = true
-			blocked, err = c.decideAndStore(ctx, r, f, nil)
+			in.announced = true
+			blocked, err = c.decideAndStore(ctx, r, in, nil)
 		}
 	}
 	if err != nil || len(blocked) > 0 || c.targetUnread {
@@ -110,14 +110,14 @@ func (c *Claimer) Claim(ctx context.Context, r Request) map[string]error {
 func (c *Claimer) Preview(ctx context.Context, r Request, timeout time.Duration) (map[string]Refusal, []Warning) {
 	c.load()
 	c.readPeers(ctx, r.Src, r.Dst, true, timeout)
-	f := c.withPeerClaims(c.newInput(r), 0, 0)
+	in := c.withPeerClaims(c.newInput(r), 0, 0)
 	refusals := make(map[string]Refusal)
-	warnings := slices.Concat(f.source.warnings, f.target.warnings)
+	warnings := slices.Concat(in.source.warnings, in.target.warnings)
 	for _, t := range r.Topics {
-		next, why := f.decide(t, c.claims[t.Name], false)
+		next, why := in.decide(t, c.claims[t.Name], false)
 		if next.State == released && next.Refusal != nil {
 			refusals[t.Name] = *next.Refusal
-		} else if w, ok := f.secondWriterWarning(t); ok && why == nil {
+		} else if w, ok := in.secondWriterWarning(t); ok && why == nil {
 			warnings = append(warnings, w)
 		}
 	}
@@ -206,46 +206,46 @@ func (c *Claimer) rereadPeers(ctx context.Context) error {
 
 // withPeerClaims adds the other links' claims from the last read. The timeouts say how long an unreadable state topic on each
 // cluster blocks new claims before it becomes a warning.
-func (c *Claimer) withPeerClaims(f input, srcTimeout, dstTimeout time.Duration) input {
-	f.now = time.Now()
-	f.source = c.source.summarize(srcTimeout, "a cycle of links would not be detected")
-	f.target = c.target.summarize(dstTimeout, "a second link writing a mirror would not be detected")
-	if f.reverse {
-		f.source.warnings, f.source.err = nil, nil
+func (c *Claimer) withPeerClaims(in input, srcTimeout, dstTimeout time.Duration) input {
+	in.now = time.Now()
+	in.source = c.source.summarize(srcTimeout, "a cycle of links would not be detected")
+	in.target = c.target.summarize(dstTimeout, "a second link writing a mirror would not be detected")
+	if in.reverse {
+		in.source.warnings, in.source.err = nil, nil
 	}
-	return f
+	return in
 }
 
 // decideAndStore decides every claim from the last read, stores the results with the given changes, and returns the blocked
 // topics. A pending claim is stored again before each reread: an earlier write with an unknown outcome may have replaced it.
-func (c *Claimer) decideAndStore(ctx context.Context, r Request, f input, changes map[string]claim) (map[string]error, error) {
-	f = c.withPeerClaims(f, waitTimeout, math.MaxInt64) // another writer's claim may be in any state topic of the target
+func (c *Claimer) decideAndStore(ctx context.Context, r Request, in input, changes map[string]claim) (map[string]error, error) {
+	in = c.withPeerClaims(in, waitTimeout, math.MaxInt64) // another writer's claim may be in any state topic of the target
 	blocked := make(map[string]error)
 	write := make(map[string]claim, len(changes))
 	maps.Copy(write, changes)
-	warnings := slices.Concat(f.source.warnings, f.target.warnings)
+	warnings := slices.Concat(in.source.warnings, in.target.warnings)
 	for _, t := range r.Topics {
 		was := c.claims[t.Name]
 		since, waits := c.waitingSince[t.Name]
-		next, why := f.decide(t, was, waits && f.now.Sub(since) > waitTimeout)
-		if !was.Stored || !next.equal(was) || next.State == pending && !f.announced {
+		next, why := in.decide(t, was, waits && in.now.Sub(since) > waitTimeout)
+		if !was.Stored || !next.equal(was) || next.State == pending && !in.announced {
 			write[t.Name] = next
 		}
 		if _, refused := errors.AsType[*Refusal](why); why == nil || refused {
 			delete(c.waitingSince, t.Name)
 		} else if !waits {
-			c.waitingSince[t.Name] = f.now
+			c.waitingSince[t.Name] = in.now
 		}
 		if why != nil {
 			blocked[t.Name] = why
-		} else if w, ok := f.secondWriterWarning(t); ok {
+		} else if w, ok := in.secondWriterWarning(t); ok {
 			warnings = append(warnings, w)
 		}
 	}
-	c.targetUnread = f.target.err != nil
+	c.targetUnread = in.target.err != nil
 	if err := c.store(ctx, write, warnings); err != nil {
 		for _, t := range r.Topics {
-			newlyHeld := blocked[t.Name] == nil && !c.claims[t.Name].holds(t, f.failovers)
+			newlyHeld := blocked[t.Name] == nil && !c.claims[t.Name].holds(t, in.failovers)
 			if newlyHeld || errors.Is(blocked[t.Name], errAnnouncing) {
 				blocked[t.Name] = fmt.Errorf("claim target topic %s: %w", t.Mirror, err)
 			}

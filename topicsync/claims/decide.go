@@ -36,23 +36,23 @@ type input struct {
 
 // decide returns the next state of a link's claim. Unless that is held, the error is a *Refusal or the reason for waiting.
 // overdue says that the wait for other links' pending claims has timed out. It is pure.
-func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
-	own := hop{Cluster: f.srcID, Link: f.link, Pending: true, Since: f.now.UnixMilli()}
-	continued := was.State != released && was.Mirror == t.Mirror && was.Stops == f.failovers
+func (in input) decide(t Topic, was claim, overdue bool) (claim, error) {
+	own := hop{Cluster: in.srcID, Link: in.link, Pending: true, Since: in.now.UnixMilli()}
+	continued := was.State != released && was.Mirror == t.Mirror && was.Stops == in.failovers
 	if continued {
 		own.Pending = was.State == pending
 		own.Since = was.lastHop().Since
 	}
-	upstream := f.upstream(t, was)
-	origins, cycle := f.splitCycle(append(slices.Clone(upstream), own))
-	next := claim{Mirror: t.Mirror, State: held, Stops: f.failovers, Origins: origins}
-	rival, contested := winningClaim(f.target.claims[t.Mirror])
+	upstream := in.upstream(t, was)
+	origins, cycle := in.splitCycle(append(slices.Clone(upstream), own))
+	next := claim{Mirror: t.Mirror, State: held, Stops: in.failovers, Origins: origins}
+	rival, contested := winningClaim(in.target.claims[t.Mirror])
 	if !own.Pending {
 		switch {
 		case contested && rival.State == held && older(rival.lastHop(), own):
-			return refuse(t, f.otherWriterRefusal(t, rival))
+			return refuse(t, in.otherWriterRefusal(t, rival))
 		case len(cycle) > 0 && !slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending }):
-			return refuse(t, f.cycleRefusal(t, cycle))
+			return refuse(t, in.cycleRefusal(t, cycle))
 		}
 		return next, nil
 	}
@@ -60,21 +60,21 @@ func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
 	overdue = overdue || was.State == released && was.Refusal != nil
 	newerPendingInCycle := slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending && older(own, h) })
 	switch {
-	case contested && (rival.State == held || overdue || was.Refusal != nil && rival.link < f.link):
-		return refuse(t, f.otherWriterRefusal(t, rival))
+	case contested && (rival.State == held || overdue || was.Refusal != nil && rival.link < in.link):
+		return refuse(t, in.otherWriterRefusal(t, rival))
 	case len(cycle) > 0 && (overdue || !newerPendingInCycle):
-		return refuse(t, f.cycleRefusal(t, cycle))
+		return refuse(t, in.cycleRefusal(t, cycle))
 	case len(cycle) > 0:
 		return next, fmt.Errorf("links %s claim a cycle at the same time; the last one withdraws", linkNames(cycle))
-	case contested && rival.link < f.link:
+	case contested && rival.link < in.link:
 		return claim{Mirror: t.Mirror, State: released}, fmt.Errorf("link %s claims target topic %s at the same time", rival.link, t.Mirror)
 	case contested:
 		return next, fmt.Errorf("link %s claims target topic %s at the same time, and is to withdraw", rival.link, t.Mirror)
-	case f.target.err != nil || f.source.err != nil:
-		return next, cmp.Or(f.target.err, f.source.err)
-	case !continued || !f.announced:
+	case in.target.err != nil || in.source.err != nil:
+		return next, cmp.Or(in.target.err, in.source.err)
+	case !continued || !in.announced:
 		return next, errAnnouncing
-	case t.Exists && len(upstream) > 0 && !f.reverse && next.age(f.now).Abs() < settleTime:
+	case t.Exists && len(upstream) > 0 && !in.reverse && next.age(in.now).Abs() < settleTime:
 		return next, fmt.Errorf("topic %s is itself a mirror, and %s exists on the target: checking for a cycle", t.Name, t.Mirror)
 	}
 	next.State, next.Refusal = held, nil
@@ -84,11 +84,11 @@ func (f input) decide(t Topic, was claim, overdue bool) (claim, error) {
 
 // upstream returns the links that a source topic came through. While a state topic of the source cannot be read, it falls back
 // on the stored origins.
-func (f input) upstream(t Topic, was claim) []hop {
-	if c, ok := winningClaim(f.source.claims[t.Name]); ok {
+func (in input) upstream(t Topic, was claim) []hop {
+	if c, ok := winningClaim(in.source.claims[t.Name]); ok {
 		return c.Origins
 	}
-	if (f.source.err != nil || len(f.source.warnings) > 0) && len(was.Origins) > 0 {
+	if (in.source.err != nil || len(in.source.warnings) > 0) && len(was.Origins) > 0 {
 		return was.Origins[:len(was.Origins)-1]
 	}
 	return nil
@@ -96,13 +96,13 @@ func (f input) upstream(t Topic, was claim) []hop {
 
 // splitCycle finds the last hop of a topic's path that reads from this link's target. The cycle starts at that hop; a reverse
 // link has none. The origins to store start after it, so that they do not grow endlessly around a cycle.
-func (f input) splitCycle(path []hop) (origins, cycle []hop) {
+func (in input) splitCycle(path []hop) (origins, cycle []hop) {
 	for i, h := range slices.Backward(path) {
-		if h.Cluster != f.dstID {
+		if h.Cluster != in.dstID {
 			continue
 		}
 		origins = slices.Clone(path[min(i+1, len(path)-1):])
-		if f.reverse {
+		if in.reverse {
 			return origins, nil
 		}
 		return origins, path[i:]
@@ -129,28 +129,28 @@ func refuse(t Topic, r *Refusal) (claim, error) {
 	return claim{Mirror: t.Mirror, State: released, Refusal: r}, r
 }
 
-func (f input) otherWriterRefusal(t Topic, rival linkClaim) *Refusal {
+func (in input) otherWriterRefusal(t Topic, rival linkClaim) *Refusal {
 	detail := fmt.Sprintf("link %s already writes target topic %s", rival.link, t.Mirror)
 	if rival.State == pending {
 		detail = fmt.Sprintf("link %s has claimed target topic %s and has not started to write it; it may not be running", rival.link, t.Mirror)
 	}
 	return &Refusal{Reason: model.ReasonOtherLink, Detail: detail, Remedy: fmt.Sprintf(
 		"add the topic to topics.exclude of link %s or %s, or set topics.rename; if link %[2]s is no longer used: lockstep links remove %[2]s --target %s",
-		f.link, rival.link, f.dstName)}
+		in.link, rival.link, in.dstName)}
 }
 
-func (f input) cycleRefusal(t Topic, cycle []hop) *Refusal {
+func (in input) cycleRefusal(t Topic, cycle []hop) *Refusal {
 	detail := fmt.Sprintf("topic %s came from cluster %s (id %s) through link %s; link %s would copy it back there",
-		t.Name, f.dstName, f.dstID, linkNames(cycle[:len(cycle)-1]), f.link)
+		t.Name, in.dstName, in.dstID, linkNames(cycle[:len(cycle)-1]), in.link)
 	if len(cycle) == 1 {
-		detail = fmt.Sprintf("clusters %s and %s share the cluster id %s; separate clusters each need their own (CLUSTER_ID)", f.srcName, f.dstName, f.dstID)
+		detail = fmt.Sprintf("clusters %s and %s share the cluster id %s; separate clusters each need their own (CLUSTER_ID)", in.srcName, in.dstName, in.dstID)
 	}
-	return &Refusal{Reason: model.ReasonCycle, Detail: detail, Remedy: fmt.Sprintf("add %s to topics.exclude of link %s", t.Name, f.link)}
+	return &Refusal{Reason: model.ReasonCycle, Detail: detail, Remedy: fmt.Sprintf("add %s to topics.exclude of link %s", t.Name, in.link)}
 }
 
 // secondWriterWarning returns a warning if another link writes a mirror that this link has held for longer.
-func (f input) secondWriterWarning(t Topic) (Warning, bool) {
-	rival, ok := winningClaim(f.target.claims[t.Mirror])
+func (in input) secondWriterWarning(t Topic) (Warning, bool) {
+	rival, ok := winningClaim(in.target.claims[t.Mirror])
 	if !ok || rival.State != held {
 		return Warning{}, false
 	}

@@ -18,22 +18,22 @@ import (
 const missingThreshold = 2
 
 // stopDeletedTopics stops the lanes of topics that were deleted on the source or on the target.
-func (s *Syncer) stopDeletedTopics(ctx context.Context, l *passState) {
-	s.trackAssignedLanes(l)
-	s.stopMissingTopics(ctx, s.o.Src, s.missingOnSource(l), model.ReasonSourceDeleted)
-	s.stopMissingTopics(ctx, s.o.Dst, s.missingOnTarget(l), model.ReasonTargetLost)
+func (s *Syncer) stopDeletedTopics(ctx context.Context, pass *passState) {
+	s.trackAssignedLanes(pass)
+	s.stopMissingTopics(ctx, s.o.Src, s.missingOnSource(pass), model.ReasonSourceDeleted)
+	s.stopMissingTopics(ctx, s.o.Dst, s.missingOnTarget(pass), model.ReasonTargetLost)
 }
 
 // trackAssignedLanes records lanes that another node offered, if the source does not list their topic, so that they can be
 // stopped. The topic may have been deleted before this Syncer saw it, for example while Lockstep's leader changed.
-func (s *Syncer) trackAssignedLanes(l *passState) {
+func (s *Syncer) trackAssignedLanes(pass *passState) {
 	if s.o.Assigned == nil {
 		return
 	}
-	for _, lane := range s.o.Assigned(func(name string) bool { _, ok := l.src.Topics[name]; return !ok }) {
+	for _, lane := range s.o.Assigned(func(name string) bool { _, ok := pass.src.Topics[name]; return !ok }) {
 		s.withTopic(lane.Topic, func(t *trackedTopic) {
 			if t.status.Topic == "" {
-				t.status = TopicStatus{Link: lane.Link, Topic: lane.Topic, DstTopic: l.link.TargetTopic(lane.Topic), State: TopicWaiting,
+				t.status = TopicStatus{Link: lane.Link, Topic: lane.Topic, DstTopic: pass.link.TargetTopic(lane.Topic), State: TopicWaiting,
 					Detail: "the source does not list the topic", Since: time.Now()}
 			}
 			if _, ok := t.offered[lane.Partition]; !ok {
@@ -45,12 +45,12 @@ func (s *Syncer) trackAssignedLanes(l *passState) {
 
 // missingOnSource returns the tracked topics that the source does not list, each mapped to its own name, except those already
 // reported as deleted. It resets the count of listed topics.
-func (s *Syncer) missingOnSource(l *passState) map[string]string {
+func (s *Syncer) missingOnSource(pass *passState) map[string]string {
 	missing := make(map[string]string)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, t := range s.topics {
-		if src, ok := l.src.Topics[name]; ok && !errors.Is(src.Err, kerr.UnknownTopicOrPartition) {
+		if src, ok := pass.src.Topics[name]; ok && !errors.Is(src.Err, kerr.UnknownTopicOrPartition) {
 			t.srcMissing = 0
 		} else if len(t.offered) > 0 || t.status.State != TopicSourceDeleted {
 			missing[name] = name
@@ -61,9 +61,9 @@ func (s *Syncer) missingOnSource(l *passState) map[string]string {
 
 // missingOnTarget returns the mirrors with offered lanes that the target does not list, mapped to their source names. It
 // resets the count of listed mirrors.
-func (s *Syncer) missingOnTarget(l *passState) map[string]string {
+func (s *Syncer) missingOnTarget(pass *passState) map[string]string {
 	missing := make(map[string]string)
-	for _, w := range l.wanted {
+	for _, w := range pass.wanted {
 		s.withTopic(w.Src.Name, func(t *trackedTopic) {
 			if w.Exists {
 				t.dstMissing = 0
@@ -107,9 +107,9 @@ func confirmAbsent(ctx context.Context, c *kafka.Cluster, names []string) []stri
 
 // unconfirmedLosses requests by name the mirrors that the target has stopped listing. It returns an error for each that may still exist,
 // such as one that an ACL hides.
-func (s *Syncer) unconfirmedLosses(ctx context.Context, l *passState) map[string]error {
+func (s *Syncer) unconfirmedLosses(ctx context.Context, pass *passState) map[string]error {
 	var names []string
-	for _, w := range l.unmoved() {
+	for _, w := range pass.unmoved() {
 		if !w.Exists && s.mirrorExisted(w) {
 			s.withTopic(w.Src.Name, func(t *trackedTopic) {
 				if !t.mirrorLost {

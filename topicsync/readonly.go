@@ -5,12 +5,12 @@ import "context"
 // Look runs a read-only pass, which updates Topics and Scope but changes no cluster and offers no lane. A lane counts as
 // offered if Options.Known has it with the topics' current identity.
 func (s *Syncer) Look(ctx context.Context) error {
-	l, err := s.observe(ctx)
+	pass, err := s.observe(ctx)
 	if err != nil {
 		return err
 	}
-	s.applyStoredRefusals(l)
-	for _, w := range l.wanted {
+	s.applyStoredRefusals(pass)
+	for _, w := range pass.wanted {
 		id, ok := w.Identity()
 		if !ok || s.o.Known == nil {
 			continue
@@ -21,8 +21,8 @@ func (s *Syncer) Look(ctx context.Context) error {
 			}
 		}
 	}
-	s.loadDeletedTopics(ctx, l)
-	s.saveScope(l)
-	s.publishStatus(l)
+	s.loadDeletedTopics(ctx, pass)
+	s.saveScope(pass)
+	s.publishStatus(pass)
 	return nil
 }
