@@ -54,7 +54,7 @@ type Order struct {
 	Topics []string // source names; empty for all topics, and for items without a topic
 	Kinds  []Kind   // empty for all
 	DryRun bool
-	// Takeover overwrites other clients' changes on the target, and applies held changes. It removes nothing that another client created.
+	// Takeover overwrites other clients' changes on the target. It removes nothing that another client created.
 	Takeover bool
 	// Confirm is the number of held removals that the operator accepts. If there are more, all stay held.
 	Confirm int
