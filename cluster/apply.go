@@ -30,7 +30,7 @@ func (v *View) next(c Command, index uint64) (*View, error) {
 	if err := d.apply(c); err != nil {
 		return v, err
 	}
-	return d.done(v), nil
+	return d.finish(v), nil
 }
 
 func (d *draft) apply(c Command) error {
@@ -50,35 +50,35 @@ func (d *draft) apply(c Command) error {
 	case c.Withdraw != nil:
 		d.withdraw(*c.Withdraw)
 	case c.Gone != nil:
-		d.gone(*c.Gone)
+		d.markGone(*c.Gone)
 	case c.Leave != "":
-		return d.leave(c.Leave)
+		return d.markLeaving(c.Leave)
 	case c.Left != "":
-		return d.left(c.Left)
+		return d.markExited(c.Left)
 	case c.Config != nil:
 		d.view.Config, d.changed = c.Config, true
 	case c.Stop != nil:
 		d.stop(c.Stop.Link, c.Stop.By)
 	default:
-		d.lanes(c)
+		d.moveLanes(c)
 	}
 	return nil
 }
 
-func (d *draft) lanes(c Command) {
+func (d *draft) moveLanes(c Command) {
 	for _, m := range c.Assign {
 		d.assign(m)
 	}
 	for _, m := range c.Plan {
-		d.plan(m)
+		d.planMove(m)
 	}
 	for _, l := range c.Release {
-		if lane := d.lane(l); lane != nil && lane.Next != "" {
+		if lane := d.editLane(l); lane != nil && lane.Next != "" {
 			lane.Release = true
 		}
 	}
 	for _, l := range c.Released {
-		d.released(l, c.By)
+		d.completeMove(l, c.By)
 	}
 }
 
@@ -101,8 +101,8 @@ func (d *draft) drain(c Drain) error {
 	return nil
 }
 
-// leave notes that a member is about to end.
-func (d *draft) leave(id string) error {
+// markLeaving notes that a member is about to end.
+func (d *draft) markLeaving(id string) error {
 	m, ok := d.view.Members[id]
 	if !ok {
 		return fmt.Errorf("leave %s: %w", id, errNoMember)
@@ -112,12 +112,12 @@ func (d *draft) leave(id string) error {
 	return nil
 }
 
-// left notes that a member's process has ended cleanly: whoever gets its lanes need not wait.
-func (d *draft) left(id string) error {
+// markExited notes that a member's process has ended cleanly: whoever gets its lanes need not wait.
+func (d *draft) markExited(id string) error {
 	if _, ok := d.view.Members[id]; !ok {
 		return fmt.Errorf("left %s: %w", id, errNoMember)
 	}
-	d.orphan(id, WhyStopped)
+	d.unassignLanes(id, WhyStopped)
 	return nil
 }
 
@@ -126,19 +126,19 @@ func (d *draft) remove(id string) error {
 	if _, ok := d.view.Members[id]; !ok {
 		return fmt.Errorf("remove %s: %w", id, errNoMember)
 	}
-	d.orphan(id, WhyLost)
+	d.unassignLanes(id, WhyLost)
 	d.removeMember(id)
 	return nil
 }
 
-// orphan takes a member's lanes away from it.
-func (d *draft) orphan(id string, why Why) {
+// unassignLanes takes a member's lanes away from it.
+func (d *draft) unassignLanes(id string, why Why) {
 	for _, k := range d.view.topicKeys() {
 		for p, l := range d.view.Topics[k].Lanes {
 			if l.Owner != id && l.Next != id {
 				continue
 			}
-			lane := &d.topic(k).Lanes[p]
+			lane := &d.editTopic(k).Lanes[p]
 			if lane.Owner == id {
 				lane.Owner, lane.Why = "", why
 			}
@@ -153,12 +153,12 @@ const maxPartitions = 1 << 20
 // offer takes lanes up. A lane whose topics are other ones now is as if it were new, with its owner.
 func (d *draft) offer(o Offer) {
 	for _, ot := range o.Topics {
-		t := d.topic(TopicKey{o.Link, ot.Topic})
+		t := d.editTopic(TopicKey{o.Link, ot.Topic})
 		t.Identity = ot.Identity
 		t.Limits = ot.Limits
 		t.Target = o.Target
 		for _, ol := range ot.Lanes {
-			if l := t.lane(ol.Partition); l != nil {
+			if l := t.ensureLane(ol.Partition); l != nil {
 				l.Offered = true
 				l.Born = ol.Born
 				l.Gone = ""
@@ -167,8 +167,8 @@ func (d *draft) offer(o Offer) {
 	}
 }
 
-// lane returns a lane of a topic that may be changed; it is made if it is not there.
-func (t *Topic) lane(p int32) *Lane {
+// ensureLane returns a lane of a topic that may be changed; it is made if it is not there.
+func (t *Topic) ensureLane(p int32) *Lane {
 	if p < 0 || p >= maxPartitions {
 		return nil
 	}
@@ -178,10 +178,10 @@ func (t *Topic) lane(p int32) *Lane {
 	return &t.Lanes[p]
 }
 
-// gone notes that there is nothing to copy any more, also of lanes that were not offered: they are shown.
-func (d *draft) gone(g Gone) {
+// markGone notes that there is nothing to copy any more, also of lanes that were not offered: they are shown.
+func (d *draft) markGone(g Gone) {
 	for _, p := range g.Partitions {
-		if l := d.topic(TopicKey{g.Link, g.Topic}).lane(p); l != nil {
+		if l := d.editTopic(TopicKey{g.Link, g.Topic}).ensureLane(p); l != nil {
 			l.Offered, l.Gone = true, g.Why
 		}
 	}
@@ -206,7 +206,7 @@ func (d *draft) assign(m Move) {
 	if _, ok := d.view.Members[m.To]; !ok {
 		return
 	}
-	if l := d.lane(m.LaneEpoch); l != nil && l.Offered {
+	if l := d.editLane(m.LaneEpoch); l != nil && l.Offered {
 		if m.Why != WhyNew || l.Why == "" { // why it has no owner is known better
 			l.Why = m.Why
 		}
@@ -217,19 +217,19 @@ func (d *draft) assign(m Move) {
 	}
 }
 
-// plan says who is to get a lane once its owner has let go.
-func (d *draft) plan(m Move) {
+// planMove says who is to get a lane once its owner has let go.
+func (d *draft) planMove(m Move) {
 	if _, ok := d.view.Members[m.To]; !ok && m.To != "" {
 		return
 	}
-	if l := d.lane(m.LaneEpoch); l != nil && l.Owner != "" && !l.Release {
+	if l := d.editLane(m.LaneEpoch); l != nil && l.Owner != "" && !l.Release {
 		l.Next, l.Why = m.To, m.Why
 	}
 }
 
-// released passes a lane on, when it is its owner who says so.
-func (d *draft) released(ref LaneEpoch, by string) {
-	if l := d.lane(ref); l != nil && l.Owner == by && l.Release {
+// completeMove passes a lane on, when it is its owner who says so.
+func (d *draft) completeMove(ref LaneEpoch, by string) {
+	if l := d.editLane(ref); l != nil && l.Owner == by && l.Release {
 		l.Owner = l.Next
 		l.Next = ""
 		l.Release = false

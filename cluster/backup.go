@@ -24,33 +24,33 @@ const RestoreFile = "restore.snapshot"
 // restoredFile is its name once it was loaded.
 const restoredFile = RestoreFile + ".loaded"
 
-// restoreBeyond is how far behind the backup's newest entry the restored cluster counts on. Entries that were made after the backup are lost, and
+// restoreIndexJump is how far behind the backup's newest entry the restored cluster counts on. Entries that were made after the backup are lost, and
 // the numbers of lanes' owners that they gave must not come again. No cluster makes so many.
-const restoreBeyond = 1 << 32
+const restoreIndexJump = 1 << 32
 
-// restorePatience bounds the loading of a backup.
-const restorePatience = time.Minute
+// restoreTimeout bounds the loading of a backup.
+const restoreTimeout = time.Minute
 
 // Backup writes what the members agree on, as of a moment after the call. Any member may be asked; it asks the leader how far the
 // others are, so that there has to be one. What is written is read by RestoreFile.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, doPatience, errors.New("no leader of the cluster was found in time"))
+	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, errors.New("no leader of the cluster was found in time"))
 	defer cancel()
-	at, err := n.agreed(ctx)
+	at, err := n.leaderIndex(ctx)
 	if err != nil {
 		return fmt.Errorf("back up the cluster: %w", err)
 	}
-	if _, err := n.fsm.at(ctx, at.Index); err != nil {
+	if _, err := n.fsm.waitForIndex(ctx, at.Index); err != nil {
 		return fmt.Errorf("back up the cluster: this node is behind the others: %w", err)
 	}
 	v, _ := n.fsm.View()
 	return writeSnapshot(w, v)
 }
 
-// agreed asks the leader for the newest view that the members agreed on.
-func (n *Node) agreed(ctx context.Context) (asOf, error) {
-	for backoff := (pause.Backoff{First: doEvery, Max: time.Second}); ; {
-		at, err := n.agreedHere()
+// leaderIndex asks the leader for the newest view that the members agreed on.
+func (n *Node) leaderIndex(ctx context.Context) (viewRef, error) {
+	for backoff := (pause.Backoff{First: retryEvery, Max: time.Second}); ; {
+		at, err := n.indexAsLeader()
 		if nl := (*notLeaderError)(nil); errors.As(err, &nl) && nl.leader != "" && nl.leader != n.o.Member.ID {
 			err = n.rpc.call(ctx, nl.leader, pathAgreed, nil, &at)
 		}
@@ -60,16 +60,16 @@ func (n *Node) agreed(ctx context.Context) (asOf, error) {
 	}
 }
 
-// agreedHere names the newest view: the leader does, once the others have confirmed that it leads.
-func (n *Node) agreedHere() (asOf, error) {
-	if err := n.leads(); err != nil {
-		return asOf{}, err
+// indexAsLeader names the newest view: the leader does, once the others have confirmed that it leads.
+func (n *Node) indexAsLeader() (viewRef, error) {
+	if err := n.checkLeader(); err != nil {
+		return viewRef{}, err
 	}
 	if err := n.await(n.raft.Barrier(raftTimeout)); err != nil {
-		return asOf{}, &notLeaderError{}
+		return viewRef{}, &notLeaderError{}
 	}
 	v, _ := n.fsm.View()
-	return asOf{Index: v.Index}, nil
+	return viewRef{Index: v.Index}, nil
 }
 
 // findRestore looks for a backup to begin with, and that it is whole.
@@ -85,7 +85,7 @@ func (n *Node) findRestore() error {
 	case err != nil:
 		return &DiskError{Path: path, Repair: "put a complete backup there, or remove the file to start without one", Err: err}
 	}
-	n.restores.Store(true)
+	n.restorePending.Store(true)
 	return nil
 }
 
@@ -102,40 +102,40 @@ func readBackup(path string) (*View, error) {
 // says that there was one.
 func (n *Node) restore(ctx context.Context) (done bool, err error) {
 	for ctx.Err() == nil {
-		if n.restores.Load() {
-			return true, n.load()
+		if n.restorePending.Load() {
+			return true, n.loadBackup()
 		}
-		hellos, _ := n.askAll(ctx)
-		has := slices.IndexFunc(hellos, func(h Hello) bool { return h.Restores })
-		if has < 0 {
+		hellos, _ := n.queryPeers(ctx)
+		holder := slices.IndexFunc(hellos, func(h Hello) bool { return h.Restores })
+		if holder < 0 {
 			return false, nil
 		}
-		id := hellos[has].ID
+		id := hellos[holder].ID
 		n.log.Info("transferring leadership to the node that has a backup", "member", id)
 		if err := n.await(n.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id))); err != nil {
 			n.log.Info("leadership was not transferred yet", "member", id, "error", err)
 		}
-		pause.For(ctx, enterEvery)
+		pause.For(ctx, discoverEvery)
 	}
 	return true, ctx.Err()
 }
 
-// load has all members begin with this node's backup.
-func (n *Node) load() error {
+// loadBackup has all members begin with this node's backup.
+func (n *Node) loadBackup() error {
 	path := filepath.Join(n.o.Dir, RestoreFile)
 	v, err := readBackup(path)
 	if err != nil {
 		return &DiskError{Path: path, Repair: "put a complete backup there, and start this node again", Err: err}
 	}
 	var b bytes.Buffer
-	if err := writeSnapshot(&b, v.disowned()); err != nil {
+	if err := writeSnapshot(&b, v.withoutOwners()); err != nil {
 		return err
 	}
 	// Raft counts on from the index that it is told.
-	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: v.Index + restoreBeyond, Size: int64(b.Len())}
-	n.restores.Store(false)
-	if err := n.raft.Restore(meta, &b, restorePatience); err != nil {
-		n.restores.Store(true)
+	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: v.Index + restoreIndexJump, Size: int64(b.Len())}
+	n.restorePending.Store(false)
+	if err := n.raft.Restore(meta, &b, restoreTimeout); err != nil {
+		n.restorePending.Store(true)
 		return fmt.Errorf("load the backup %s: %w", path, err)
 	}
 	n.log.Info("starting the cluster from a backup", "file", path, "cluster", v.Cluster, "members", v.sortedMembers(), "topics", len(v.Topics))
@@ -145,21 +145,21 @@ func (n *Node) load() error {
 	return nil
 }
 
-// tooLate says that the cluster began without this node's backup.
-func (n *Node) tooLate(cluster string) {
-	if n.restores.Swap(false) {
+// skipRestore says that the cluster began without this node's backup.
+func (n *Node) skipRestore(cluster string) {
+	if n.restorePending.Swap(false) {
 		n.log.Warn("the backup was not loaded, since the other nodes already form a cluster", "file", filepath.Join(n.o.Dir, RestoreFile), "cluster", cluster)
 	}
 }
 
-// disowned returns the view with all lanes nobody's.
-func (v *View) disowned() *View {
+// withoutOwners returns the view with all lanes nobody's.
+func (v *View) withoutOwners() *View {
 	d := newDraft(v, v.Index)
 	for _, k := range v.topicKeys() {
-		lanes := d.topic(k).Lanes
+		lanes := d.editTopic(k).Lanes
 		for i := range lanes {
 			lanes[i].Owner, lanes[i].Next, lanes[i].Release = "", "", false
 		}
 	}
-	return d.done(v)
+	return d.finish(v)
 }

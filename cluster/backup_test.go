@@ -34,7 +34,7 @@ func TestBackup_OfAnyMember(t *testing.T) {
 	}
 	r.end("n1")
 	r.end("n2")
-	ctx, cancel := context.WithTimeout(t.Context(), doEvery)
+	ctx, cancel := context.WithTimeout(t.Context(), retryEvery)
 	defer cancel()
 	if err := r.nodes["n3"].Backup(ctx, &bytes.Buffer{}); err == nil {
 		t.Error("a node without the others made a backup: it does not know how old it is")
@@ -111,7 +111,7 @@ func TestBackup_IsNotLoadedIntoACluster(t *testing.T) {
 	r.start("n3")
 	r.await("n3 is in the cluster that was there", func() (bool, string) {
 		v, _ := r.nodes["n3"].View()
-		return v.Cluster == was.Cluster && !r.nodes["n3"].restores.Load(), fmt.Sprint(v)
+		return v.Cluster == was.Cluster && !r.nodes["n3"].restorePending.Load(), fmt.Sprint(v)
 	})
 	if _, err := os.Stat(file); err != nil {
 		t.Errorf("the file: %v", err)

@@ -62,7 +62,7 @@ func checkBolt(path string) error {
 	return w.walk()
 }
 
-// lockFile takes a shared or an exclusive lock. It waits up to lockPatience, since a process that was just killed holds its locks
+// lockFile takes a shared or an exclusive lock. It waits up to lockTimeout, since a process that was just killed holds its locks
 // until the kernel has freed its memory.
 func lockFile(f *os.File, how int) error {
 	for began := time.Now(); ; {
@@ -70,7 +70,7 @@ func lockFile(f *os.File, how int) error {
 		if !errors.Is(err, unix.EWOULDBLOCK) {
 			return err
 		}
-		if time.Since(began) > lockPatience || !pause.For(context.Background(), lockEvery) {
+		if time.Since(began) > lockTimeout || !pause.For(context.Background(), lockEvery) {
 			return berrors.ErrTimeout
 		}
 	}
@@ -82,7 +82,7 @@ const lockEvery = 50 * time.Millisecond
 // boltWalk is a walk through a file.
 type boltWalk struct {
 	file           []byte
-	size           uint64 // of a page
+	pageSize       uint64 // of a page
 	root, freelist uint64
 	end            uint64 // the first page that was never used
 	seen           map[uint64]bool
@@ -92,7 +92,7 @@ type boltWalk struct {
 func newBoltWalk(file []byte) (*boltWalk, error) {
 	type meta struct{ size, root, freelist, end, tx uint64 }
 	var found []meta
-	at := func(offset uint64) {
+	readMeta := func(offset uint64) {
 		if offset+boltHead+boltMeta+8 > uint64(len(file)) {
 			return
 		}
@@ -103,17 +103,17 @@ func newBoltWalk(file []byte) (*boltWalk, error) {
 			found = append(found, meta{uint64(native.Uint32(m[8:])), native.Uint64(m[16:]), native.Uint64(m[32:]), native.Uint64(m[40:]), native.Uint64(m[48:])})
 		}
 	}
-	at(0)
+	readMeta(0)
 	for size := uint64(1 << 9); size <= 1<<16; size <<= 1 {
-		at(size)
+		readMeta(size)
 	}
 	if len(found) == 0 {
 		return nil, fmt.Errorf("%w: the file has no valid header", errDamaged)
 	}
 	m := slices.MaxFunc(found, func(a, b meta) int { return cmp.Compare(a.tx, b.tx) })
-	w := &boltWalk{file: file, size: m.size, root: m.root, freelist: m.freelist, end: m.end, seen: make(map[uint64]bool)}
-	if w.size == 0 || w.end > uint64(len(file))/w.size {
-		return nil, fmt.Errorf("%w: the file ends after %d bytes, and has %d pages of %d bytes", errDamaged, len(file), w.end, w.size)
+	w := &boltWalk{file: file, pageSize: m.size, root: m.root, freelist: m.freelist, end: m.end, seen: make(map[uint64]bool)}
+	if w.pageSize == 0 || w.end > uint64(len(file))/w.pageSize {
+		return nil, fmt.Errorf("%w: the file ends after %d bytes, and has %d pages of %d bytes", errDamaged, len(file), w.end, w.pageSize)
 	}
 	return w, nil
 }
@@ -121,33 +121,33 @@ func newBoltWalk(file []byte) (*boltWalk, error) {
 // walk visits all pages in use.
 func (w *boltWalk) walk() error {
 	if w.freelist != boltNoList {
-		p, err := w.page(w.freelist, boltFreelist)
+		p, err := w.visitPage(w.freelist, boltFreelist)
 		if err != nil {
 			return err
 		}
-		if err := w.list(p); err != nil {
+		if err := w.checkFreelist(p); err != nil {
 			return err
 		}
 	}
-	return w.tree(w.root)
+	return w.checkTree(w.root)
 }
 
-// page returns a page, which has to be of one of these kinds, with the pages that belong to it.
-func (w *boltWalk) page(id uint64, kinds uint16) ([]byte, error) {
+// visitPage returns a page, which has to be of one of these kinds, with the pages that belong to it.
+func (w *boltWalk) visitPage(id uint64, kinds uint16) ([]byte, error) {
 	if id < 2 || id >= w.end || w.seen[id] {
 		return nil, fmt.Errorf("%w: page %d is used twice or does not exist", errDamaged, id)
 	}
 	w.seen[id] = true
-	p := w.file[id*w.size:]
-	flags, more := native.Uint16(p[8:]), uint64(native.Uint32(p[12:]))
-	if native.Uint64(p) != id || flags&kinds == 0 || flags&^kinds != 0 || more >= w.end-id {
+	p := w.file[id*w.pageSize:]
+	flags, overflow := native.Uint16(p[8:]), uint64(native.Uint32(p[12:]))
+	if native.Uint64(p) != id || flags&kinds == 0 || flags&^kinds != 0 || overflow >= w.end-id {
 		return nil, fmt.Errorf("%w: page %d has an invalid header", errDamaged, id)
 	}
-	return p[:(more+1)*w.size], nil
+	return p[:(overflow+1)*w.pageSize], nil
 }
 
-// list checks the list of free pages.
-func (w *boltWalk) list(p []byte) error {
+// checkFreelist checks the list of free pages.
+func (w *boltWalk) checkFreelist(p []byte) error {
 	n, at := uint64(native.Uint16(p[10:])), uint64(boltHead)
 	if n == 0xFFFF {
 		n, at = native.Uint64(p[at:]), at+8
@@ -165,14 +165,14 @@ func (w *boltWalk) list(p []byte) error {
 	return nil
 }
 
-// tree checks a page and what is below it.
-func (w *boltWalk) tree(id uint64) error {
-	p, err := w.page(id, boltBranch|boltLeaf)
+// checkTree checks a page and what is below it.
+func (w *boltWalk) checkTree(id uint64) error {
+	p, err := w.visitPage(id, boltBranch|boltLeaf)
 	if err != nil {
 		return err
 	}
 	if native.Uint16(p[8:]) == boltLeaf {
-		return w.leaf(p)
+		return w.checkLeaf(p)
 	}
 	n := uint64(native.Uint16(p[10:]))
 	if n == 0 || boltHead+n*boltElement > uint64(len(p)) {
@@ -183,15 +183,15 @@ func (w *boltWalk) tree(id uint64) error {
 		if uint64(native.Uint32(e))+uint64(native.Uint32(e[4:])) > uint64(len(e)) {
 			return fmt.Errorf("%w: page %d, element %d", errDamaged, id, i)
 		}
-		if err := w.tree(native.Uint64(e[8:])); err != nil {
+		if err := w.checkTree(native.Uint64(e[8:])); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// leaf checks a page of keys and values, some of which are trees themselves.
-func (w *boltWalk) leaf(p []byte) error {
+// checkLeaf checks a page of keys and values, some of which are trees themselves.
+func (w *boltWalk) checkLeaf(p []byte) error {
 	n := uint64(native.Uint16(p[10:]))
 	if boltHead+n*boltElement > uint64(len(p)) {
 		return fmt.Errorf("%w: a page has %d elements", errDamaged, n)
@@ -206,22 +206,22 @@ func (w *boltWalk) leaf(p []byte) error {
 		if native.Uint32(e)&boltBucket == 0 {
 			continue
 		}
-		if err := w.bucket(e[value:end]); err != nil {
+		if err := w.checkBucket(e[value:end]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// bucket checks a tree that a value names, or that stands in it.
-func (w *boltWalk) bucket(v []byte) error {
+// checkBucket checks a tree that a value names, or that stands in it.
+func (w *boltWalk) checkBucket(v []byte) error {
 	switch {
 	case len(v) < 16:
 		return fmt.Errorf("%w: a bucket of %d bytes", errDamaged, len(v))
 	case native.Uint64(v) != 0:
-		return w.tree(native.Uint64(v))
+		return w.checkTree(native.Uint64(v))
 	case len(v) < 16+boltHead || native.Uint16(v[16+8:]) != boltLeaf:
 		return fmt.Errorf("%w: a bucket has an invalid header", errDamaged)
 	}
-	return w.leaf(v[16:])
+	return w.checkLeaf(v[16:])
 }

@@ -22,13 +22,13 @@ const (
 	pathRemove = "/cluster/v1/remove"
 	pathHash   = "/cluster/v1/hash"
 	pathAgreed = "/cluster/v1/agreed"
-	// pathPassed is what a node serves for others beyond that: see Options.Serving.
-	pathPassed = "/"
+	// pathServing is what a node serves for others beyond that: see Options.Serving.
+	pathServing = "/"
 )
 
 const (
-	callPatience = 5 * time.Second
-	maxCall      = 64 << 20
+	callTimeout  = 5 * time.Second
+	maxBodyBytes = 64 << 20
 )
 
 // Hello is what a member says of itself when it is asked.
@@ -41,19 +41,21 @@ type Hello struct {
 	Restores bool `json:"restores,omitempty"`
 }
 
-// callers are HTTP clients to other members, over the wire.
-type callers struct {
-	w  *wire
-	mu sync.Mutex // guards to
-	to map[string]*http.Client
+// rpcClients are HTTP clients to other members, over the wire.
+type rpcClients struct {
+	w        *wire
+	mu       sync.Mutex // guards to
+	byMember map[string]*http.Client
 }
 
-func newCallers(w *wire) *callers { return &callers{w: w, to: make(map[string]*http.Client)} }
+func newRPCClients(w *wire) *rpcClients {
+	return &rpcClients{w: w, byMember: make(map[string]*http.Client)}
+}
 
-func (c *callers) client(id string) *http.Client {
+func (c *rpcClients) client(id string) *http.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if cl := c.to[id]; cl != nil {
+	if cl := c.byMember[id]; cl != nil {
 		return cl
 	}
 	cl := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -63,14 +65,14 @@ func (c *callers) client(id string) *http.Client {
 		}
 		return c.w.dial(ctx, id, address, forRPC)
 	}}}
-	c.to[id] = cl
+	c.byMember[id] = cl
 	return cl
 }
 
-func (c *callers) close() {
+func (c *rpcClients) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, cl := range c.to {
+	for _, cl := range c.byMember {
 		cl.CloseIdleConnections()
 	}
 }
@@ -85,8 +87,8 @@ type remoteError struct {
 func (e *remoteError) Error() string { return e.Text }
 
 // call asks a member. in and out may be nil.
-func (c *callers) call(ctx context.Context, id, path string, in, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, callPatience)
+func (c *rpcClients) call(ctx context.Context, id, path string, in, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var body io.Reader = http.NoBody
 	if in != nil {
@@ -105,10 +107,10 @@ func (c *callers) call(ctx context.Context, id, path string, in, out any) error 
 		return fmt.Errorf("request to node %s: %w", id, errors.Unwrap(err))
 	}
 	defer resp.Body.Close() // nothing is to be saved
-	in64 := io.LimitReader(resp.Body, maxCall)
+	limited := io.LimitReader(resp.Body, maxBodyBytes)
 	if resp.StatusCode != http.StatusOK {
 		e := &remoteError{}
-		if err := json.NewDecoder(in64).Decode(e); err != nil || e.Text == "" {
+		if err := json.NewDecoder(limited).Decode(e); err != nil || e.Text == "" {
 			e.Text = resp.Status
 		}
 		return fmt.Errorf("request to node %s: %w", id, e)
@@ -116,7 +118,7 @@ func (c *callers) call(ctx context.Context, id, path string, in, out any) error 
 	if out == nil {
 		return nil
 	}
-	if err := json.NewDecoder(in64).Decode(out); err != nil {
+	if err := json.NewDecoder(limited).Decode(out); err != nil {
 		return fmt.Errorf("read the response of node %s: %w", id, err)
 	}
 	return nil
@@ -126,16 +128,16 @@ func (c *callers) call(ctx context.Context, id, path string, in, out any) error 
 func (n *Node) serveCalls(ctx context.Context) error {
 	mux := http.NewServeMux()
 	handle(mux, pathHello, func(context.Context, struct{}) (Hello, error) { return n.hello() })
-	handle(mux, pathJoin, func(_ context.Context, j joining) (struct{}, error) { return struct{}{}, n.admit(j) })
-	handle(mux, pathDo, func(ctx context.Context, c Command) (struct{}, error) { return struct{}{}, n.applyHere(ctx, c) })
-	handle(mux, pathReport, func(_ context.Context, r Report) (struct{}, error) { return struct{}{}, n.take(r) })
-	handle(mux, pathRemove, func(_ context.Context, r removing) (struct{}, error) { return struct{}{}, n.removeHere(r.ID) })
+	handle(mux, pathJoin, func(_ context.Context, j joinRequest) (struct{}, error) { return struct{}{}, n.admit(j) })
+	handle(mux, pathDo, func(ctx context.Context, c Command) (struct{}, error) { return struct{}{}, n.applyAsLeader(ctx, c) })
+	handle(mux, pathReport, func(_ context.Context, r Report) (struct{}, error) { return struct{}{}, n.receiveReport(r) })
+	handle(mux, pathRemove, func(_ context.Context, r removeRequest) (struct{}, error) { return struct{}{}, n.removeAsLeader(r.ID) })
 	handle(mux, pathHash, n.hashOf)
-	handle(mux, pathAgreed, func(context.Context, struct{}) (asOf, error) { return n.agreedHere() })
+	handle(mux, pathAgreed, func(context.Context, struct{}) (viewRef, error) { return n.indexAsLeader() })
 	if n.o.Serving != nil {
-		mux.Handle(pathPassed, n.o.Serving)
+		mux.Handle(pathServing, n.o.Serving)
 	}
-	srv := &http.Server{Handler: mux, ReadHeaderTimeout: callPatience}
+	srv := &http.Server{Handler: mux, ReadHeaderTimeout: callTimeout}
 	stop := context.AfterFunc(ctx, func() {
 		_ = srv.Close()
 		n.rpc.close()
@@ -151,24 +153,24 @@ func (n *Node) serveCalls(ctx context.Context) error {
 func handle[In, Out any](mux *http.ServeMux, path string, fn func(context.Context, In) (Out, error)) {
 	mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
 		var in In
-		if err := json.NewDecoder(io.LimitReader(r.Body, maxCall)).Decode(&in); err != nil && !errors.Is(err, io.EOF) {
-			answer(w, http.StatusBadRequest, remoteError{Text: "read the request: " + err.Error()})
+		if err := json.NewDecoder(io.LimitReader(r.Body, maxBodyBytes)).Decode(&in); err != nil && !errors.Is(err, io.EOF) {
+			writeJSON(w, http.StatusBadRequest, remoteError{Text: "read the request: " + err.Error()})
 			return
 		}
 		out, err := fn(r.Context(), in)
 		if err == nil {
-			answer(w, http.StatusOK, out)
+			writeJSON(w, http.StatusOK, out)
 			return
 		}
 		e := remoteError{Text: err.Error()}
 		if nl := (*notLeaderError)(nil); errors.As(err, &nl) {
 			e.Leader = nl.leader
 		}
-		answer(w, http.StatusConflict, e)
+		writeJSON(w, http.StatusConflict, e)
 	})
 }
 
-func answer(w http.ResponseWriter, code int, v any) {
+func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(v) // who asked has gone

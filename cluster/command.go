@@ -100,8 +100,8 @@ type Stop struct {
 	By   string `json:"by"` // "" lifts it
 }
 
-// errLarge says that a command has to be split.
-var errLarge = errors.New("the command is too large for one entry")
+// errTooLarge says that a command has to be split.
+var errTooLarge = errors.New("the command is too large for one entry")
 
 // encode returns the bytes of a command.
 func (c Command) encode() ([]byte, error) {
@@ -111,7 +111,7 @@ func (c Command) encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode command: %w", err)
 	}
 	if len(b) > maxEntry {
-		return nil, fmt.Errorf("%w: %d bytes, %d are allowed", errLarge, len(b), maxEntry)
+		return nil, fmt.Errorf("%w: %d bytes, %d are allowed", errTooLarge, len(b), maxEntry)
 	}
 	return b, nil
 }

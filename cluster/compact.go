@@ -20,31 +20,31 @@ const (
 // compact keeps the log small: Raft counts entries, and few large ones would fill a disk before it took a snapshot. It returns
 // when ctx ends.
 func (n *Node) compact(ctx context.Context) error {
-	began, applied := time.Now(), n.raft.AppliedIndex()
+	snapshotAt, applied := time.Now(), n.raft.AppliedIndex()
 	checked := time.Now()
 	for pause.For(ctx, n.o.Timing.Look) {
-		why := error(nil)
+		damage := error(nil)
 		if time.Since(checked) > n.o.Timing.Compare {
-			checked, why = time.Now(), n.disk.checkSnapshot()
+			checked, damage = time.Now(), n.disk.checkSnapshot()
 		}
 		changed := n.raft.AppliedIndex() > applied
 		switch {
-		case why != nil:
-			n.log.Warn("the newest snapshot cannot be read; replacing it with a new snapshot", "error", why)
-		case changed && (time.Since(began) > maxAge || n.large()):
+		case damage != nil:
+			n.log.Warn("the newest snapshot cannot be read; replacing it with a new snapshot", "error", damage)
+		case changed && (time.Since(snapshotAt) > maxAge || n.logTooLarge()):
 		default:
 			continue
 		}
-		began, applied = time.Now(), n.raft.AppliedIndex()
+		snapshotAt, applied = time.Now(), n.raft.AppliedIndex()
 		n.trySnapshot(ctx)
 	}
 	return ctx.Err()
 }
 
-// large reports whether the log has grown by more than a snapshot costs.
-func (n *Node) large() bool {
+// logTooLarge reports whether the log has grown by more than a snapshot costs.
+func (n *Node) logTooLarge() bool {
 	grown := n.disk.log.bytes() - maxTrailing
-	return grown > maxLog && grown > n.disk.newestSnapshot()
+	return grown > maxLog && grown > n.disk.snapshotBytes()
 }
 
 // trySnapshot takes a snapshot, and returns when it is taken, could not be or ctx ends: while Raft waits for space it does not answer.
@@ -65,7 +65,7 @@ func (n *Node) trySnapshot(ctx context.Context) {
 // snapshot has Raft write the view, and forget the entries before it but for the newest.
 func (n *Node) snapshot() error {
 	rc := n.raft.ReloadableConfig()
-	rc.TrailingLogs = n.disk.log.newest(maxTrailing)
+	rc.TrailingLogs = n.disk.log.entriesWithin(maxTrailing)
 	if err := n.raft.ReloadConfig(rc); err != nil {
 		return err
 	}
@@ -82,8 +82,8 @@ func (l *raftLog) bytes() (sum int64) {
 	return sum
 }
 
-// newest returns how many of the newest entries have so many bytes together.
-func (l *raftLog) newest(bytes int64) (n uint64) {
+// entriesWithin returns how many of the newest entries have so many bytes together.
+func (l *raftLog) entriesWithin(bytes int64) (n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := len(l.sizes) - 1; i >= 0; i-- {

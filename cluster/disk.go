@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	logFile      = "raft.db"
-	snapshotDir  = "snapshots" // made by the store, below the data folder
-	clusterFile  = "cluster"   // the cluster that this folder belongs to
-	keptSnapshot = 2
-	// lockPatience is how long the log's file may be in another process' hands: one that was killed gives it free at once.
-	lockPatience = 3 * time.Second
+	logFile           = "raft.db"
+	snapshotDir       = "snapshots" // made by the store, below the data folder
+	clusterFile       = "cluster"   // the cluster that this folder belongs to
+	retainedSnapshots = 2
+	// lockTimeout is how long the log's file may be in another process' hands: one that was killed gives it free at once.
+	lockTimeout = 3 * time.Second
 )
 
 // DiskError says what is wrong with the data folder of a member, and what to do.
@@ -47,8 +47,8 @@ type disk struct {
 	id        string
 }
 
-// rejoin is the repair of a damaged folder: the others have everything.
-const rejoin = "stop this node, move its data directory away and start it again: it joins as a new node and gets the state from the other nodes. " +
+// rejoinRemedy is the repair of a damaged folder: the others have everything.
+const rejoinRemedy = "stop this node, move its data directory away and start it again: it joins as a new node and gets the state from the other nodes. " +
 	"If this happens on most nodes at once, put a backup into one of the empty data directories as " + RestoreFile + " first (see lockstep cluster backup)"
 
 func openDisk(dir string, log *slog.Logger) (*disk, error) {
@@ -59,38 +59,38 @@ func openDisk(dir string, log *slog.Logger) (*disk, error) {
 	if err := d.readCluster(); err != nil {
 		return nil, err
 	}
-	if err := d.whole(); err != nil {
+	if err := d.checkLogExists(); err != nil {
 		return nil, err
 	}
 	store, err := openLog(filepath.Join(dir, logFile), log)
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshot, newHCLog(log))
+	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, newHCLog(log))
 	if err != nil {
 		return nil, errors.Join(diskError(filepath.Join(dir, snapshotDir), err), store.Close())
 	}
 	d.log, d.snapshots = store, snapshots
-	if err := d.continuous(); err != nil {
+	if err := d.checkContinuous(); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
 	return d, nil
 }
 
-// continuous refuses a log that has lost its beginning: entries that no snapshot holds.
-func (d *disk) continuous() error {
+// checkContinuous refuses a log that has lost its beginning: entries that no snapshot holds.
+func (d *disk) checkContinuous() error {
 	all, err := d.snapshots.List()
 	if err != nil {
 		return diskError(filepath.Join(d.dir, snapshotDir), err)
 	}
 	if len(all) == 0 {
-		return d.log.follows(0)
+		return d.log.checkFollows(0)
 	}
-	return d.log.follows(all[0].Index)
+	return d.log.checkFollows(all[0].Index)
 }
 
-// whole refuses a folder whose log is missing: a member must not forget how it voted.
-func (d *disk) whole() error {
+// checkLogExists refuses a folder whose log is missing: a member must not forget how it voted.
+func (d *disk) checkLogExists() error {
 	path := filepath.Join(d.dir, logFile)
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -100,7 +100,7 @@ func (d *disk) whole() error {
 		return diskError(filepath.Join(d.dir, snapshotDir), err)
 	}
 	if d.id != "" || len(snapshots) > 0 {
-		return &DiskError{Path: path, Repair: rejoin, Err: errors.New("the Raft log is missing, and the data directory belongs to a cluster")}
+		return &DiskError{Path: path, Repair: rejoinRemedy, Err: errors.New("the Raft log is missing, and the data directory belongs to a cluster")}
 	}
 	return nil
 }
@@ -111,8 +111,8 @@ func openLog(path string, log *slog.Logger) (*raftLog, error) {
 	if err := checkBolt(path); err != nil {
 		return nil, diskError(path, err)
 	}
-	err := guarded(func() (err error) {
-		bolt, err = boltdb.New(boltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockPatience}})
+	err := catchPanic(func() (err error) {
+		bolt, err = boltdb.New(boltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockTimeout}})
 		return err
 	})
 	if err != nil {
@@ -127,7 +127,7 @@ func openLog(path string, log *slog.Logger) (*raftLog, error) {
 
 // diskError adds the repair that fits.
 func diskError(path string, err error) error {
-	e := &DiskError{Path: path, Err: err, Repair: rejoin}
+	e := &DiskError{Path: path, Err: err, Repair: rejoinRemedy}
 	switch {
 	case errors.Is(err, berrors.ErrTimeout):
 		e.Repair = "another process has it open: stop that one, or give this node another node.data_dir"
@@ -163,8 +163,8 @@ func (d *disk) readCluster() error {
 	return nil
 }
 
-// keepCluster stores which cluster the folder belongs to.
-func (d *disk) keepCluster(id string) error {
+// storeCluster stores which cluster the folder belongs to.
+func (d *disk) storeCluster(id string) error {
 	path := filepath.Join(d.dir, clusterFile)
 	if err := writeSynced(path+".new", id+"\n"); err != nil {
 		return diskError(path, err)
@@ -175,8 +175,8 @@ func (d *disk) keepCluster(id string) error {
 	return nil
 }
 
-// newestSnapshot returns the size of the newest snapshot, 0 when there is none.
-func (d *disk) newestSnapshot() int64 {
+// snapshotBytes returns the size of the newest snapshot, 0 when there is none.
+func (d *disk) snapshotBytes() int64 {
 	all, err := d.snapshots.List()
 	if err != nil || len(all) == 0 {
 		return 0

@@ -101,7 +101,7 @@ func opened(t *testing.T, b []byte, want uint64) (whole bool) {
 	writeFile(t, path, b)
 	l, err := openLog(path, quiet())
 	if err == nil {
-		err = l.follows(0)
+		err = l.checkFollows(0)
 	}
 	if err != nil {
 		if de := (*DiskError)(nil); !errors.As(err, &de) || de.Repair == "" || !strings.Contains(err.Error(), path) {

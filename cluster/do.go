@@ -11,21 +11,21 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// doPatience bounds how long a command waits for a leader, and doEvery is the pause between attempts.
+// commandTimeout bounds how long a command waits for a leader, and retryEvery is the pause between attempts.
 const (
-	doPatience = 30 * time.Second
-	doEvery    = 200 * time.Millisecond
+	commandTimeout = 30 * time.Second
+	retryEvery     = 200 * time.Millisecond
 )
 
 // Do has the cluster agree on a command, whoever leads. It repeats the command until it knows what became of it; it is
 // carried out once. The error is the cluster's refusal, or that there was no leader before ctx or the patience ended. Commands of
 // one node go one after the other: their numbers tell which were carried out.
 func (n *Node) Do(ctx context.Context, c Command) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, doPatience, errors.New("no leader of the cluster was found in time"))
+	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, errors.New("no leader of the cluster was found in time"))
 	defer cancel()
 	select {
-	case n.doing <- struct{}{}:
-		defer func() { <-n.doing }()
+	case n.commandSlot <- struct{}{}:
+		defer func() { <-n.commandSlot }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -35,20 +35,20 @@ func (n *Node) Do(ctx context.Context, c Command) error {
 	c.Request = n.request
 	var last error
 	for {
-		refused, err := n.try(ctx, c)
-		if err == nil || refused {
+		rejected, err := n.tryCommand(ctx, c)
+		if err == nil || rejected {
 			return err
 		}
 		last = err
-		if !pause.For(ctx, doEvery) {
+		if !pause.For(ctx, retryEvery) {
 			return fmt.Errorf("%w (%w)", last, context.Cause(ctx))
 		}
 	}
 }
 
-// try asks the leader once. refused says that asking again does not help.
-func (n *Node) try(ctx context.Context, c Command) (refused bool, err error) {
-	err = n.applyHere(ctx, c)
+// tryCommand asks the leader once. refused says that asking again does not help.
+func (n *Node) tryCommand(ctx context.Context, c Command) (rejected bool, err error) {
+	err = n.applyAsLeader(ctx, c)
 	nl := (*notLeaderError)(nil)
 	if !errors.As(err, &nl) {
 		return err != nil && !errors.Is(err, raft.ErrEnqueueTimeout), err

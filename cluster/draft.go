@@ -9,46 +9,46 @@ import (
 
 // draft is a view that is being made out of another. It copies what it changes, and that once.
 type draft struct {
-	view            View
-	members, topics bool              // the maps are the draft's own
-	stopped         bool              // so is this one
-	own             map[TopicKey]bool // and so are these topics
-	changed         bool
-	index           uint64 // of the entry that is carried out
+	view                        View
+	membersCloned, topicsCloned bool              // the maps are the draft's own
+	stoppedCloned               bool              // so is this one
+	editable                    map[TopicKey]bool // and so are these topics
+	changed                     bool
+	index                       uint64 // of the entry that is carried out
 }
 
 func newDraft(v *View, index uint64) *draft {
-	return &draft{view: *v, own: make(map[TopicKey]bool), index: index}
+	return &draft{view: *v, editable: make(map[TopicKey]bool), index: index}
 }
 
-// done returns the view that was made, or the one that it was made of when nothing was changed.
-func (d *draft) done(was *View) *View {
+// finish returns the view that was made, or the one that it was made of when nothing was changed.
+func (d *draft) finish(base *View) *View {
 	if !d.changed {
-		return was
+		return base
 	}
 	d.view.Index = d.index
 	return &d.view
 }
 
 func (d *draft) setMember(m Member) {
-	if !d.members {
-		d.view.Members, d.members = cloned(d.view.Members), true
+	if !d.membersCloned {
+		d.view.Members, d.membersCloned = cloned(d.view.Members), true
 	}
 	d.view.Members[m.ID] = m
 	d.changed = true
 }
 
 func (d *draft) removeMember(id string) {
-	if !d.members {
-		d.view.Members, d.members = cloned(d.view.Members), true
+	if !d.membersCloned {
+		d.view.Members, d.membersCloned = cloned(d.view.Members), true
 	}
 	delete(d.view.Members, id)
 	d.changed = true
 }
 
 func (d *draft) stop(link, by string) {
-	if !d.stopped {
-		d.view.Stopped, d.stopped = cloned(d.view.Stopped), true
+	if !d.stoppedCloned {
+		d.view.Stopped, d.stoppedCloned = cloned(d.view.Stopped), true
 	}
 	if by == "" {
 		delete(d.view.Stopped, link)
@@ -58,16 +58,16 @@ func (d *draft) stop(link, by string) {
 	d.changed = true
 }
 
-// topic returns a topic to change; it is made if it is not there.
-func (d *draft) topic(k TopicKey) *Topic {
-	d.ownTopics()
-	if !d.own[k] {
+// editTopic returns a topic to change; it is made if it is not there.
+func (d *draft) editTopic(k TopicKey) *Topic {
+	d.cloneTopics()
+	if !d.editable[k] {
 		t := &Topic{}
 		if was := d.view.Topics[k]; was != nil {
 			*t = *was
 			t.Lanes = slices.Clone(was.Lanes)
 		}
-		d.view.Topics[k], d.own[k] = t, true
+		d.view.Topics[k], d.editable[k] = t, true
 	}
 	d.changed = true
 	return d.view.Topics[k]
@@ -77,26 +77,26 @@ func (d *draft) removeTopic(k TopicKey) {
 	if d.view.Topics[k] == nil {
 		return
 	}
-	d.ownTopics()
+	d.cloneTopics()
 	delete(d.view.Topics, k)
-	delete(d.own, k)
+	delete(d.editable, k)
 	d.changed = true
 }
 
-func (d *draft) ownTopics() {
-	if !d.topics {
-		d.view.Topics, d.topics = cloned(d.view.Topics), true
+func (d *draft) cloneTopics() {
+	if !d.topicsCloned {
+		d.view.Topics, d.topicsCloned = cloned(d.view.Topics), true
 	}
 }
 
-// lane returns a lane to change, nil when there is none or it is not in that epoch any more.
-func (d *draft) lane(ref LaneEpoch) *Lane {
+// editLane returns a lane to change, nil when there is none or it is not in that epoch any more.
+func (d *draft) editLane(ref LaneEpoch) *Lane {
 	k := TopicKey{ref.Link, ref.Topic}
 	t := d.view.Topics[k]
 	if t == nil || ref.Partition < 0 || int(ref.Partition) >= len(t.Lanes) || t.Lanes[ref.Partition].Epoch != ref.Epoch {
 		return nil
 	}
-	return &d.topic(k).Lanes[ref.Partition]
+	return &d.editTopic(k).Lanes[ref.Partition]
 }
 
 func cloned[K comparable, V any](m map[K]V) map[K]V {

@@ -20,7 +20,7 @@ type fsm struct {
 	fatal chan error // holds why the node has to end
 
 	mu      sync.Mutex    // guards the fields below
-	lost    error         // why this member cannot follow the others; it carries out nothing any more
+	halted  error         // why this member cannot follow the others; it carries out nothing any more
 	view    *View         // never nil
 	recent  recentViews   // the newest ones, this one included
 	changed chan struct{} // closed at the next change
@@ -42,13 +42,13 @@ func (f *fsm) Apply(l *raft.Log) any {
 	c, err := decodeCommand(l.Data)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err != nil && f.lost == nil {
+	if err != nil && f.halted == nil {
 		// Other members may know the command, so that from here on this one would be of another mind than they are.
-		f.lost = &fatalError{fmt.Errorf("entry %d of the Raft log: %w", l.Index, err)}
-		f.fail(f.lost)
+		f.halted = &fatalError{fmt.Errorf("entry %d of the Raft log: %w", l.Index, err)}
+		f.fail(f.halted)
 	}
-	if f.lost != nil {
-		return f.lost
+	if f.halted != nil {
+		return f.halted
 	}
 	next, err := f.view.next(c, l.Index)
 	if err != nil {
@@ -85,7 +85,7 @@ func (e *fatalError) Unwrap() error { return e.error }
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return &snapshot{f.view}, f.lost
+	return &snapshot{f.view}, f.halted
 }
 
 // Restore implements raft.FSM. After an error the view is what it was.
@@ -207,11 +207,11 @@ func readSnapshot(r io.Reader) (*View, error) {
 		}
 		v.Topics[TopicKey{t.Link, t.Name}] = &t.Topic
 	}
-	return v, checkSum(in, sum.Sum(nil))
+	return v, verifyChecksum(in, sum.Sum(nil))
 }
 
-// checkSum reads the last line, and that nothing follows.
-func checkSum(in *bufio.Reader, want []byte) error {
+// verifyChecksum reads the last line, and that nothing follows.
+func verifyChecksum(in *bufio.Reader, want []byte) error {
 	b, err := in.ReadBytes('\n')
 	if err != nil {
 		return fmt.Errorf("read snapshot: it is cut off: %w", err)

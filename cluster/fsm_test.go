@@ -126,7 +126,7 @@ func TestCommand_EncodeRefusesLargeEntries(t *testing.T) {
 	for i := range 20_000 {
 		o.Topics = append(o.Topics, OfferedTopic{Topic: fmt.Sprint("topic-", i)})
 	}
-	if _, err := (Command{Offer: &o}).encode(); !errors.Is(err, errLarge) {
+	if _, err := (Command{Offer: &o}).encode(); !errors.Is(err, errTooLarge) {
 		t.Errorf("encode: %v", err)
 	}
 }

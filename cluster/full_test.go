@@ -168,7 +168,7 @@ func TestFull_AllDisks(t *testing.T) {
 	r.await("a node waits to keep its term", func() (bool, string) {
 		full := map[string]error{}
 		for id, n := range r.nodes {
-			full[id] = n.disk.log.stuck()
+			full[id] = n.disk.log.writeError()
 		}
 		return full["n1"] != nil || full["n2"] != nil || full["n3"] != nil, fmt.Sprint(full)
 	})

@@ -14,29 +14,31 @@ import (
 	"lockstep/internal/base/loglimit"
 )
 
-// logAgain is the least time between equal log lines: an unreachable node is tried many times a second.
-const logAgain = 15 * time.Second
+// logRepeatEvery is the least time between equal log lines: an unreachable node is tried many times a second.
+const logRepeatEvery = 15 * time.Second
 
 // hcLog writes what Raft says to our log, its messages of daily life one level lower: an operator reads of leaders and members from
 // the node itself.
 type hcLog struct {
-	to   *slog.Logger
-	once *loglimit.Limiter[string]
-	name string
-	args []any
+	to      *slog.Logger
+	limiter *loglimit.Limiter[string]
+	name    string
+	args    []any
 }
 
-func newHCLog(to *slog.Logger) hclog.Logger { return &hcLog{to: to, once: &loglimit.Limiter[string]{}} }
+func newHCLog(to *slog.Logger) hclog.Logger {
+	return &hcLog{to: to, limiter: &loglimit.Limiter[string]{}}
+}
 
-func (l *hcLog) say(level slog.Level, msg string, args []any) {
-	if level > slog.LevelDebug && !l.once.First(msg+about(args), time.Now(), logAgain) {
+func (l *hcLog) write(level slog.Level, msg string, args []any) {
+	if level > slog.LevelDebug && !l.limiter.First(msg+peerOf(args), time.Now(), logRepeatEvery) {
 		return
 	}
 	l.to.Log(context.Background(), level, "raft: "+msg, append(l.args[:len(l.args):len(l.args)], args...)...) //nolint:sloglint // the message is Raft's
 }
 
-// about returns the member that a message is about, if it names one.
-func about(args []any) string {
+// peerOf returns the member that a message is about, if it names one.
+func peerOf(args []any) string {
 	for i := 0; i+1 < len(args); i += 2 {
 		if key := args[i]; key == "peer" || key == "target" {
 			return fmt.Sprint(" ", args[i+1])
@@ -58,10 +60,10 @@ func (l *hcLog) Log(level hclog.Level, msg string, args ...any) {
 }
 
 func (l *hcLog) Trace(string, ...any)          {}
-func (l *hcLog) Debug(msg string, args ...any) { l.say(slog.LevelDebug, msg, args) }
-func (l *hcLog) Info(msg string, args ...any)  { l.say(slog.LevelDebug, msg, args) }
-func (l *hcLog) Warn(msg string, args ...any)  { l.say(slog.LevelInfo, msg, args) }
-func (l *hcLog) Error(msg string, args ...any) { l.say(slog.LevelWarn, msg, args) }
+func (l *hcLog) Debug(msg string, args ...any) { l.write(slog.LevelDebug, msg, args) }
+func (l *hcLog) Info(msg string, args ...any)  { l.write(slog.LevelDebug, msg, args) }
+func (l *hcLog) Warn(msg string, args ...any)  { l.write(slog.LevelInfo, msg, args) }
+func (l *hcLog) Error(msg string, args ...any) { l.write(slog.LevelWarn, msg, args) }
 
 func (l *hcLog) IsTrace() bool { return false }
 func (l *hcLog) IsDebug() bool { return l.to.Enabled(context.Background(), slog.LevelDebug) }
@@ -71,14 +73,14 @@ func (l *hcLog) IsError() bool { return true }
 
 func (l *hcLog) ImpliedArgs() []any { return l.args }
 func (l *hcLog) With(args ...any) hclog.Logger {
-	return &hcLog{to: l.to, once: l.once, name: l.name, args: append(l.args[:len(l.args):len(l.args)], args...)}
+	return &hcLog{to: l.to, limiter: l.limiter, name: l.name, args: append(l.args[:len(l.args):len(l.args)], args...)}
 }
 func (l *hcLog) Name() string { return l.name }
 func (l *hcLog) Named(name string) hclog.Logger {
-	return &hcLog{to: l.to, once: l.once, name: strings.TrimPrefix(l.name+"."+name, "."), args: l.args}
+	return &hcLog{to: l.to, limiter: l.limiter, name: strings.TrimPrefix(l.name+"."+name, "."), args: l.args}
 }
 func (l *hcLog) ResetNamed(name string) hclog.Logger {
-	return &hcLog{to: l.to, once: l.once, name: name, args: l.args}
+	return &hcLog{to: l.to, limiter: l.limiter, name: name, args: l.args}
 }
 func (l *hcLog) SetLevel(hclog.Level)  {}
 func (l *hcLog) GetLevel() hclog.Level { return hclog.Debug }

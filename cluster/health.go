@@ -39,9 +39,9 @@ func (r *recentViews) at(index uint64) *View {
 	return nil
 }
 
-// at waits until the view has come to an index, and returns the one of that index; nil when it went by long ago, or
+// waitForIndex waits until the view has come to an index, and returns the one of that index; nil when it went by long ago, or
 // never was.
-func (f *fsm) at(ctx context.Context, index uint64) (*View, error) {
+func (f *fsm) waitForIndex(ctx context.Context, index uint64) (*View, error) {
 	for {
 		v, changed := f.View()
 		if v.Index >= index {
@@ -57,23 +57,23 @@ func (f *fsm) at(ctx context.Context, index uint64) (*View, error) {
 	}
 }
 
-// asOf names a view by the index of the entry that made it.
-type asOf struct {
+// viewRef names a view by the index of the entry that made it.
+type viewRef struct {
 	Index uint64 `json:"index"`
 	Hash  string `json:"hash,omitempty"` // "" when it is not known any more
 }
 
 // hashOf answers the leader, who compares.
-func (n *Node) hashOf(ctx context.Context, of asOf) (asOf, error) {
-	v, err := n.fsm.at(ctx, of.Index)
+func (n *Node) hashOf(ctx context.Context, ref viewRef) (viewRef, error) {
+	v, err := n.fsm.waitForIndex(ctx, ref.Index)
 	if err != nil || v == nil {
-		return asOf{Index: of.Index}, err
+		return viewRef{Index: ref.Index}, err
 	}
-	return asOf{of.Index, v.Hash()}, nil
+	return viewRef{ref.Index, v.Hash()}, nil
 }
 
-// agreement is what a leader found out about the members' views.
-type agreement struct {
+// divergence is what a leader found out about the members' views.
+type divergence struct {
 	mu       sync.Mutex        // guards diverged
 	diverged map[string]uint64 // members whose view is another one, and as of which index
 }
@@ -81,17 +81,17 @@ type agreement struct {
 // Diverged names the members whose view is another one than the leader's, as the leader found last. It is never right: those
 // nodes have to be stopped and joined anew with an empty data folder. Only the leader knows.
 func (n *Node) Diverged() []string {
-	n.agreement.mu.Lock()
-	defer n.agreement.mu.Unlock()
-	return slices.Sorted(maps.Keys(n.agreement.diverged))
+	n.divergence.mu.Lock()
+	defer n.divergence.mu.Unlock()
+	return slices.Sorted(maps.Keys(n.divergence.diverged))
 }
 
 // compareViews compares the members' views with the leader's, again and again, until ctx ends.
 func (n *Node) compareViews(ctx context.Context) error {
-	defer n.agreement.forget()
+	defer n.divergence.reset()
 	for pause.For(ctx, n.o.Timing.Compare) {
 		v, _ := n.fsm.View()
-		mine := asOf{v.Index, v.Hash()}
+		mine := viewRef{v.Index, v.Hash()}
 		for _, id := range v.sortedMembers() {
 			if id != n.o.Member.ID {
 				n.compareWith(ctx, id, mine)
@@ -102,14 +102,14 @@ func (n *Node) compareViews(ctx context.Context) error {
 }
 
 // compareWith asks one member. One that does not answer, or is past that view, is asked again next time.
-func (n *Node) compareWith(ctx context.Context, id string, mine asOf) {
-	var theirs asOf
-	if err := n.rpc.call(ctx, id, pathHash, asOf{Index: mine.Index}, &theirs); err != nil || theirs.Hash == "" {
+func (n *Node) compareWith(ctx context.Context, id string, mine viewRef) {
+	var theirs viewRef
+	if err := n.rpc.call(ctx, id, pathHash, viewRef{Index: mine.Index}, &theirs); err != nil || theirs.Hash == "" {
 		n.log.Debug("a member's view could not be compared", "member", id, "index", mine.Index, "error", err)
 		return
 	}
 	same := theirs.Hash == mine.Hash
-	switch was := n.agreement.note(id, mine.Index, same); {
+	switch was := n.divergence.record(id, mine.Index, same); {
 	case !same:
 		n.log.Error("DIVERGED: a member's view of the cluster differs from the leader's; stop it, move its data directory away and start it again",
 			"member", id, "index", mine.Index, "leader_hash", mine.Hash, "member_hash", theirs.Hash)
@@ -118,8 +118,8 @@ func (n *Node) compareWith(ctx context.Context, id string, mine asOf) {
 	}
 }
 
-// note keeps what was found, and returns whether the member's view was another one before.
-func (a *agreement) note(id string, index uint64, same bool) (was bool) {
+// record keeps what was found, and returns whether the member's view was another one before.
+func (a *divergence) record(id string, index uint64, same bool) (was bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	_, was = a.diverged[id]
@@ -134,7 +134,7 @@ func (a *agreement) note(id string, index uint64, same bool) (was bool) {
 	return was
 }
 
-func (a *agreement) forget() {
+func (a *divergence) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	clear(a.diverged)

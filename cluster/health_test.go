@@ -30,7 +30,7 @@ func TestHealth_DivergedIsFound(t *testing.T) {
 	f.mu.Lock()
 	d := newDraft(f.view, f.view.Index)
 	d.stop("nobody wanted this", "a bug")
-	other := d.done(f.view)
+	other := d.finish(f.view)
 	f.recent.next = (f.recent.next + len(f.recent.ring) - 1) % len(f.recent.ring) // in the place of the right one
 	f.setLocked(other)
 	f.mu.Unlock()
@@ -85,7 +85,7 @@ func TestCollector_TellsOfTheCluster(t *testing.T) {
 	if got := gathered(t, n); got["lockstep_raft_leader_known"] != 0 || got["lockstep_raft_is_leader"] != 0 {
 		t.Errorf("before it takes part: %v", got)
 	}
-	n.wire.hangUp()
+	n.wire.stopDialing()
 	if err := n.wire.ln.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestCollector_TellsOfTheCluster(t *testing.T) {
 	for _, id := range r.ids() {
 		r.await("figures of "+id, func() (bool, string) {
 			got := gathered(t, r.nodes[id].Node)
-			want := map[string]float64{"lockstep_raft_leader_known": 1, "lockstep_raft_is_leader": truth(id == leader), "lockstep_raft_peers": 3,
+			want := map[string]float64{"lockstep_raft_leader_known": 1, "lockstep_raft_is_leader": boolGauge(id == leader), "lockstep_raft_peers": 3,
 				"lockstep_lanes_unassigned": 0, "lockstep_cluster_config_conflict": 1, "lockstep_cluster_diverged": 0}
 			for name, v := range want {
 				if got[name] != v {

@@ -34,7 +34,7 @@ func Open(dir string) (*Home, error) {
 	if err := lockFile(lock, unix.LOCK_EX); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock data directory %s: %w: stop it, or set node.data_dir to another directory", dir, ErrInUse), lock.Close())
 	}
-	id, err := identity(filepath.Join(dir, "cluster-id"))
+	id, err := loadIdentity(filepath.Join(dir, "cluster-id"))
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -50,10 +50,10 @@ func (h *Home) Close() error {
 	return h.lock.Close()
 }
 
-func identity(file string) (string, error) {
+func loadIdentity(file string) (string, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, os.ErrNotExist) {
-		return draw(file)
+		return createIdentity(file)
 	}
 	if err != nil {
 		return "", fmt.Errorf("read identity: %w", err)
@@ -65,8 +65,8 @@ func identity(file string) (string, error) {
 	return id.String(), nil
 }
 
-// draw writes a new identity so that a crash leaves either none or a whole one.
-func draw(file string) (string, error) {
+// createIdentity writes a new identity so that a crash leaves either none or a whole one.
+func createIdentity(file string) (string, error) {
 	id := uuid.NewString()
 	tmp := file + ".new"
 	if err := writeSynced(tmp, id+"\n"); err != nil {

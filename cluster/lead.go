@@ -17,22 +17,22 @@ import (
 )
 
 const (
-	// movesAtOnce bounds how many planned moves are under way: each costs a short standstill of one lane.
-	movesAtOnce = 32
-	// perCommand bounds the lanes in one command, so that it stays below maxEntry with the longest names of topics.
-	perCommand = 500
+	// maxPlannedMoves bounds how many planned moves are under way: each costs a short standstill of one lane.
+	maxPlannedMoves = 32
+	// lanesPerCommand bounds the lanes in one command, so that it stays below maxEntry with the longest names of topics.
+	lanesPerCommand = 500
 	// balanceEvery is how often lanes may move for balance: rates are averages, and moves change them.
 	balanceEvery = 30 * time.Second
-	// planAgain is how often lanes are planned although nothing but what they move has changed.
-	planAgain = 5 * time.Second
+	// replanEvery is how often lanes are planned although nothing but what they move has changed.
+	replanEvery = 5 * time.Second
 )
 
-// plan gives lanes to workers until ctx ends.
-func (n *Node) plan(ctx context.Context, before lastWord) error {
-	if err := n.name(ctx); err != nil {
+// runPlanner gives lanes to workers until ctx ends.
+func (n *Node) runPlanner(ctx context.Context, previous leaderContact) error {
+	if err := n.ensureClusterID(ctx); err != nil {
 		return err
 	}
-	p := &planner{n: n, since: time.Now(), before: before, waits: make(map[LaneEpoch]time.Time)}
+	p := &planner{n: n, leaderSince: time.Now(), previousLeader: previous, waitingSince: make(map[LaneEpoch]time.Time)}
 	tick := time.NewTicker(n.o.Timing.Look)
 	defer tick.Stop()
 	for {
@@ -52,149 +52,149 @@ func (n *Node) plan(ctx context.Context, before lastWord) error {
 	}
 }
 
-// name gives a new cluster its identity, or has it begin with a backup, which has one.
-func (n *Node) name(ctx context.Context) error {
+// ensureClusterID gives a new cluster its identity, or has it begin with a backup, which has one.
+func (n *Node) ensureClusterID(ctx context.Context) error {
 	if v, _ := n.fsm.View(); v.Cluster != "" {
 		return nil
 	}
 	if done, err := n.restore(ctx); done || err != nil {
 		return err
 	}
-	return n.applyHere(ctx, Command{Found: &Found{Cluster: uuid.NewString()}})
+	return n.applyAsLeader(ctx, Command{Found: &Found{Cluster: uuid.NewString()}})
 }
 
-// lastWord is which other member led last, and when this one last heard of it.
-type lastWord struct {
+// leaderContact is which other member led last, and when this one last heard of it.
+type leaderContact struct {
 	id string
 	at time.Time
 }
 
 // planner remembers what a leader waits for.
 type planner struct {
-	n         *Node
-	since     time.Time // this node leads
-	before    lastWord  // of the leader before
-	balanced  time.Time // lanes were last moved for balance
-	planned   uint64    // the index of the view that was planned last
-	plannedAt time.Time
-	there     []assign.Member         // as they were then
-	waits     map[LaneEpoch]time.Time // planned moves whose next owner is not ready yet, and since when
+	n              *Node
+	leaderSince    time.Time     // this node leads
+	previousLeader leaderContact // of the leader before
+	balancedAt     time.Time     // lanes were last moved for balance
+	plannedIndex   uint64        // the index of the view that was planned last
+	plannedAt      time.Time
+	plannedMembers []assign.Member         // as they were then
+	waitingSince   map[LaneEpoch]time.Time // planned moves whose next owner is not ready yet, and since when
 }
 
 // round does one thing after the other: lanes that were let go are passed on, owners of lanes whose next one is ready are
 // told to let go, and the plan says what moves next.
 func (p *planner) round(ctx context.Context, now time.Time) error {
-	heard := p.n.reports.heard()
-	if err := p.settle(ctx, heard, now); err != nil {
+	reports := p.n.reports.latest()
+	if err := p.activateConfig(ctx, reports, now); err != nil {
 		return err
 	}
-	if err := p.passOn(ctx, heard); err != nil {
+	if err := p.completeMoves(ctx, reports); err != nil {
 		return err
 	}
-	if err := p.release(ctx, heard, now); err != nil {
+	if err := p.requestReleases(ctx, reports, now); err != nil {
 		return err
 	}
-	return p.assign(ctx, heard, now)
+	return p.assign(ctx, reports, now)
 }
 
-// settle puts other settings in force, when the members' files say so.
-func (p *planner) settle(ctx context.Context, heard map[string]heard, now time.Time) error {
+// activateConfig puts other settings in force, when the members' files say so.
+func (p *planner) activateConfig(ctx context.Context, reports map[string]receivedReport, now time.Time) error {
 	v, _ := p.n.fsm.View()
 	var alive []string
-	for _, m := range p.members(v, heard, now) {
+	for _, m := range p.members(v, reports, now) {
 		if m.Alive {
 			alive = append(alive, m.ID)
 		}
 	}
-	next := v.agreed(alive, p.n.ID())
+	next := v.nextConfig(alive, p.n.ID())
 	if next == nil {
 		return nil
 	}
 	p.n.log.Info("the cluster applies a changed configuration", "members", alive)
-	return p.n.applyHere(ctx, Command{Config: next})
+	return p.n.applyAsLeader(ctx, Command{Config: next})
 }
 
-// passOn carries out what owners said: that they let lanes go.
-func (p *planner) passOn(ctx context.Context, heard map[string]heard) error {
+// completeMoves carries out what owners said: that they let lanes go.
+func (p *planner) completeMoves(ctx context.Context, reports map[string]receivedReport) error {
 	v, _ := p.n.fsm.View()
 	for _, id := range v.sortedMembers() {
-		var gone []LaneEpoch
-		for _, ref := range heard[id].Released {
+		var released []LaneEpoch
+		for _, ref := range reports[id].Released {
 			if l, ok := v.Lane(ref.Lane); ok && l.Owner == id && l.Epoch == ref.Epoch && l.Release {
-				gone = append(gone, ref)
+				released = append(released, ref)
 			}
 		}
-		if err := inParts(ctx, p.n, gone, func(part []LaneEpoch) Command { return Command{By: id, Released: part} }); err != nil {
+		if err := applyInChunks(ctx, p.n, released, func(part []LaneEpoch) Command { return Command{By: id, Released: part} }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// inParts has the members agree on what is to be said of many lanes, in commands that are small enough.
-func inParts[T any](ctx context.Context, n *Node, lanes []T, command func(part []T) Command) error {
-	for part := range slices.Chunk(lanes, perCommand) {
-		if err := n.applyHere(ctx, command(part)); err != nil {
+// applyInChunks has the members agree on what is to be said of many lanes, in commands that are small enough.
+func applyInChunks[T any](ctx context.Context, n *Node, lanes []T, command func(part []T) Command) error {
+	for part := range slices.Chunk(lanes, lanesPerCommand) {
+		if err := n.applyAsLeader(ctx, command(part)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// release tells owners to let lanes go whose next owner is ready. A move that is not ready in time is called off.
-func (p *planner) release(ctx context.Context, heard map[string]heard, now time.Time) error {
+// requestReleases tells owners to let lanes go whose next owner is ready. A move that is not ready in time is called off.
+func (p *planner) requestReleases(ctx context.Context, reports map[string]receivedReport, now time.Time) error {
 	v, _ := p.n.fsm.View()
 	ready := make(map[LaneEpoch]string)
-	for id, h := range heard {
+	for id, h := range reports {
 		for _, ref := range h.Ready {
 			ready[ref] = id
 		}
 	}
-	var go1 []LaneEpoch
-	var off []Move
+	var toRelease []LaneEpoch
+	var toCancel []Move
 	waits := make(map[LaneEpoch]time.Time)
 	v.Each(func(id model.Lane, _ *Topic, l Lane) {
 		if l.Next == "" || l.Release {
 			return
 		}
 		ref := LaneEpoch{id, l.Epoch}
-		since, ok := p.waits[ref]
+		since, ok := p.waitingSince[ref]
 		if !ok {
 			since = now
 		}
 		switch {
 		case ready[ref] == l.Next:
-			go1 = append(go1, ref)
+			toRelease = append(toRelease, ref)
 		case now.Sub(since) > p.n.o.Timing.Ready:
-			off = append(off, Move{LaneEpoch: ref, Why: l.Why})
+			toCancel = append(toCancel, Move{LaneEpoch: ref, Why: l.Why})
 		default:
 			waits[ref] = since
 		}
 	})
-	p.waits = waits
-	if err := inParts(ctx, p.n, go1, func(part []LaneEpoch) Command { return Command{Release: part} }); err != nil {
+	p.waitingSince = waits
+	if err := applyInChunks(ctx, p.n, toRelease, func(part []LaneEpoch) Command { return Command{Release: part} }); err != nil {
 		return err
 	}
-	return inParts(ctx, p.n, off, planned)
+	return applyInChunks(ctx, p.n, toCancel, planCommand)
 }
 
-func planned(part []Move) Command { return Command{Plan: part} }
+func planCommand(part []Move) Command { return Command{Plan: part} }
 
 // assign plans moves and carries them out.
-func (p *planner) assign(ctx context.Context, heard map[string]heard, now time.Time) error {
+func (p *planner) assign(ctx context.Context, reports map[string]receivedReport, now time.Time) error {
 	v, _ := p.n.fsm.View()
-	members := p.members(v, heard, now)
-	if slices.Equal(members, p.there) && v.Index == p.planned && now.Sub(p.plannedAt) < planAgain {
+	members := p.members(v, reports, now)
+	if slices.Equal(members, p.plannedMembers) && v.Index == p.plannedIndex && now.Sub(p.plannedAt) < replanEvery {
 		return nil // with very many lanes a plan takes its time
 	}
-	if !slices.Equal(ableOf(members), ableOf(p.there)) {
-		p.balanced = time.Time{} // who comes gets lanes at once
+	if !slices.Equal(eligibleIDs(members), eligibleIDs(p.plannedMembers)) {
+		p.balancedAt = time.Time{} // who comes gets lanes at once
 	}
-	p.planned = v.Index
+	p.plannedIndex = v.Index
 	p.plannedAt = now
-	p.there = members
+	p.plannedMembers = members
 	rates := make(map[model.Lane]float64)
-	for _, h := range heard {
+	for _, h := range reports {
 		for _, r := range h.Rates {
 			rates[r.Lane] = r.BytesPerSecond
 		}
@@ -207,30 +207,30 @@ func (p *planner) assign(ctx context.Context, heard map[string]heard, now time.T
 			epochs[id] = l.Epoch
 		}
 	})
-	moves := assign.Plan(members, lanes, movesAtOnce)
-	return p.carryOut(ctx, moves, epochs, now)
+	moves := assign.Plan(members, lanes, maxPlannedMoves)
+	return p.applyMoves(ctx, moves, epochs, now)
 }
 
 // members says which members are there. A leader that was elected just now has not heard of anybody yet, and takes nobody
 // for lost before it could have; but the leader before it was silent already when it was elected.
-func (p *planner) members(v *View, heard map[string]heard, now time.Time) (ms []assign.Member) {
+func (p *planner) members(v *View, reports map[string]receivedReport, now time.Time) (ms []assign.Member) {
 	lease := p.n.o.Timing.Lease
 	for _, id := range v.sortedMembers() {
-		since := p.since
-		if id == p.before.id {
-			since = p.before.at
+		lastSeen := p.leaderSince
+		if id == p.previousLeader.id {
+			lastSeen = p.previousLeader.at
 		}
-		if h, told := heard[id]; told {
-			since = h.at
+		if h, reported := reports[id]; reported {
+			lastSeen = h.at
 		}
 		m := v.Members[id]
-		ms = append(ms, assign.Member{ID: id, Alive: now.Sub(since) <= lease, Draining: m.Draining || m.Leaving || !v.Agrees(m)})
+		ms = append(ms, assign.Member{ID: id, Alive: now.Sub(lastSeen) <= lease, Draining: m.Draining || m.Leaving || !v.Agrees(m)})
 	}
 	return ms
 }
 
-// ableOf returns the members that may get lanes.
-func ableOf(ms []assign.Member) (ids []string) {
+// eligibleIDs returns the members that may get lanes.
+func eligibleIDs(ms []assign.Member) (ids []string) {
 	for _, m := range ms {
 		if m.Alive && !m.Draining {
 			ids = append(ids, m.ID)
@@ -239,46 +239,46 @@ func ableOf(ms []assign.Member) (ids []string) {
 	return ids
 }
 
-func (p *planner) carryOut(ctx context.Context, moves []assign.Move, epochs map[model.Lane]uint64, now time.Time) error {
-	atOnce, later, balances := sorted(moves, epochs, now.Sub(p.balanced) >= balanceEvery)
-	if err := inParts(ctx, p.n, atOnce, func(part []Move) Command { return Command{Assign: part} }); err != nil {
+func (p *planner) applyMoves(ctx context.Context, moves []assign.Move, epochs map[model.Lane]uint64, now time.Time) error {
+	immediate, deferred, balances := splitMoves(moves, epochs, now.Sub(p.balancedAt) >= balanceEvery)
+	if err := applyInChunks(ctx, p.n, immediate, func(part []Move) Command { return Command{Assign: part} }); err != nil {
 		return err
 	}
 	if balances {
-		p.balanced = now
+		p.balancedAt = now
 	}
-	return inParts(ctx, p.n, later, planned)
+	return applyInChunks(ctx, p.n, deferred, planCommand)
 }
 
-// sorted tells moves of lanes that nobody has from those that are to wait for their owner, and leaves those for balance out where
+// splitMoves tells moves of lanes that nobody has from those that are to wait for their owner, and leaves those for balance out where
 // it is too early for them. balances says that there are some.
-func sorted(moves []assign.Move, epochs map[model.Lane]uint64, mayBalance bool) (atOnce, later []Move, balances bool) {
+func splitMoves(moves []assign.Move, epochs map[model.Lane]uint64, mayBalance bool) (immediate, deferred []Move, balances bool) {
 	for _, m := range moves {
 		move := Move{LaneEpoch: LaneEpoch{m.Lane, epochs[m.Lane]}, To: m.To, Why: Why(m.Reason)}
 		switch forBalance := m.Reason == assign.Balance; {
 		case !m.Planned:
-			atOnce = append(atOnce, move)
+			immediate = append(immediate, move)
 		case forBalance && !mayBalance:
 		default:
-			later = append(later, move)
+			deferred = append(deferred, move)
 			balances = balances || forBalance
 		}
 	}
-	return atOnce, later, balances
+	return immediate, deferred, balances
 }
 
 // watchLeader notes who leads, and which cluster this node belongs to.
 func (n *Node) watchLeader(ctx context.Context) error {
-	kept := n.disk.cluster()
+	storedID := n.disk.cluster()
 	for ctx.Err() == nil {
 		v, changed := n.fsm.View()
 		if v.Cluster != "" {
-			n.tooLate(v.Cluster)
+			n.skipRestore(v.Cluster)
 		}
-		if v.Cluster != "" && v.Cluster != kept {
-			switch err := n.disk.keepCluster(v.Cluster); {
+		if v.Cluster != "" && v.Cluster != storedID {
+			switch err := n.disk.storeCluster(v.Cluster); {
 			case err == nil:
-				kept = v.Cluster
+				storedID = v.Cluster
 			case !isFull(err):
 				return err
 			}
@@ -287,37 +287,37 @@ func (n *Node) watchLeader(ctx context.Context) error {
 		if n.raft.State() == raft.Candidate {
 			id = "" // one that was asked to take over names who asked until an election ends, which without a majority none does
 		}
-		if id == "" && n.disk.log.stuck() != nil {
-			id = raft.ServerID(n.othersLeader(ctx))
+		if id == "" && n.disk.log.writeError() != nil {
+			id = raft.ServerID(n.leaderFromPeers(ctx))
 		}
-		now := &Leader{ID: string(id), Term: n.raft.CurrentTerm()}
-		n.noteLeader(now.ID)
-		if was := n.leader.Swap(now); was == nil || was.ID != now.ID {
-			n.log.Info("leader of the cluster", "leader", now.ID, "raft_term", now.Term)
+		leader := &Leader{ID: string(id), Term: n.raft.CurrentTerm()}
+		n.recordLeaderContact(leader.ID)
+		if was := n.leader.Swap(leader); was == nil || was.ID != leader.ID {
+			n.log.Info("leader of the cluster", "leader", leader.ID, "raft_term", leader.Term)
 		}
 		pause.OrWake(ctx, n.o.Timing.Look, changed)
 	}
 	return ctx.Err()
 }
 
-// noteLeader keeps in mind when the leader, another one, was last heard of.
-func (n *Node) noteLeader(id string) {
+// recordLeaderContact keeps in mind when the leader, another one, was last heard of.
+func (n *Node) recordLeaderContact(id string) {
 	if id == "" || id == n.ID() {
 		return
 	}
 	at := n.raft.LastContact()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.heardOf = lastWord{id, at}
+	n.lastLeader = leaderContact{id, at}
 }
 
-// succeed returns the leader whom this node follows in office, and forgets it: when this node follows itself later, that one has
+// takePreviousLeader returns the leader whom this node follows in office, and forgets it: when this node follows itself later, that one has
 // not been silent for all the time between.
-func (n *Node) succeed() (before lastWord) {
+func (n *Node) takePreviousLeader() (previous leaderContact) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	before, n.heardOf = n.heardOf, lastWord{}
-	return before
+	previous, n.lastLeader = n.lastLeader, leaderContact{}
+	return previous
 }
 
 // Leader returns who leads, as far as this node knows; "" is nobody.
@@ -339,8 +339,8 @@ func (n *Node) watchFatal(ctx context.Context) error {
 	}
 }
 
-// join makes this node a member, and keeps what the others know of it right.
-func (n *Node) join(ctx context.Context) error {
+// keepRegistered makes this node a member, and keeps what the others know of it right.
+func (n *Node) keepRegistered(ctx context.Context) error {
 	for ctx.Err() == nil {
 		v, changed := n.fsm.View()
 		was, ok := v.Members[n.ID()]
@@ -351,7 +351,7 @@ func (n *Node) join(ctx context.Context) error {
 		}
 		select {
 		case <-changed:
-		case <-n.saying:
+		case <-n.memberChanged:
 		case <-time.After(n.o.Timing.Election):
 		case <-ctx.Done():
 		}

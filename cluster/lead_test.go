@@ -22,7 +22,7 @@ func TestSorted_BalanceBehindADrain(t *testing.T) {
 		atOnce, later int
 		balances      bool
 	}{{moves, true, 1, 2, true}, {moves, false, 1, 1, false}, {moves[:2], true, 1, 1, false}, {nil, true, 0, 0, false}} {
-		atOnce, later, balances := sorted(c.moves, map[model.Lane]uint64{lane(1): 7}, c.mayBalance)
+		atOnce, later, balances := splitMoves(c.moves, map[model.Lane]uint64{lane(1): 7}, c.mayBalance)
 		if len(atOnce) != c.atOnce || len(later) != c.later || balances != c.balances {
 			t.Errorf("%d moves, balance allowed: %v: %d at once, %d later, balances: %v", len(c.moves), c.mayBalance, len(atOnce), len(later), balances)
 		}

@@ -19,8 +19,8 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// spaceEvery is how often a write to a full disk is tried again.
-const spaceEvery = 500 * time.Millisecond
+// diskFullRetry is how often a write to a full disk is tried again.
+const diskFullRetry = 500 * time.Millisecond
 
 // store keeps entries, and what a member must not forget about votes.
 type store interface {
@@ -60,11 +60,11 @@ type entrySize struct {
 
 func newRaftLog(path string, s store, log *slog.Logger) (*raftLog, error) {
 	l := &raftLog{path: path, store: s, log: log, closing: make(chan struct{})}
-	return l, l.measure()
+	return l, l.scan()
 }
 
-// measure reads the log once: it finds damage before anybody relies on it, and how large the log is.
-func (l *raftLog) measure() error {
+// scan reads the log once: it finds damage before anybody relies on it, and how large the log is.
+func (l *raftLog) scan() error {
 	first, err := l.FirstIndex()
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (l *raftLog) measure() error {
 		var e raft.Log
 		switch err := l.GetLog(i, &e); {
 		case errors.Is(err, raft.ErrLogNotFound):
-			return l.broken(fmt.Errorf("%w: entry %d is missing", errDamaged, i))
+			return l.failDamaged(fmt.Errorf("%w: entry %d is missing", errDamaged, i))
 		case err != nil:
 			return err
 		}
@@ -86,34 +86,34 @@ func (l *raftLog) measure() error {
 	return nil
 }
 
-// follows returns an error when entries are missing between a snapshot that ends with entry last, 0 for none, and the log.
-func (l *raftLog) follows(last uint64) error {
+// checkFollows returns an error when entries are missing between a snapshot that ends with entry last, 0 for none, and the log.
+func (l *raftLog) checkFollows(last uint64) error {
 	first, err := l.FirstIndex()
 	if err != nil || first <= last+1 {
 		return err
 	}
-	return l.broken(fmt.Errorf("%w: it starts with entry %d, and the snapshots end with entry %d", errDamaged, first, last))
+	return l.failDamaged(fmt.Errorf("%w: it starts with entry %d, and the snapshots end with entry %d", errDamaged, first, last))
 }
 
 func sizeOf(e *raft.Log) entrySize {
-	return entrySize{e.Index, int64(len(e.Data) + len(e.Extensions) + entryFrame)}
+	return entrySize{e.Index, int64(len(e.Data) + len(e.Extensions) + entryOverhead)}
 }
 
-// entryFrame is about what an entry takes beside its data.
-const entryFrame = 64
+// entryOverhead is about what an entry takes beside its data.
+const entryOverhead = 64
 
-// run tells that from here on Raft's own goroutines call.
-func (l *raftLog) run() {
+// markRunning tells that from here on Raft's own goroutines call.
+func (l *raftLog) markRunning() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.running = true
 }
 
-// stop lets go who waits for space.
-func (l *raftLog) stop() { l.once.Do(func() { close(l.closing) }) }
+// stopWaiting lets go who waits for space.
+func (l *raftLog) stopWaiting() { l.once.Do(func() { close(l.closing) }) }
 
-// stuck returns why the log cannot be written now, nil when it can.
-func (l *raftLog) stuck() error {
+// writeError returns why the log cannot be written now, nil when it can.
+func (l *raftLog) writeError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.damaged {
@@ -124,14 +124,14 @@ func (l *raftLog) stuck() error {
 
 // Close implements io.Closer. A damaged file is left as it is: closing it may wait for ever.
 func (l *raftLog) Close() error {
-	if errors.Is(l.stuck(), errDamaged) {
+	if errors.Is(l.writeError(), errDamaged) {
 		return nil
 	}
-	return guarded(l.store.Close)
+	return catchPanic(l.store.Close)
 }
 
-// guarded calls fn, whose panics are errors: those about damage, and those of reading where the file ends too early.
-func guarded(fn func() error) (err error) {
+// catchPanic calls fn, whose panics are errors: those about damage, and those of reading where the file ends too early.
+func catchPanic(fn func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
@@ -152,11 +152,11 @@ func isFull(err error) bool {
 
 // read calls fn. Damage ends the node.
 func (l *raftLog) read(fn func() error) error {
-	err := guarded(fn)
+	err := catchPanic(fn)
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || err.Error() == keyNotFound {
 		return err
 	}
-	return l.broken(err)
+	return l.failDamaged(err)
 }
 
 // keyNotFound is the error of the store and of Raft for a key that was never set; both compare texts.
@@ -164,23 +164,23 @@ const keyNotFound = "not found"
 
 // write calls fn. When there is no space it returns the error, and the next one may succeed.
 func (l *raftLog) write(fn func() error) error {
-	err := guarded(fn)
+	err := catchPanic(fn)
 	if err == nil || isFull(err) {
 		l.noteFull(err)
 		return err
 	}
-	return l.broken(err)
+	return l.failDamaged(err)
 }
 
-// keep calls fn until there is space for it. Raft would panic at an error.
-func (l *raftLog) keep(fn func() error) error {
+// writeOrWait calls fn until there is space for it. Raft would panic at an error.
+func (l *raftLog) writeOrWait(fn func() error) error {
 	for {
 		err := l.write(fn)
 		if err == nil || !l.isRunning() {
 			return err
 		}
 		select {
-		case <-time.After(spaceEvery):
+		case <-time.After(diskFullRetry):
 		case <-l.closing:
 			runtime.Goexit()
 		}
@@ -207,9 +207,9 @@ func (l *raftLog) noteFull(err error) {
 	}
 }
 
-// broken tells that the log is of no use any more. A goroutine of Raft ends here: it would panic otherwise, or go on with an entry less
+// failDamaged tells that the log is of no use any more. A goroutine of Raft ends here: it would panic otherwise, or go on with an entry less
 // than the others have.
-func (l *raftLog) broken(err error) error {
+func (l *raftLog) failDamaged(err error) error {
 	err = diskError(l.path, err)
 	l.mu.Lock()
 	l.damaged = true
@@ -240,7 +240,7 @@ func (l *raftLog) GetLog(index uint64, e *raft.Log) error {
 		if err := l.store.GetLog(index, e); err != nil {
 			return err
 		}
-		return unseal(index, e)
+		return stripChecksum(index, e)
 	})
 }
 
@@ -249,11 +249,11 @@ func (l *raftLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e
 
 // StoreLogs implements raft.LogStore.
 func (l *raftLog) StoreLogs(es []*raft.Log) error {
-	sealed := xslices.Map(es, seal)
-	if err := l.closeGap(es[0].Index); err != nil {
+	checksummed := xslices.Map(es, withChecksum)
+	if err := l.dropStaleEntries(es[0].Index); err != nil {
 		return err
 	}
-	if err := l.write(func() error { return l.store.StoreLogs(sealed) }); err != nil {
+	if err := l.write(func() error { return l.store.StoreLogs(checksummed) }); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -267,8 +267,8 @@ func (l *raftLog) StoreLogs(es []*raft.Log) error {
 // IsMonotonic implements raft.MonotonicLogStore: there are no gaps, so that one that is found is damage.
 func (l *raftLog) IsMonotonic() bool { return true }
 
-// closeGap removes what is older than a snapshot that came since, when Raft died before it could.
-func (l *raftLog) closeGap(next uint64) error {
+// dropStaleEntries removes what is older than a snapshot that came since, when Raft died before it could.
+func (l *raftLog) dropStaleEntries(next uint64) error {
 	l.mu.Lock()
 	n := len(l.sizes)
 	if n == 0 || l.sizes[n-1].index+1 >= next {
@@ -293,12 +293,12 @@ func (l *raftLog) DeleteRange(from, to uint64) error {
 
 // Set implements raft.StableStore.
 func (l *raftLog) Set(key, val []byte) error {
-	return l.keep(func() error { return l.store.Set(key, val) })
+	return l.writeOrWait(func() error { return l.store.Set(key, val) })
 }
 
 // SetUint64 implements raft.StableStore.
 func (l *raftLog) SetUint64(key []byte, val uint64) error {
-	return l.keep(func() error { return l.store.SetUint64(key, val) })
+	return l.writeOrWait(func() error { return l.store.SetUint64(key, val) })
 }
 
 // Get implements raft.StableStore.
@@ -313,15 +313,15 @@ func (l *raftLog) GetUint64(key []byte) (v uint64, err error) {
 	return v, err
 }
 
-// seal adds a checksum to an entry. The entry itself is Raft's, which goes on using it.
-func seal(e *raft.Log) *raft.Log {
+// withChecksum adds a checksum to an entry. The entry itself is Raft's, which goes on using it.
+func withChecksum(e *raft.Log) *raft.Log {
 	s := *e
 	s.Data = binary.BigEndian.AppendUint32(append(make([]byte, 0, len(e.Data)+4), e.Data...), checksum(e))
 	return &s
 }
 
-// unseal checks and removes it.
-func unseal(index uint64, e *raft.Log) error {
+// stripChecksum checks and removes it.
+func stripChecksum(index uint64, e *raft.Log) error {
 	n := len(e.Data) - 4
 	if n < 0 {
 		return fmt.Errorf("%w: entry %d has no checksum", errDamaged, index)

@@ -28,14 +28,14 @@ type MemberStatus struct {
 // Status returns the members in order of their ids. Only what the leader returns tells who is alive.
 func (n *Node) Status(now time.Time) []MemberStatus {
 	v, _ := n.fsm.View()
-	leads := n.leads() == nil
-	heard, lanes := n.reports.heard(), v.laneCounts()
+	leads := n.checkLeader() == nil
+	reports, lanes := n.reports.latest(), v.laneCounts()
 	voters := n.voters()
 	var out []MemberStatus
 	for _, id := range v.sortedMembers() {
 		m := v.Members[id]
 		s := MemberStatus{Member: m, Leader: id == n.Leader().ID, Voter: slices.Contains(voters, id), Heard: -1, Lanes: lanes[id], Conflict: v.Conflict(m)}
-		if h, ok := heard[id]; ok && leads {
+		if h, ok := reports[id]; ok && leads {
 			s.Heard = now.Sub(h.at)
 			s.Alive = s.Heard <= n.o.Timing.Lease
 			for _, r := range h.Rates {
@@ -70,7 +70,7 @@ func (n *Node) Unassigned(now time.Time) (lanes int) {
 	v, _ := n.fsm.View()
 	alive := make(map[string]bool)
 	for _, s := range n.Status(now) {
-		alive[s.ID] = s.Alive || n.leads() != nil
+		alive[s.ID] = s.Alive || n.checkLeader() != nil
 	}
 	for _, t := range v.Topics {
 		for _, l := range t.Lanes {
@@ -83,7 +83,7 @@ func (n *Node) Unassigned(now time.Time) (lanes int) {
 }
 
 func (n *Node) voters() (ids []string) {
-	if !n.entered.Load() {
+	if !n.raftStarted.Load() {
 		return nil
 	}
 	conf := n.raft.GetConfiguration()
@@ -104,7 +104,7 @@ func (n *Node) Say(change func(*Member)) {
 	change(&n.o.Member)
 	n.mu.Unlock()
 	select {
-	case n.saying <- struct{}{}:
+	case n.memberChanged <- struct{}{}:
 	default:
 	}
 }
@@ -127,21 +127,21 @@ func (e *RefusedError) Error() string { return e.Why }
 
 // Remove takes a member out of the cluster for good, whoever leads. It is refused for one that is alive.
 func (n *Node) Remove(ctx context.Context, id string) error {
-	err := n.removeHere(id)
+	err := n.removeAsLeader(id)
 	nl := (*notLeaderError)(nil)
 	if errors.As(err, &nl) && nl.leader != "" {
-		return n.rpc.call(ctx, nl.leader, pathRemove, removing{id}, nil)
+		return n.rpc.call(ctx, nl.leader, pathRemove, removeRequest{id}, nil)
 	}
 	return err
 }
 
-// removing is the member that is to be taken out.
-type removing struct {
+// removeRequest is the member that is to be taken out.
+type removeRequest struct {
 	ID string `json:"id"`
 }
 
-func (n *Node) removeHere(id string) error {
-	if err := n.leads(); err != nil {
+func (n *Node) removeAsLeader(id string) error {
+	if err := n.checkLeader(); err != nil {
 		return err
 	}
 	all := n.Status(time.Now())
@@ -152,11 +152,11 @@ func (n *Node) removeHere(id string) error {
 	case all[i].Alive:
 		return &RefusedError{fmt.Sprintf("node %s is alive: stop its process first, and remove it from cluster.peers of the other nodes", id)}
 	}
-	if err := n.await(n.raft.RemoveServer(raft.ServerID(id), 0, callPatience)); err != nil {
+	if err := n.await(n.raft.RemoveServer(raft.ServerID(id), 0, callTimeout)); err != nil {
 		return fmt.Errorf("remove node %s: %w", id, err)
 	}
 	if v, _ := n.fsm.View(); v.Members[id].ID == "" {
 		return nil // it has never started
 	}
-	return n.applyHere(context.Background(), Command{Remove: id})
+	return n.applyAsLeader(context.Background(), Command{Remove: id})
 }

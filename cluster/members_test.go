@@ -172,8 +172,8 @@ func TestMembers_RemovedForGood(t *testing.T) {
 	r.peers = all
 	r.start("n3")
 	r.await("n3 is refused", func() (bool, string) {
-		_, errs := r.nodes["n3"].askAll(t.Context())
-		return refused(errs), fmt.Sprint(errs)
+		_, errs := r.nodes["n3"].queryPeers(t.Context())
+		return anyRefused(errs), fmt.Sprint(errs)
 	})
 	if _, err := r.stopLink("n1", 1); err != nil {
 		t.Error(err)
@@ -208,10 +208,10 @@ func TestMembers_NeverTwoClusters(t *testing.T) {
 		t.Helper()
 		for _, id := range newcomers {
 			r.await(id+" has asked", func() (bool, string) {
-				hellos, errs := r.nodes[id].askAll(t.Context())
+				hellos, errs := r.nodes[id].queryPeers(t.Context())
 				return len(hellos) == 3, fmt.Sprint(hellos, errs)
 			})
-			if v, _ := r.nodes[id].View(); v.Cluster != "" || r.nodes[id].entered.Load() {
+			if v, _ := r.nodes[id].View(); v.Cluster != "" || r.nodes[id].raftStarted.Load() {
 				t.Errorf("%s: %s takes part in a cluster: %+v", when, id, v)
 			}
 		}
@@ -224,7 +224,7 @@ func TestMembers_NeverTwoClusters(t *testing.T) {
 	away := time.Now()
 	r.await("the newcomers have looked several times", func() (bool, string) {
 		none("while it is away")
-		return t.Failed() || time.Since(away) > 3*enterEvery, ""
+		return t.Failed() || time.Since(away) > 3*discoverEvery, ""
 	})
 	for _, id := range restarted {
 		r.start(id)
@@ -419,10 +419,10 @@ func TestLead_GoesOnWhenNobodyTakesOver(t *testing.T) {
 func TestLead_WhoFollowsItselfTakesNobodyForLost(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	n := &Node{o: Options{Timing: Timing{}.withDefaults()}, heardOf: lastWord{"n1", now.Add(-time.Hour)}}
+	n := &Node{o: Options{Timing: Timing{}.withDefaults()}, lastLeader: leaderContact{"n1", now.Add(-time.Hour)}}
 	v := &View{Members: map[string]Member{"n1": {ID: "n1"}}}
 	for reign, alive := range []bool{false, true} {
-		p := &planner{n: n, since: now, before: n.succeed()}
+		p := &planner{n: n, leaderSince: now, previousLeader: n.takePreviousLeader()}
 		if got := p.members(v, nil, now)[0]; got.Alive != alive {
 			t.Errorf("reign %d: %+v", reign+1, got)
 		}
@@ -433,11 +433,11 @@ func TestHeir_LivesAndStays(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	v := &View{Members: map[string]Member{"self": {}, "dead": {}, "never heard": {}, "leaves": {Leaving: true}, "lives": {}}}
-	told := map[string]heard{"self": {at: now}, "leaves": {at: now}, "lives": {at: now.Add(-time.Second)}, "dead": {at: now.Add(-time.Hour)}}
-	if got := heir(v, told, "self"); got != "lives" {
+	told := map[string]receivedReport{"self": {at: now}, "leaves": {at: now}, "lives": {at: now.Add(-time.Second)}, "dead": {at: now.Add(-time.Hour)}}
+	if got := successor(v, told, "self"); got != "lives" {
 		t.Errorf("the heir is %q", got)
 	}
-	if got := heir(v, nil, "self"); got != "" {
+	if got := successor(v, nil, "self"); got != "" {
 		t.Errorf("nobody was heard of, and the heir is %q", got)
 	}
 }
@@ -536,13 +536,13 @@ func TestScale_HundredThousandLanes(t *testing.T) {
 			epochs[id] = l.Epoch
 		})
 		began := time.Now()
-		moves = assign.Plan(members, lanes, movesAtOnce)
+		moves = assign.Plan(members, lanes, maxPlannedMoves)
 		took = time.Since(began)
 		var agreed []Move
 		for _, m := range moves {
 			agreed = append(agreed, Move{LaneEpoch: LaneEpoch{m.Lane, epochs[m.Lane]}, To: m.To, Why: Why(m.Reason)})
 		}
-		for part := range slices.Chunk(agreed, perCommand) {
+		for part := range slices.Chunk(agreed, lanesPerCommand) {
 			apply(Command{Assign: part})
 		}
 		return moves, took

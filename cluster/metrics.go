@@ -41,13 +41,13 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64) { out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v) }
 	v, _ := c.n.View()
 	leader := c.n.Leader()
-	gauge(descLeaderKnown, truth(leader.ID != ""))
-	gauge(descIsLeader, truth(c.n.leads() == nil))
+	gauge(descLeaderKnown, boolGauge(leader.ID != ""))
+	gauge(descIsLeader, boolGauge(c.n.checkLeader() == nil))
 	gauge(descUnassigned, float64(c.n.Unassigned(time.Now())))
 	gauge(descConflict, float64(v.conflicts()))
 	gauge(descDiverged, float64(len(c.n.Diverged())))
 	gauge(descLogBytes, float64(c.n.disk.bytes()))
-	if !c.n.entered.Load() {
+	if !c.n.raftStarted.Load() {
 		return
 	}
 	r := c.n.raft
@@ -57,14 +57,14 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		gauge(descPeers, float64(len(conf.Configuration().Servers)))
 	}
 	switch heard := r.LastContact(); {
-	case c.n.leads() == nil:
+	case c.n.checkLeader() == nil:
 		gauge(descContact, 0)
 	case !heard.IsZero():
 		gauge(descContact, time.Since(heard).Seconds())
 	}
 }
 
-func truth(b bool) float64 {
+func boolGauge(b bool) float64 {
 	if b {
 		return 1
 	}

@@ -62,26 +62,26 @@ type Node struct {
 	raft  *raft.Raft
 	trans raft.Transport // see transport
 	disk  *disk
-	rpc   *callers
+	rpc   *rpcClients
 
-	boot      string        // drawn at the start of this process: tells a restarted one from the one before
-	doing     chan struct{} // holds an element while a command is under way
-	request   uint64        // the number of the newest command; for who holds doing
-	reports   *reports      // what workers told the leader
-	duties    duties        // what runs while this node leads
-	agreement agreement
-	warned    atomic.Bool // a peer has told this process of a cluster, or refused to talk with it
-	restores  atomic.Bool // a backup waits for being loaded, see RestoreFile
-	stopping  sync.Once
-	stopped   chan struct{} // closed when Raft is shut down
+	boot           string        // drawn at the start of this process: tells a restarted one from the one before
+	commandSlot    chan struct{} // holds an element while a command is under way
+	request        uint64        // the number of the newest command; for who holds doing
+	reports        *reportTable  // what workers told the leader
+	tasks          leaderTasks   // what runs while this node leads
+	divergence     divergence
+	sawCluster     atomic.Bool // a peer has told this process of a cluster, or refused to talk with it
+	restorePending atomic.Bool // a backup waits for being loaded, see RestoreFile
+	stopping       sync.Once
+	stopped        chan struct{} // closed when Raft is shut down
 
-	mu      sync.Mutex // guards the fields below
-	heardOf lastWord
-	own     Report // what this worker tells of itself
-	told    chan struct{}
-	saying  chan struct{} // holds an element when the others are to know something new of this member
-	leader  atomic.Pointer[Leader]
-	entered atomic.Bool // Raft runs
+	mu            sync.Mutex // guards the fields below
+	lastLeader    leaderContact
+	ownReport     Report // what this worker tells of itself
+	reportChanged chan struct{}
+	memberChanged chan struct{} // holds an element when the others are to know something new of this member
+	leader        atomic.Pointer[Leader]
+	raftStarted   atomic.Bool // Raft runs
 }
 
 // Leader is who leads, as this node knows it.
@@ -98,9 +98,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, fmt.Errorf("cluster.peers does not have node %s: the list must include each node's own address", o.Member.ID)
 	}
 	o.Member.Raft = o.Peers[o.Member.ID]
-	n := &Node{o: o, log: o.Logger.With("node", o.Member.ID), fsm: newFSM(), boot: uuid.NewString(), doing: make(chan struct{}, 1), told: make(chan struct{}, 1), saying: make(chan struct{}, 1), reports: newReports()}
-	n.duties.recess, n.stopped = make(chan recess), make(chan struct{})
-	n.wire = &wire{id: o.Member.ID, address: n.addressOf, cluster: n.clusterID, member: n.isMember, log: n.log}
+	n := &Node{o: o, log: o.Logger.With("node", o.Member.ID), fsm: newFSM(), boot: uuid.NewString(), commandSlot: make(chan struct{}, 1), reportChanged: make(chan struct{}, 1), memberChanged: make(chan struct{}, 1), reports: newReportTable()}
+	n.tasks.suspensions, n.stopped = make(chan suspension), make(chan struct{})
+	n.wire = &wire{id: o.Member.ID, address: n.addressOf, cluster: n.clusterID, isMember: n.isMember, log: n.log}
 	var err error
 	n.wire.tls, err = newCredentials(o)
 	if err != nil {
@@ -117,7 +117,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := n.wire.open(ctx, o.Listen); err != nil {
 		return nil, errors.Join(err, n.disk.close())
 	}
-	n.rpc = newCallers(n.wire)
+	n.rpc = newRPCClients(n.wire)
 	n.Lead(n.compareViews)
 	return n, nil
 }
@@ -158,48 +158,48 @@ func (n *Node) Run(ctx context.Context) error {
 	g, work := errgroup.WithContext(serving)
 	g.Go(func() error { n.wire.run(work); return nil })
 	g.Go(func() error { return n.serveCalls(work) })
-	err := n.takePart(ctx)
+	err := n.runRaft(ctx)
 	stopServing()
-	return errors.Join(err, ignoreDone(g.Wait()), n.close())
+	return errors.Join(err, ignoreCanceled(g.Wait()), n.close())
 }
 
-func (n *Node) takePart(ctx context.Context) error {
-	if err := n.enter(ctx); err != nil || ctx.Err() != nil {
-		return ignoreDone(err)
+func (n *Node) runRaft(ctx context.Context) error {
+	if err := n.joinOrBootstrap(ctx); err != nil || ctx.Err() != nil {
+		return ignoreCanceled(err)
 	}
 	if err := n.startRaft(); err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, n.disk.log.stop)()
-	g, life := errgroup.WithContext(ctx)
-	g.Go(func() error { return n.watchLeader(life) })
-	g.Go(func() error { return n.join(life) })
-	g.Go(func() error { return n.report(life) })
-	g.Go(func() error { return n.leadWhenElected(life) })
-	g.Go(func() error { return n.watchFatal(life) })
-	g.Go(func() error { return n.compact(life) })
-	g.Go(func() error { return n.askBack(life) })
+	defer context.AfterFunc(ctx, n.disk.log.stopWaiting)()
+	g, loopCtx := errgroup.WithContext(ctx)
+	g.Go(func() error { return n.watchLeader(loopCtx) })
+	g.Go(func() error { return n.keepRegistered(loopCtx) })
+	g.Go(func() error { return n.reportLoop(loopCtx) })
+	g.Go(func() error { return n.leadWhenElected(loopCtx) })
+	g.Go(func() error { return n.watchFatal(loopCtx) })
+	g.Go(func() error { return n.compact(loopCtx) })
+	g.Go(func() error { return n.rejoinIfRemoved(loopCtx) })
 	err := g.Wait()
-	n.giveUp()
-	return ignoreDone(err)
+	n.shutDown()
+	return ignoreCanceled(err)
 }
 
-func ignoreDone(err error) error {
+func ignoreCanceled(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
 	return err
 }
 
-// giveUp passes leadership on and ends Raft.
-func (n *Node) giveUp() {
-	if n.raft.State() == raft.Leader && n.disk.log.stuck() == nil {
-		if err := n.transfer(); err != nil {
+// shutDown passes leadership on and ends Raft.
+func (n *Node) shutDown() {
+	if n.raft.State() == raft.Leader && n.disk.log.writeError() == nil {
+		if err := n.transferLeadership(); err != nil {
 			n.log.Info("leadership was not transferred; the others elect a leader", "error", err)
 		}
 	}
-	n.disk.log.stop()
-	n.wire.hangUp()
+	n.disk.log.stopWaiting()
+	n.wire.stopDialing()
 	if err := n.stopRaft().Error(); err != nil {
 		n.log.Warn("stop Raft", "error", err)
 	}

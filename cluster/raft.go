@@ -42,18 +42,18 @@ func (n *Node) transport() raft.Transport {
 
 // startRaft begins to take part in votes.
 func (n *Node) startRaft() error {
-	err := guarded(func() (err error) {
+	err := catchPanic(func() (err error) {
 		n.raft, err = raft.NewRaft(n.raftConfig(), n.fsm, n.disk.log, n.disk.log, n.disk.snapshots, n.transport())
 		return err
 	})
-	if full := n.disk.log.stuck(); err != nil && isFull(full) {
+	if full := n.disk.log.writeError(); err != nil && isFull(full) {
 		return diskError(n.o.Dir, full)
 	}
 	if err != nil {
-		return &DiskError{Path: n.o.Dir, Repair: rejoin, Err: fmt.Errorf("start Raft: %w", err)}
+		return &DiskError{Path: n.o.Dir, Repair: rejoinRemedy, Err: fmt.Errorf("start Raft: %w", err)}
 	}
-	n.disk.log.run()
-	n.entered.Store(true)
+	n.disk.log.markRunning()
+	n.raftStarted.Store(true)
 	return nil
 }
 
@@ -85,9 +85,9 @@ func (e *notLeaderError) Error() string {
 	return "this node does not lead; " + e.leader + " does"
 }
 
-// leads returns nil when this node leads, as far as it knows.
-func (n *Node) leads() error {
-	if !n.entered.Load() { // before that nobody but startRaft may look at n.raft
+// checkLeader returns nil when this node leads, as far as it knows.
+func (n *Node) checkLeader() error {
+	if !n.raftStarted.Load() { // before that nobody but startRaft may look at n.raft
 		return &notLeaderError{}
 	}
 	if n.raft.State() != raft.Leader {
@@ -97,10 +97,10 @@ func (n *Node) leads() error {
 	return nil
 }
 
-// applyHere puts a command into the log: the leader does. It returns once most members have it and this one has carried it
+// applyAsLeader puts a command into the log: the leader does. It returns once most members have it and this one has carried it
 // out.
-func (n *Node) applyHere(_ context.Context, c Command) error {
-	if err := n.leads(); err != nil {
+func (n *Node) applyAsLeader(_ context.Context, c Command) error {
+	if err := n.checkLeader(); err != nil {
 		return err
 	}
 	b, err := c.encode()
@@ -109,7 +109,7 @@ func (n *Node) applyHere(_ context.Context, c Command) error {
 	}
 	f := n.raft.Apply(b, raftTimeout)
 	if err := n.await(f); err != nil {
-		if maybeElsewhere(err) {
+		if isRetriable(err) {
 			return &notLeaderError{}
 		}
 		return fmt.Errorf("apply: %w", err)
@@ -120,8 +120,8 @@ func (n *Node) applyHere(_ context.Context, c Command) error {
 	return nil
 }
 
-// maybeElsewhere reports whether a command may succeed when it is sent again, to whoever leads then. A leader that cannot write gives leadership up.
-func maybeElsewhere(err error) bool {
+// isRetriable reports whether a command may succeed when it is sent again, to whoever leads then. A leader that cannot write gives leadership up.
+func isRetriable(err error) bool {
 	lost := []error{raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress, raft.ErrAbortedByRestore, raft.ErrRaftShutdown}
 	return slices.ContainsFunc(lost, func(e error) bool { return errors.Is(err, e) }) || isFull(err)
 }

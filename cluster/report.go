@@ -26,7 +26,7 @@ type Report struct {
 
 // Set says anew which lanes of a link the worker is ready for, and which it has let go.
 func (r *Report) Set(link string, ready, released []LaneEpoch) {
-	r.Ready, r.Released = replaced(r.Ready, link, ready), replaced(r.Released, link, released)
+	r.Ready, r.Released = replaceLink(r.Ready, link, ready), replaceLink(r.Released, link, released)
 }
 
 // Forget drops what was told of a link.
@@ -35,10 +35,10 @@ func (r *Report) Forget(link string) {
 	r.Rates = slices.DeleteFunc(slices.Clone(r.Rates), func(x Rate) bool { return x.Link == link })
 }
 
-// replaced returns a new slice, since who tells the old one may be at it.
-func replaced(refs []LaneEpoch, link string, now []LaneEpoch) []LaneEpoch {
+// replaceLink returns a new slice, since who tells the old one may be at it.
+func replaceLink(refs []LaneEpoch, link string, updated []LaneEpoch) []LaneEpoch {
 	kept := slices.DeleteFunc(slices.Clone(refs), func(l LaneEpoch) bool { return l.Link == link })
-	return append(kept, now...)
+	return append(kept, updated...)
 }
 
 // Rate is what one lane moves.
@@ -50,69 +50,69 @@ type Rate struct {
 // Report changes what this node tells the leader, and tells it at once.
 func (n *Node) Report(change func(*Report)) {
 	n.mu.Lock()
-	change(&n.own)
+	change(&n.ownReport)
 	n.mu.Unlock()
 	select {
-	case n.told <- struct{}{}:
+	case n.reportChanged <- struct{}{}:
 	default:
 	}
 }
 
-// report tells the leader of this worker until ctx ends.
-func (n *Node) report(ctx context.Context) error {
+// reportLoop tells the leader of this worker until ctx ends.
+func (n *Node) reportLoop(ctx context.Context) error {
 	for ctx.Err() == nil {
 		n.mu.Lock()
-		r := n.own
+		r := n.ownReport
 		n.mu.Unlock()
 		r.Member, r.Boot = n.o.Member.ID, n.boot
-		n.tell(ctx, r)
-		pause.OrWake(ctx, n.o.Timing.Report, n.told)
+		n.sendReport(ctx, r)
+		pause.OrWake(ctx, n.o.Timing.Report, n.reportChanged)
 	}
 	return ctx.Err()
 }
 
-// tell gives a report to the leader. One that gets lost is told anew soon.
-func (n *Node) tell(ctx context.Context, r Report) {
-	err := n.take(r)
+// sendReport gives a report to the leader. One that gets lost is told anew soon.
+func (n *Node) sendReport(ctx context.Context, r Report) {
+	err := n.receiveReport(r)
 	nl := (*notLeaderError)(nil)
 	if !errors.As(err, &nl) || nl.leader == "" || nl.leader == n.o.Member.ID {
 		return
 	}
 	if err := n.rpc.call(ctx, nl.leader, pathReport, r, nil); err != nil {
 		n.log.Debug("the leader did not accept the report", "leader", nl.leader, "error", err)
-		pause.For(ctx, doEvery)
+		pause.For(ctx, retryEvery)
 	}
 }
 
-// take notes a worker's report: the leader does.
-func (n *Node) take(r Report) error {
-	if err := n.leads(); err != nil {
+// receiveReport notes a worker's report: the leader does.
+func (n *Node) receiveReport(r Report) error {
+	if err := n.checkLeader(); err != nil {
 		return err
 	}
-	n.reports.note(r, time.Now())
+	n.reports.record(r, time.Now())
 	return nil
 }
 
-// reports are what a leader was told.
-type reports struct {
-	mu      sync.Mutex // guards the fields below
-	of      map[string]heard
-	changed chan struct{} // holds an element when there is something new to plan for
+// reportTable are what a leader was told.
+type reportTable struct {
+	mu       sync.Mutex // guards the fields below
+	byMember map[string]receivedReport
+	changed  chan struct{} // holds an element when there is something new to plan for
 }
 
-// heard is a report and when it came, by the monotonic clock.
-type heard struct {
+// receivedReport is a report and when it came, by the monotonic clock.
+type receivedReport struct {
 	Report
 	at time.Time
 }
 
-func newReports() *reports {
-	return &reports{of: make(map[string]heard), changed: make(chan struct{}, 1)}
+func newReportTable() *reportTable {
+	return &reportTable{byMember: make(map[string]receivedReport), changed: make(chan struct{}, 1)}
 }
 
-func (r *reports) note(rep Report, now time.Time) {
+func (r *reportTable) record(rep Report, now time.Time) {
 	r.mu.Lock()
-	r.of[rep.Member] = heard{rep, now}
+	r.byMember[rep.Member] = receivedReport{rep, now}
 	r.mu.Unlock()
 	if len(rep.Ready) > 0 || len(rep.Released) > 0 {
 		select {
@@ -122,15 +122,15 @@ func (r *reports) note(rep Report, now time.Time) {
 	}
 }
 
-func (r *reports) heard() map[string]heard {
+func (r *reportTable) latest() map[string]receivedReport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return maps.Clone(r.of)
+	return maps.Clone(r.byMember)
 }
 
-// forget begins anew: a new leader was told nothing yet.
-func (r *reports) forget() {
+// reset begins anew: a new leader was told nothing yet.
+func (r *reportTable) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	clear(r.of)
+	clear(r.byMember)
 }

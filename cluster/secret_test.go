@@ -61,7 +61,7 @@ func TestSecret_KeyIsTheSameInEveryVersion(t *testing.T) {
 func handshake(t *testing.T, client, server credentials) (clientErr, serverErr error) {
 	t.Helper()
 	none := func() string { return "" }
-	s := &wire{id: "n1", cluster: none, member: func(string) bool { return true }, tls: server}
+	s := &wire{id: "n1", cluster: none, isMember: func(string) bool { return true }, tls: server}
 	if err := s.open(t.Context(), "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func handshake(t *testing.T, client, server credentials) (clientErr, serverErr e
 		var conn net.Conn
 		if conn, serverErr = s.ln.Accept(); serverErr == nil {
 			defer conn.Close()
-			_, _, serverErr = s.greet(t.Context(), conn)
+			_, _, serverErr = s.acceptGreeting(t.Context(), conn)
 		}
 	})
 	conn, clientErr := (&wire{id: "n2", cluster: none, tls: client}).dial(t.Context(), "n1", s.ln.Addr().String(), forRPC)
@@ -103,7 +103,7 @@ func TestSecret_MismatchNamesTheKeyOnBothSides(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(clientErr), c.wantClient) || !strings.Contains(fmt.Sprint(serverErr), c.wantServer) {
 			t.Errorf("%s:\nclient: %v\nserver: %v", name, clientErr, serverErr)
 		}
-		if !refused([]error{clientErr}) {
+		if !anyRefused([]error{clientErr}) {
 			t.Errorf("%s: the client could bootstrap a second cluster beside this peer's: %v", name, clientErr)
 		}
 	}
@@ -167,7 +167,7 @@ func TestSecret_RotatesAndIsNeverSent(t *testing.T) {
 			network.cut(false, r.ids()...)
 			for _, from := range r.ids() {
 				r.nodes[from].rpc.close()
-				if _, errs := r.nodes[from].askAll(t.Context()); refused(errs) {
+				if _, errs := r.nodes[from].queryPeers(t.Context()); anyRefused(errs) {
 					t.Fatalf("%s has %d secrets: %s: %v", id, len(step), from, errs)
 				}
 			}
@@ -178,12 +178,12 @@ func TestSecret_RotatesAndIsNeverSent(t *testing.T) {
 		}
 	}
 
-	client := func(c credentials) *callers {
+	client := func(c credentials) *rpcClients {
 		s := r.stranger("n3", "", nil)
 		s.w.tls = c
 		return s
 	}
-	serve := func(c *callers) (err error) {
+	serve := func(c *rpcClients) (err error) {
 		defer c.close()
 		for _, path := range []string{"/api/v1/cluster/orders", "/node/v1/links/dr/order"} {
 			err = errors.Join(err, c.call(t.Context(), "n1", path, nil, nil))

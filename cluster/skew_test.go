@@ -236,7 +236,7 @@ func TestNode_FatalErrorEndsAllWaitsForRaft(t *testing.T) {
 			waiting.Add(1)
 			go func() {
 				defer waiting.Add(-1)
-				_ = n.applyHere(t.Context(), Command{Join: &Member{ID: "n1"}}) // any result will do
+				_ = n.applyAsLeader(t.Context(), Command{Join: &Member{ID: "n1"}}) // any result will do
 			}()
 			r.await("the entry is committed", func() (bool, string) { return n.raft.AppliedIndex() > last, "" })
 		}

@@ -54,7 +54,7 @@ func acceptTLS(ctx context.Context, conn net.Conn, c credentials) (*tls.Conn, er
 	secure := tls.Server(conn, cfg)
 	err = secure.HandshakeContext(ctx)
 	if isPlain(err) {
-		_ = writeLine(conn, welcome{Refused: "it has " + c.key() + ", and this node has neither cluster.secret nor cluster.tls"}) // for the peer's log
+		_ = writeLine(conn, greetingResponse{Refused: "it has " + c.key() + ", and this node has neither cluster.secret nor cluster.tls"}) // for the peer's log
 		return nil, plainPeer(c)
 	}
 	if err != nil {
@@ -167,8 +167,8 @@ func (t *memberTLS) validFor(cert *x509.Certificate, id string) error {
 	return nil
 }
 
-func verify(leaf *x509.Certificate, between *x509.CertPool, roots *x509.CertPool, id string) error {
-	_, err := leaf.Verify(x509.VerifyOptions{DNSName: id, Roots: roots, Intermediates: between, CurrentTime: time.Now(),
+func verify(leaf *x509.Certificate, intermediates *x509.CertPool, roots *x509.CertPool, id string) error {
+	_, err := leaf.Verify(x509.VerifyOptions{DNSName: id, Roots: roots, Intermediates: intermediates, CurrentTime: time.Now(),
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	return err
 }

@@ -84,11 +84,11 @@ func (a *authority) issue(files TLS, names ...string) {
 func (a *authority) anonymous(address string) (net.Conn, error) {
 	roots := x509.NewCertPool()
 	roots.AddCert(a.cert)
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: greetPatience}, "tcp", address, &tls.Config{RootCAs: roots, InsecureSkipVerify: true, MinVersion: tls.VersionTLS13})
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: handshakeTimeout}, "tcp", address, &tls.Config{RootCAs: roots, InsecureSkipVerify: true, MinVersion: tls.VersionTLS13})
 	if err != nil {
 		return nil, err
 	}
-	_ = conn.SetDeadline(time.Now().Add(greetPatience))
+	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	err = writeLine(conn, greeting{V: wireVersion, Purpose: forRPC, From: "n3", To: "n1"})
 	if err == nil {
 		_, err = conn.Read(make([]byte, 1)) // the refusal comes after the handshake
@@ -139,24 +139,24 @@ func newTLSRing(t *testing.T, a *authority) (*ring, map[string]TLS) {
 }
 
 // stranger calls the members of a ring as if it were one of them.
-func (r *ring) stranger(as, cluster string, files *TLS) *callers {
+func (r *ring) stranger(as, cluster string, files *TLS) *rpcClients {
 	w := &wire{id: as, address: func(id string) (string, error) { return r.peers[id], nil }, cluster: func() string { return cluster }, log: quiet()}
 	if files != nil {
 		w.tls = &memberTLS{*files}
 	}
-	return newCallers(w)
+	return newRPCClients(w)
 }
 
 // shutOut fails if somebody can join, read or write through any member.
-func (r *ring) shutOut(who string, c *callers) {
+func (r *ring) shutOut(who string, c *rpcClients) {
 	r.t.Helper()
 	defer c.close()
 	calls := map[string]any{
-		pathHello: nil, pathHash: asOf{}, pathAgreed: nil,
-		pathJoin:   joining{ID: "n3", Fresh: true},
+		pathHello: nil, pathHash: viewRef{}, pathAgreed: nil,
+		pathJoin:   joinRequest{ID: "n3", Fresh: true},
 		pathDo:     Command{By: "n3", Stop: &Stop{Link: "dr", By: who}},
 		pathReport: Report{Member: "n3"},
-		pathRemove: removing{"n1"},
+		pathRemove: removeRequest{"n1"},
 	}
 	for _, id := range r.running() {
 		was, _ := r.nodes[id].View()
@@ -247,7 +247,7 @@ func TestTLS_AgainstPlain(t *testing.T) {
 	r.change = func(o *Options) { o.TLS = &mine }
 	r.start("n3")
 	r.await("n3 has tried", func() (bool, string) {
-		hellos, errs := r.nodes["n3"].askAll(t.Context())
+		hellos, errs := r.nodes["n3"].queryPeers(t.Context())
 		return len(hellos) == 0 && len(errs) == 2, fmt.Sprint(hellos, errs)
 	})
 	if v, _ := r.nodes["n3"].View(); v.Cluster != "" || r.nodes["n3"].Leader().ID != "" {

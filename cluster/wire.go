@@ -37,8 +37,8 @@ type greeting struct {
 	Cluster string  `json:"cluster,omitempty"`
 }
 
-// welcome answers it.
-type welcome struct {
+// greetingResponse answers it.
+type greetingResponse struct {
 	Refused string `json:"refused,omitempty"`
 }
 
@@ -46,20 +46,20 @@ const (
 	wireVersion = 1
 	// maxGreeting bounds what a stranger can make us read.
 	maxGreeting = 4 << 10
-	// greetPatience bounds the handshake of a connection.
-	greetPatience = 5 * time.Second
+	// handshakeTimeout bounds the handshake of a connection.
+	handshakeTimeout = 5 * time.Second
 	// tlsHandshake is the first byte that a TLS client sends.
 	tlsHandshake = 0x16
 )
 
 // wire is the one port of a member. Others connect to it for Raft and for calls.
 type wire struct {
-	id      string
-	address func(id string) (string, error) // of another member
-	cluster func() string                   // this member's, "" while it has none
-	member  func(id string) bool            // whether somebody may connect
-	tls     credentials                     // nil: connections are plain
-	log     *slog.Logger
+	id       string
+	address  func(id string) (string, error) // of another member
+	cluster  func() string                   // this member's, "" while it has none
+	isMember func(id string) bool            // whether somebody may connect
+	tls      credentials                     // nil: connections are plain
+	log      *slog.Logger
 
 	ln       net.Listener
 	refusals loglimit.Limiter[string]
@@ -67,8 +67,8 @@ type wire struct {
 	rpc      *queuedListener
 	tasks    sync.WaitGroup
 
-	gone   context.Context // ends when no member is to be called any more
-	hangUp context.CancelFunc
+	dialCtx     context.Context // ends when no member is to be called any more
+	stopDialing context.CancelFunc
 }
 
 // open begins to listen. run serves.
@@ -78,7 +78,7 @@ func (w *wire) open(ctx context.Context, listen string) error {
 	if err != nil {
 		return fmt.Errorf("listen for other members: cluster.listen: %w", err)
 	}
-	w.gone, w.hangUp = context.WithCancel(context.WithoutCancel(ctx))
+	w.dialCtx, w.stopDialing = context.WithCancel(context.WithoutCancel(ctx))
 	w.ln, w.raft, w.rpc = ln, newQueuedListener(ln.Addr()), newQueuedListener(ln.Addr())
 	return nil
 }
@@ -109,10 +109,10 @@ func (w *wire) run(ctx context.Context) {
 
 // serve greets a caller and passes the connection on.
 func (w *wire) serve(ctx context.Context, conn net.Conn) {
-	greeted, g, err := w.greet(ctx, conn)
+	greeted, g, err := w.acceptGreeting(ctx, conn)
 	if err != nil {
 		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-		if ctx.Err() == nil && w.refusals.First(host+" "+g.From, time.Now(), logAgain) {
+		if ctx.Err() == nil && w.refusals.First(host+" "+g.From, time.Now(), logRepeatEvery) {
 			w.log.Warn("a connection was refused", "from", conn.RemoteAddr().String(), "error", err)
 		}
 		_ = conn.Close()
@@ -125,9 +125,9 @@ func (w *wire) serve(ctx context.Context, conn net.Conn) {
 	to.push(ctx, greeted)
 }
 
-// greet reads a caller's greeting and answers it.
-func (w *wire) greet(ctx context.Context, conn net.Conn) (net.Conn, greeting, error) {
-	_ = conn.SetDeadline(time.Now().Add(greetPatience))
+// acceptGreeting reads a caller's greeting and answers it.
+func (w *wire) acceptGreeting(ctx context.Context, conn net.Conn) (net.Conn, greeting, error) {
+	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	var cert *x509.Certificate
 	if w.tls != nil {
 		secure, err := acceptTLS(ctx, conn, w.tls)
@@ -138,15 +138,15 @@ func (w *wire) greet(ctx context.Context, conn net.Conn) (net.Conn, greeting, er
 	}
 	in := bufio.NewReaderSize(conn, maxGreeting)
 	if first, err := in.Peek(1); err == nil && first[0] == tlsHandshake {
-		_ = writeLine(conn, welcome{Refused: "no TLS"}) // the peer sees that this is not TLS
+		_ = writeLine(conn, greetingResponse{Refused: "no TLS"}) // the peer sees that this is not TLS
 		return nil, greeting{}, errors.New("the peer has cluster.secret or cluster.tls, but this node has neither")
 	}
 	var g greeting
 	if err := readLine(in, &g); err != nil {
 		return nil, g, fmt.Errorf("read greeting: %w", err)
 	}
-	why := w.refuse(g, cert)
-	if err := writeLine(conn, welcome{Refused: why}); err != nil {
+	why := w.refusalReason(g, cert)
+	if err := writeLine(conn, greetingResponse{Refused: why}); err != nil {
 		return nil, g, fmt.Errorf("respond to greeting: %w", err)
 	}
 	if why != "" {
@@ -155,8 +155,8 @@ func (w *wire) greet(ctx context.Context, conn net.Conn) (net.Conn, greeting, er
 	return &greetedConn{Conn: conn, in: in}, g, conn.SetDeadline(time.Time{})
 }
 
-// refuse says why a caller may not come in, "" when it may. cert is its certificate, nil without TLS.
-func (w *wire) refuse(g greeting, cert *x509.Certificate) string {
+// refusalReason says why a caller may not come in, "" when it may. cert is its certificate, nil without TLS.
+func (w *wire) refusalReason(g greeting, cert *x509.Certificate) string {
 	ours := w.cluster()
 	var invalid error
 	if w.tls != nil {
@@ -171,7 +171,7 @@ func (w *wire) refuse(g greeting, cert *x509.Certificate) string {
 		return fmt.Sprintf("this is node %s, not %s: check cluster.peers of %s", w.id, g.To, g.From)
 	case invalid != nil:
 		return invalid.Error()
-	case !w.member(g.From):
+	case !w.isMember(g.From):
 		return fmt.Sprintf("node %s is not in cluster.peers of %s", g.From, w.id)
 	case g.Cluster != "" && ours != "" && g.Cluster != ours:
 		return fmt.Sprintf("node %s belongs to cluster %s, %s to cluster %s: empty the data directory of the node that is to join the other", g.From, g.Cluster, w.id, ours)
@@ -181,22 +181,22 @@ func (w *wire) refuse(g greeting, cert *x509.Certificate) string {
 
 // dial connects to another member.
 func (w *wire) dial(ctx context.Context, id, address string, p purpose) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, greetPatience)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	greeted, err := w.introduce(ctx, conn, id, p)
+	greeted, err := w.sendGreeting(ctx, conn, id, p)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("node %s at %s: %w", id, address, err), conn.Close())
 	}
 	return greeted, nil
 }
 
-// introduce greets the member that was called.
-func (w *wire) introduce(ctx context.Context, conn net.Conn, id string, p purpose) (net.Conn, error) {
+// sendGreeting greets the member that was called.
+func (w *wire) sendGreeting(ctx context.Context, conn net.Conn, id string, p purpose) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	_ = conn.SetDeadline(deadline)
 	if w.tls != nil {
@@ -210,12 +210,12 @@ func (w *wire) introduce(ctx context.Context, conn net.Conn, id string, p purpos
 		return nil, err
 	}
 	in := bufio.NewReaderSize(conn, maxGreeting)
-	var answer welcome
-	if err := readLine(in, &answer); err != nil {
+	var resp greetingResponse
+	if err := readLine(in, &resp); err != nil {
 		return nil, fmt.Errorf("read its response: %w", err)
 	}
-	if answer.Refused != "" {
-		return nil, &refusedError{answer.Refused}
+	if resp.Refused != "" {
+		return nil, &refusedError{resp.Refused}
 	}
 	return &greetedConn{Conn: conn, in: in}, conn.SetDeadline(time.Time{})
 }
@@ -302,7 +302,7 @@ type raftLayer struct {
 func (l raftLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	defer context.AfterFunc(l.w.gone, cancel)()
+	defer context.AfterFunc(l.w.dialCtx, cancel)()
 	for {
 		address, err := l.w.address(string(id))
 		if err != nil {

@@ -57,21 +57,21 @@ const (
 func Plan(members []Member, lanes []Lane, maxMoves int) []Move {
 	p := newPlanner(members)
 	var orphans []Lane
-	underWay := 0
+	inProgress := 0
 	for _, l := range lanes {
 		switch {
 		case !p.alive[l.Owner]:
 			orphans = append(orphans, l)
-		case l.Next != "" && p.can[l.Next]:
-			underWay++
-			p.load(l.Next, l)
+		case l.Next != "" && p.eligible[l.Next]:
+			inProgress++
+			p.addLoad(l.Next, l)
 		default:
-			p.load(l.Owner, l)
+			p.addLoad(l.Owner, l)
 		}
 	}
-	p.order()
-	p.orphans(orphans)
-	p.budget = maxMoves - underWay
+	p.rank()
+	p.assignOrphans(orphans)
+	p.movesLeft = maxMoves - inProgress
 	p.drain()
 	p.balance()
 	return p.moves
@@ -79,11 +79,11 @@ func Plan(members []Member, lanes []Lane, maxMoves int) []Move {
 
 // planner is a plan in the making.
 type planner struct {
-	alive, can map[string]bool // members that may have a lane for now, and that may get one
-	loads      map[string]*load
-	ranking    ranking // of those that can; the one with the least to do first
-	moves      []Move
-	budget     int
+	alive, eligible map[string]bool // members that may have a lane for now, and that may get one
+	loads           map[string]*load
+	ranking         ranking // of those that can; the one with the least to do first
+	moves           []Move
+	movesLeft       int
 }
 
 // load is what a member has.
@@ -94,34 +94,34 @@ type load struct {
 }
 
 func newPlanner(members []Member) *planner {
-	p := &planner{alive: map[string]bool{}, can: map[string]bool{}, loads: map[string]*load{}}
+	p := &planner{alive: map[string]bool{}, eligible: map[string]bool{}, loads: map[string]*load{}}
 	for _, m := range members {
 		if m.Alive {
-			p.alive[m.ID], p.can[m.ID] = true, !m.Draining
+			p.alive[m.ID], p.eligible[m.ID] = true, !m.Draining
 			p.loads[m.ID] = &load{id: m.ID}
 		}
 	}
 	if !slices.ContainsFunc(members, func(m Member) bool { return m.Alive && !m.Draining }) {
 		// All are to be emptied. A lane is better with one of those than with nobody, and moves no more.
 		for id := range p.alive {
-			p.can[id] = true
+			p.eligible[id] = true
 		}
 	}
 	return p
 }
 
-func (p *planner) load(id string, l Lane) {
+func (p *planner) addLoad(id string, l Lane) {
 	p.loads[id].lanes = append(p.loads[id].lanes, l)
 	p.loads[id].cost += cost(l)
 }
 
 func cost(l Lane) float64 { return laneCost + max(0, l.BytesPerSecond) }
 
-// order ranks the members that can have lanes.
-func (p *planner) order() {
+// rank ranks the members that can have lanes.
+func (p *planner) rank() {
 	for _, l := range p.loads {
 		slices.SortFunc(l.lanes, heavierFirst)
-		if p.can[l.id] {
+		if p.eligible[l.id] {
 			p.ranking = append(p.ranking, l)
 		}
 	}
@@ -133,8 +133,8 @@ func heavierFirst(a, b Lane) int {
 	return cmp.Or(cmp.Compare(cost(b), cost(a)), a.Compare(b.Lane))
 }
 
-// orphans gives lanes without a living owner to those with the least to do, the heaviest first.
-func (p *planner) orphans(lanes []Lane) {
+// assignOrphans gives lanes without a living owner to those with the least to do, the heaviest first.
+func (p *planner) assignOrphans(lanes []Lane) {
 	if len(p.ranking) == 0 {
 		return
 	}
@@ -144,12 +144,12 @@ func (p *planner) orphans(lanes []Lane) {
 		if l.Owner == "" {
 			reason = New
 		}
-		p.give(l, reason, false)
+		p.moveToLeastLoaded(l, reason, false)
 	}
 }
 
-// give moves a lane to the member with the least to do.
-func (p *planner) give(l Lane, r Reason, planned bool) {
+// moveToLeastLoaded moves a lane to the member with the least to do.
+func (p *planner) moveToLeastLoaded(l Lane, r Reason, planned bool) {
 	to := p.ranking[0]
 	p.moves = append(p.moves, Move{Lane: l.Lane, From: l.Owner, To: to.id, Planned: planned, Reason: r})
 	to.cost += cost(l)
@@ -163,12 +163,12 @@ func (p *planner) drain() {
 	}
 	for _, id := range p.draining() {
 		for _, l := range p.loads[id].lanes {
-			if p.budget <= 0 {
+			if p.movesLeft <= 0 {
 				return
 			}
-			if l.Next == "" || !p.can[l.Next] {
-				p.give(l, Drain, true)
-				p.budget--
+			if l.Next == "" || !p.eligible[l.Next] {
+				p.moveToLeastLoaded(l, Drain, true)
+				p.movesLeft--
 			}
 		}
 	}
@@ -176,7 +176,7 @@ func (p *planner) drain() {
 
 func (p *planner) draining() (ids []string) {
 	for id := range p.loads {
-		if !p.can[id] {
+		if !p.eligible[id] {
 			ids = append(ids, id)
 		}
 	}
@@ -194,8 +194,8 @@ func (p *planner) balance() {
 		total += l.cost
 	}
 	average := total / float64(len(p.ranking))
-	for p.budget > 0 {
-		most, least := p.most(), p.ranking[0]
+	for p.movesLeft > 0 {
+		most, least := p.mostLoaded(), p.ranking[0]
 		if most.cost-average <= tolerance*average && average-least.cost <= tolerance*average {
 			return
 		}
@@ -206,20 +206,20 @@ func (p *planner) balance() {
 		l := most.lanes[i]
 		most.lanes = slices.Delete(most.lanes, i, i+1)
 		most.cost -= cost(l)
-		p.give(l, Balance, true)
+		p.moveToLeastLoaded(l, Balance, true)
 		heap.Init(&p.ranking)
-		p.budget--
+		p.movesLeft--
 	}
 }
 
-func (p *planner) most() *load {
+func (p *planner) mostLoaded() *load {
 	return slices.MaxFunc(p.ranking, func(a, b *load) int { return cmp.Or(cmp.Compare(a.cost, b.cost), cmp.Compare(b.id, a.id)) })
 }
 
 // movable returns the heaviest lane that is not on its way and does not weigh more than most; -1: none.
-func movable(from *load, most float64) int {
-	i, _ := slices.BinarySearchFunc(from.lanes, most, func(l Lane, most float64) int {
-		if cost(l) > most {
+func movable(from *load, maxCost float64) int {
+	i, _ := slices.BinarySearchFunc(from.lanes, maxCost, func(l Lane, maxCost float64) int {
+		if cost(l) > maxCost {
 			return -1
 		}
 		return 1

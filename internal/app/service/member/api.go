@@ -74,7 +74,7 @@ func (m *Member) ClusterOrder(ctx context.Context, o api.ClusterOrder) ([]model.
 		err = m.node.Do(ctx, cluster.Command{Drain: &cluster.Drain{Member: o.Member, On: o.Kind == api.ClusterDrain}})
 	}
 	if err == nil && o.Kind == api.ClusterDrain {
-		err = m.drained(ctx, o.Member)
+		err = m.waitDrained(ctx, o.Member)
 	}
 	step.Done = err == nil
 	if err != nil {
@@ -89,11 +89,11 @@ func planMember(o api.ClusterOrder, s cluster.MemberStatus, all []cluster.Member
 	if !s.Alive {
 		step.State = "silent"
 	}
-	others := slices.ContainsFunc(all, func(x cluster.MemberStatus) bool { return x.ID != s.ID && x.Alive && !x.Draining && !x.Leaving })
+	hasTaker := slices.ContainsFunc(all, func(x cluster.MemberStatus) bool { return x.ID != s.ID && x.Alive && !x.Draining && !x.Leaving })
 	switch o.Kind {
 	case api.ClusterDrain:
 		step.Does = fmt.Sprintf("the node's %d lanes move to other nodes, one after the other, and it gets no new ones until lockstep cluster drain --off %s", s.Lanes, s.ID)
-		if !others {
+		if !hasTaker {
 			step.Refused = "no other node could take over its lanes"
 		}
 	case api.ClusterUndrain:
@@ -109,28 +109,28 @@ func planMember(o api.ClusterOrder, s cluster.MemberStatus, all []cluster.Member
 	return step, nil
 }
 
-// drained waits until a member has no lanes any more.
-func (m *Member) drained(ctx context.Context, id string) error {
+// waitDrained waits until a member has no lanes any more.
+func (m *Member) waitDrained(ctx context.Context, id string) error {
 	for {
 		v, changed := m.node.View()
-		left := lanesOf(v, id)
-		if left == 0 {
+		remaining := countLanes(v, id)
+		if remaining == 0 {
 			return nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("%d lanes have not moved yet; they continue to move: %w", left, context.Cause(ctx))
+			return fmt.Errorf("%d lanes have not moved yet; they continue to move: %w", remaining, context.Cause(ctx))
 		}
 	}
 }
 
 // Backup implements api.ClusterKeeper.
 func (m *Member) Backup(ctx context.Context, w io.Writer) error {
-	var whole bytes.Buffer
-	if err := m.node.Backup(ctx, &whole); err != nil {
+	var backup bytes.Buffer
+	if err := m.node.Backup(ctx, &backup); err != nil {
 		return err
 	}
-	_, err := whole.WriteTo(w)
+	_, err := backup.WriteTo(w)
 	return err
 }

@@ -75,10 +75,10 @@ func TestUnheard_SaysWhoHasTheLane(t *testing.T) {
 	t.Parallel()
 	top := &cluster.Topic{Identity: model.Identity{DstTopic: "copy"}}
 	id := model.Lane{Link: "dr", Topic: "orders"}
-	if s := unheard(id, top, cluster.Lane{Owner: "n2"}); s.State != model.StateWaiting || !strings.Contains(s.Detail, "n2") || s.SrcEnd != -1 || s.DstTopic != "copy" {
+	if s := unreportedStatus(id, top, cluster.Lane{Owner: "n2"}); s.State != model.StateWaiting || !strings.Contains(s.Detail, "n2") || s.SrcEnd != -1 || s.DstTopic != "copy" {
 		t.Errorf("a lane of a node that has not told: %+v", s)
 	}
-	if s := unheard(id, top, cluster.Lane{}); !strings.Contains(s.Detail, "no node") {
+	if s := unreportedStatus(id, top, cluster.Lane{}); !strings.Contains(s.Detail, "no node") {
 		t.Errorf("a lane of nobody: %+v", s)
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // callMember asks another node about a link; in nil is a question.
-func callMember[Out any](ctx context.Context, m *Member, id, link, what string, in any) (out Out, err error) {
+func callMember[Out any](ctx context.Context, m *Member, id, link, endpoint string, in any) (out Out, err error) {
 	method, body := http.MethodGet, io.Reader(http.NoBody)
 	if in != nil {
 		b, err := json.Marshal(in)
@@ -22,7 +22,7 @@ func callMember[Out any](ctx context.Context, m *Member, id, link, what string, 
 		}
 		method, body = http.MethodPost, bytes.NewReader(b)
 	}
-	path := strings.Replace(memberPath, "{link}", url.PathEscape(link), 1) + what
+	path := strings.Replace(memberPath, "{link}", url.PathEscape(link), 1) + endpoint
 	req, err := http.NewRequestWithContext(ctx, method, "http://member"+path, body)
 	if err != nil {
 		return out, err

@@ -16,18 +16,18 @@ import (
 
 // laneCache holds the status of the lanes of the other nodes, which the leader polls.
 type laneCache struct {
-	node *cluster.Node
-	ask  func(ctx context.Context, member, link string) ([]model.LaneStatus, error)
-	own  func(link string) []model.LaneStatus
+	node     *cluster.Node
+	fetch    func(ctx context.Context, member, link string) ([]model.LaneStatus, error)
+	ownLanes func(link string) []model.LaneStatus
 
-	mu   sync.Mutex // guards told and unreported
-	told map[string]map[string]answer
+	mu     sync.Mutex // guards told and unreported
+	polled map[string]map[string]polledLanes
 	// unreported is, by link, since when the owners of lanes have not reported on them.
 	unreported map[string]map[model.Lane]time.Time
 }
 
-// answer is what a node told of a link's lanes, and when.
-type answer struct {
+// polledLanes is what a node told of a link's lanes, and when.
+type polledLanes struct {
 	lanes map[model.Lane]model.LaneStatus
 	at    time.Time
 	total model.Copied
@@ -55,54 +55,54 @@ func (r *laneCache) run(ctx context.Context, links func() []string) {
 }
 
 // refresh asks all other nodes, and reports whether all that live have answered.
-func (r *laneCache) refresh(ctx context.Context, link string) (whole bool) {
+func (r *laneCache) refresh(ctx context.Context, link string) (complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	var asking sync.WaitGroup
-	silent := false
+	var wg sync.WaitGroup
+	failed := false
 	for _, s := range r.node.Status(time.Now()) {
 		if s.ID == r.node.ID() || !s.Alive {
 			continue
 		}
-		asking.Go(func() {
-			lanes, err := r.ask(ctx, s.ID, link)
+		wg.Go(func() {
+			lanes, err := r.fetch(ctx, s.ID, link)
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if err != nil {
-				silent = true
+				failed = true
 				return
 			}
-			if r.told == nil {
-				r.told = make(map[string]map[string]answer)
+			if r.polled == nil {
+				r.polled = make(map[string]map[string]polledLanes)
 			}
-			if r.told[link] == nil {
-				r.told[link] = make(map[string]answer)
+			if r.polled[link] == nil {
+				r.polled[link] = make(map[string]polledLanes)
 			}
-			a := answer{lanes: make(map[model.Lane]model.LaneStatus, len(lanes)), at: time.Now()}
+			a := polledLanes{lanes: make(map[model.Lane]model.LaneStatus, len(lanes)), at: time.Now()}
 			a.total = model.SumCopied(lanes, a.at)
 			for _, l := range lanes {
 				a.lanes[l.Lane] = l
 			}
-			r.told[link][s.ID] = a
+			r.polled[link][s.ID] = a
 		})
 	}
-	asking.Wait()
-	return !silent
+	wg.Wait()
+	return !failed
 }
 
-// copying returns the lanes that any node has now, whoever is to have them, and whether all nodes were heard.
-func (r *laneCache) copying(ctx context.Context, link string) (lanes []model.LaneStatus, whole bool) {
-	asked := time.Now()
-	whole = r.refresh(ctx, link)
-	lanes = r.own(link)
+// pollAll returns the lanes that any node has now, whoever is to have them, and whether all nodes were heard.
+func (r *laneCache) pollAll(ctx context.Context, link string) (lanes []model.LaneStatus, complete bool) {
+	started := time.Now()
+	complete = r.refresh(ctx, link)
+	lanes = r.ownLanes(link)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, a := range r.told[link] {
-		if !a.at.Before(asked) { // the last words of a dead node would be waited for in vain
+	for _, a := range r.polled[link] {
+		if !a.at.Before(started) { // the last words of a dead node would be waited for in vain
 			lanes = slices.AppendSeq(lanes, maps.Values(a.lanes))
 		}
 	}
-	return lanes, whole
+	return lanes, complete
 }
 
 // copied returns the totals of the nodes whose figures are not stale.
@@ -110,7 +110,7 @@ func (r *laneCache) copied(link string, now time.Time) map[string]model.Copied {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := make(map[string]model.Copied)
-	for id, a := range r.told[link] {
+	for id, a := range r.polled[link] {
 		if now.Sub(a.at) < staleAfter {
 			out[id] = a.total
 		}
@@ -120,22 +120,22 @@ func (r *laneCache) copied(link string, now time.Time) map[string]model.Copied {
 
 // lanes returns a link's lanes in order, each as its owner told. One whose owner has not told of it is waiting.
 func (r *laneCache) lanes(link string, now time.Time) []model.LaneStatus {
-	return r.merge(link, r.own(link), now)
+	return r.merge(link, r.ownLanes(link), now)
 }
 
 // merge is lanes with the given statuses for the lanes of this node.
-func (r *laneCache) merge(link string, here []model.LaneStatus, now time.Time) []model.LaneStatus {
+func (r *laneCache) merge(link string, local []model.LaneStatus, now time.Time) []model.LaneStatus {
 	v, _ := r.node.View()
-	own := make(map[model.Lane]*model.LaneStatus, len(here))
-	for i := range here {
-		own[here[i].Lane] = &here[i]
+	own := make(map[model.Lane]*model.LaneStatus, len(local))
+	for i := range local {
+		own[local[i].Lane] = &local[i]
 	}
 	r.mu.Lock()
-	told, before := maps.Clone(r.told[link]), r.unreported[link]
+	polled, unreportedSince := maps.Clone(r.polled[link]), r.unreported[link]
 	r.mu.Unlock()
 	unreported := make(map[model.Lane]time.Time)
-	n := len(here)
-	for _, t := range told {
+	n := len(local)
+	for _, t := range polled {
 		n += len(t.lanes)
 	}
 	out := slices.Grow([]model.LaneStatus(nil), n)
@@ -146,14 +146,14 @@ func (r *laneCache) merge(link string, here []model.LaneStatus, now time.Time) [
 		var s model.LaneStatus
 		ok := false
 		if l.Owner != r.node.ID() {
-			s, ok = told[l.Owner].lanes[id]
-			ok = ok && now.Sub(told[l.Owner].at) < staleAfter
+			s, ok = polled[l.Owner].lanes[id]
+			ok = ok && now.Sub(polled[l.Owner].at) < staleAfter
 		} else if mine := own[id]; mine != nil {
 			s, ok = *mine, true
 		}
 		if !ok || s.State == model.StateClosed {
-			s = unheard(id, t, l)
-			s.Since = cmp.Or(before[id], now)
+			s = unreportedStatus(id, t, l)
+			s.Since = cmp.Or(unreportedSince[id], now)
 			unreported[id] = s.Since
 		}
 		s.Node, s.Moved = l.Owner, string(l.Why)
@@ -169,8 +169,8 @@ func (r *laneCache) merge(link string, here []model.LaneStatus, now time.Time) [
 	return out
 }
 
-// unheard is a lane whose owner has not told of it.
-func unheard(id model.Lane, t *cluster.Topic, l cluster.Lane) model.LaneStatus {
+// unreportedStatus is a lane whose owner has not told of it.
+func unreportedStatus(id model.Lane, t *cluster.Topic, l cluster.Lane) model.LaneStatus {
 	s := model.LaneStatus{Lane: id, DstTopic: t.Identity.DstTopic, State: model.StateWaiting, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}
 	if l.Owner == "" {
 		s.Detail = "no node is assigned to the lane yet"

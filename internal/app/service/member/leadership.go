@@ -8,26 +8,26 @@ import (
 // leadership runs the tasks that only one node of a cluster runs: the sync of topics, groups, configs and ACLs. It is active on the
 // leader, as long as that node uses the cluster's active configuration.
 type leadership struct {
-	mu      sync.Mutex // guards the fields below
-	term    context.Context
-	changed chan struct{} // closed when term changes
-	busy    sync.WaitGroup
+	mu        sync.Mutex // guards the fields below
+	leaderCtx context.Context
+	changed   chan struct{} // closed when term changes
+	tasks     sync.WaitGroup
 }
 
 func newLeadership() *leadership { return &leadership{changed: make(chan struct{})} }
 
 // hold lets leader-only tasks run until ctx is cancelled, then waits for them to return.
 func (l *leadership) hold(ctx context.Context) {
-	l.change(func() { l.term = ctx })
+	l.change(func() { l.leaderCtx = ctx })
 	<-ctx.Done()
-	l.change(func() { l.term = nil })
-	l.busy.Wait()
+	l.change(func() { l.leaderCtx = nil })
+	l.tasks.Wait()
 }
 
-func (l *leadership) change(to func()) {
+func (l *leadership) change(update func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	to()
+	update()
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
@@ -36,45 +36,45 @@ func (l *leadership) change(to func()) {
 func (l *leadership) active() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.term != nil
+	return l.leaderCtx != nil
 }
 
-// each calls fn each time this node becomes the leader, until ctx ends; fn's context ends with the leadership. It returns fn's error.
-func (l *leadership) each(ctx context.Context, fn func(context.Context) error) error {
+// whileLeader calls fn each time this node becomes the leader, until ctx ends; fn's context ends with the leadership. It returns fn's error.
+func (l *leadership) whileLeader(ctx context.Context, fn func(context.Context) error) error {
 	for ctx.Err() == nil {
-		term, changed := l.enter()
-		if term == nil {
+		leaderCtx, changed := l.beginTask()
+		if leaderCtx == nil {
 			select {
 			case <-changed:
 			case <-ctx.Done():
 			}
 			continue
 		}
-		if err := l.call(ctx, term, fn); err != nil {
+		if err := l.runTask(ctx, leaderCtx, fn); err != nil {
 			return err
 		}
 		select { // fn may end before the leadership does
-		case <-term.Done():
+		case <-leaderCtx.Done():
 		case <-ctx.Done():
 		}
 	}
 	return nil
 }
 
-// enter returns the present term, which has to be left; nil when there is none.
-func (l *leadership) enter() (term context.Context, changed <-chan struct{}) {
+// beginTask returns the present term, which has to be left; nil when there is none.
+func (l *leadership) beginTask() (leaderCtx context.Context, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.term != nil {
-		l.busy.Add(1)
+	if l.leaderCtx != nil {
+		l.tasks.Add(1)
 	}
-	return l.term, l.changed
+	return l.leaderCtx, l.changed
 }
 
-func (l *leadership) call(ctx, term context.Context, fn func(context.Context) error) error {
-	defer l.busy.Done()
+func (l *leadership) runTask(ctx, leaderCtx context.Context, fn func(context.Context) error) error {
+	defer l.tasks.Done()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(term, cancel)()
+	defer context.AfterFunc(leaderCtx, cancel)()
 	return fn(ctx)
 }

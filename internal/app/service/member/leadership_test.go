@@ -26,7 +26,7 @@ func TestLeadership_TasksHaveReturnedWhenItEnds(t *testing.T) {
 	life, end := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		done <- o.each(life, func(ctx context.Context) error {
+		done <- o.whileLeader(life, func(ctx context.Context) error {
 			began <- struct{}{}
 			<-ctx.Done()
 			<-finish
@@ -65,7 +65,7 @@ func TestLeadership_ErrorEndsTheTask(t *testing.T) {
 	closed := make(chan struct{})
 	go func() { o.hold(term); close(closed) }()
 	fault := errors.New("the target is another cluster")
-	if err := o.each(t.Context(), func(context.Context) error { return fault }); !errors.Is(err, fault) {
+	if err := o.whileLeader(t.Context(), func(context.Context) error { return fault }); !errors.Is(err, fault) {
 		t.Errorf("each: %v", err)
 	}
 	lose()

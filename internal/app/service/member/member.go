@@ -28,11 +28,11 @@ type Member struct {
 	leadership *leadership
 	cache      *laneCache
 	log        *slog.Logger
-	serving    atomic.Pointer[http.ServeMux]     // what other members ask this one
+	peerMux    atomic.Pointer[http.ServeMux]     // what other members ask this one
 	digest     atomic.Pointer[map[string]string] // of the settings that this node works by
 	unsecured  bool                              // see config.Members.Unsecured
 	leaving    atomic.Bool
-	ended      chan struct{} // closed when the node has ended; then err is set
+	stopped    chan struct{} // closed when the node has ended; then err is set
 	err        error
 	stop       context.CancelFunc
 }
@@ -50,13 +50,13 @@ type Options struct {
 // Start opens the port and the data of this node's part in the cluster, and takes part from then on.
 func Start(ctx context.Context, opts Options) (*Member, error) {
 	c := opts.Config.Members
-	m := &Member{unsecured: c.Unsecured(), leadership: newLeadership(), log: opts.Log, ended: make(chan struct{})}
+	m := &Member{unsecured: c.Unsecured(), leadership: newLeadership(), log: opts.Log, stopped: make(chan struct{})}
 	digest := opts.Digest
 	m.digest.Store(&digest)
 	o := cluster.Options{
 		Member: cluster.Member{ID: opts.Config.Node.ID, API: opts.Config.API.Listen, Version: opts.Version, Config: digest, File: digest},
 		Dir:    filepath.Join(opts.Config.Node.DataDir, "cluster"), Listen: c.Listen, Peers: c.Addresses(), Logger: opts.Log,
-		Serving: http.HandlerFunc(m.serve),
+		Serving: http.HandlerFunc(m.servePeer),
 	}
 	if c.TLS != nil {
 		o.TLS = &cluster.TLS{CAFile: c.TLS.CAFile, CertFile: c.TLS.CertFile, KeyFile: c.TLS.KeyFile}
@@ -74,14 +74,14 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 	}
 	opts.Registry.MustRegister(m.node.Collector())
 	m.node.Lead(m.lead)
-	m.cache = &laneCache{node: m.node, own: opts.OwnLanes, ask: func(ctx context.Context, member, link string) ([]model.LaneStatus, error) {
+	m.cache = &laneCache{node: m.node, ownLanes: opts.OwnLanes, fetch: func(ctx context.Context, member, link string) ([]model.LaneStatus, error) {
 		return callMember[[]model.LaneStatus](ctx, m, member, link, "lanes", nil)
 	}}
-	var life context.Context
-	life, m.stop = context.WithCancel(context.WithoutCancel(ctx)) // links end before it does
+	var nodeCtx context.Context
+	nodeCtx, m.stop = context.WithCancel(context.WithoutCancel(ctx)) // links end before it does
 	go func() {
-		defer close(m.ended)
-		m.err = m.node.Run(life)
+		defer close(m.stopped)
+		m.err = m.node.Run(nodeCtx)
 	}()
 	return m, nil
 }
@@ -90,29 +90,29 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 // return the names of the running links and the active configuration.
 func (m *Member) Run(ctx, hard context.Context, links func() []string, inForce func() *config.Config, work func(context.Context) error) error {
 	// What ends the links is not ctx: lanes are handed over first.
-	working, stop := context.WithCancel(context.WithoutCancel(ctx))
+	workCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	go func() {
 		select {
 		case <-ctx.Done():
 			m.handOver(hard)
-		case <-m.ended: // the cluster's data or log is unusable: end cleanly, and say why
-		case <-working.Done():
+		case <-m.stopped: // the cluster's data or log is unusable: end cleanly, and say why
+		case <-workCtx.Done():
 		}
 		stop()
 	}()
-	var gathering sync.WaitGroup
-	gathering.Go(func() { m.WhileLeader(working, func(ctx context.Context) { m.cache.run(ctx, links) }) })
-	gathering.Go(func() { m.WhileLeader(working, func(ctx context.Context) { m.forgetLinks(ctx, inForce) }) })
-	err := work(working)
+	var wg sync.WaitGroup
+	wg.Go(func() { m.WhileLeader(workCtx, func(ctx context.Context) { m.cache.run(ctx, links) }) })
+	wg.Go(func() { m.WhileLeader(workCtx, func(ctx context.Context) { m.withdrawRemovedLinks(ctx, inForce) }) })
+	err := work(workCtx)
 	stop()
-	gathering.Wait()
+	wg.Wait()
 	return errors.Join(err, m.End(hard, err == nil))
 }
 
 // WhileLeader calls fn each time this node becomes the leader, until ctx ends. The context of fn ends with the leadership.
 func (m *Member) WhileLeader(ctx context.Context, fn func(context.Context)) {
-	_ = m.leadership.each(ctx, func(ctx context.Context) error { fn(ctx); return nil })
+	_ = m.leadership.whileLeader(ctx, func(ctx context.Context) error { fn(ctx); return nil })
 }
 
 // retryInterval is the wait before a command to the cluster is repeated.
@@ -127,44 +127,44 @@ func (m *Member) Identity(ctx context.Context) (string, error) {
 		}
 		select {
 		case <-changed:
-		case <-m.ended:
-			return "", m.fault()
+		case <-m.stopped:
+			return "", m.stopError()
 		case <-ctx.Done():
 			return "", ctx.Err()
 		}
 	}
 }
 
-// fault is why the node cannot take part in the cluster any more.
-func (m *Member) fault() error {
+// stopError is why the node cannot take part in the cluster any more.
+func (m *Member) stopError() error {
 	if m.err == nil {
 		return errors.New("this node has stopped taking part in the cluster")
 	}
 	return fmt.Errorf("join the cluster: %w", m.err)
 }
 
-// conflictTime is how long a leader waits to work by the settings in force before another node is to lead.
-const conflictTime = 3 * time.Second
+// conflictTimeout is how long a leader waits to work by the settings in force before another node is to lead.
+const conflictTimeout = 3 * time.Second
 
 // lead lets leader-only tasks run while this node leads and works by the settings in force. One whose file differs passes
 // leadership on.
 func (m *Member) lead(ctx context.Context) error {
-	differs := time.NewTimer(conflictTime)
-	defer differs.Stop()
+	conflictTimer := time.NewTimer(conflictTimeout)
+	defer conflictTimer.Stop()
 	for ctx.Err() == nil {
 		v, changed := m.node.View()
 		if self := v.Members[m.node.ID()]; v.Config != nil && maps.Equal(self.Config, v.Config) {
 			m.holdLeadership(ctx)
-			differs.Reset(conflictTime)
+			conflictTimer.Reset(conflictTimeout)
 			continue
 		}
 		select {
 		case <-changed:
-		case <-differs.C:
+		case <-conflictTimer.C:
 			if err := m.node.PassOn(ctx); err != nil {
 				m.log.Info("leadership was not transferred to a node that has the active configuration", "error", err)
 			}
-			differs.Reset(conflictTime)
+			conflictTimer.Reset(conflictTimeout)
 		case <-ctx.Done():
 		}
 	}
@@ -205,18 +205,18 @@ func (m *Member) SetConfig(digest map[string]string) {
 	m.node.Say(func(me *cluster.Member) { me.Config, me.File = digest, digest })
 }
 
-// applies reports whether this node works by the cluster's settings of a link. It may be assigned lanes before it does, and must not
+// hasActiveLinkConfig reports whether this node works by the cluster's settings of a link. It may be assigned lanes before it does, and must not
 // copy them under its own rules or mask key.
-func (m *Member) applies(v *cluster.View, link string) bool {
+func (m *Member) hasActiveLinkConfig(v *cluster.View, link string) bool {
 	differing := v.Conflict(cluster.Member{File: *m.digest.Load()})
 	return !slices.ContainsFunc(differing, func(key string) bool { return strings.HasPrefix(key, "links["+link+"]") })
 }
 
-// forgetLinks takes lanes away, until ctx ends, whose link the settings in force do not have: nobody would ever hand them over.
-func (m *Member) forgetLinks(ctx context.Context, inForce func() *config.Config) {
+// withdrawRemovedLinks takes lanes away, until ctx ends, whose link the settings in force do not have: nobody would ever hand them over.
+func (m *Member) withdrawRemovedLinks(ctx context.Context, activeConfig func() *config.Config) {
 	for pause.For(ctx, retryInterval) {
 		v, _ := m.node.View() // first: a link is configured before its lanes are offered
-		cfg := inForce()
+		cfg := activeConfig()
 		for k := range v.Topics {
 			if _, ok := cfg.Link(k.Link); !ok {
 				_ = m.node.Do(ctx, cluster.Command{Withdraw: &cluster.Withdraw{Link: k.Link}}) // the next look finds what is left
@@ -228,10 +228,10 @@ func (m *Member) forgetLinks(ctx context.Context, inForce func() *config.Config)
 
 // The times of a node's end. Links end within leaveTime afterwards.
 const (
-	moveTime  = 15 * time.Second // for lanes to move to other nodes
-	moveStall = 3 * time.Second  // without a lane that moves, nobody takes them
-	closeTime = 3 * time.Second  // for what a leader does to end: meanwhile nobody replaces a worker that dies
-	lastWord  = 2 * time.Second  // for a word to the others
+	moveTime       = 15 * time.Second // for lanes to move to other nodes
+	moveStall      = 3 * time.Second  // without a lane that moves, nobody takes them
+	leaderStopTime = 3 * time.Second  // for what a leader does to end: meanwhile nobody replaces a worker that dies
+	lastWord       = 2 * time.Second  // for a word to the others
 )
 
 // handOver has other nodes take over this one's lanes before it ends, each with a standstill as short as that of any
@@ -243,27 +243,27 @@ func (m *Member) handOver(hard context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(hard, moveTime)
 	defer cancel()
-	closing, closed := context.WithTimeout(ctx, closeTime)
-	defer closed()
-	if err := m.node.PassOn(closing); err != nil {
+	transferCtx, cancelTransfer := context.WithTimeout(ctx, leaderStopTime)
+	defer cancelTransfer()
+	if err := m.node.PassOn(transferCtx); err != nil {
 		m.log.Info("leadership was not transferred", "error", err)
 	}
-	word, enough := context.WithTimeout(ctx, lastWord)
-	err := m.node.Do(word, cluster.Command{Leave: m.node.ID()})
-	enough()
+	leaveCtx, cancelLeave := context.WithTimeout(ctx, lastWord)
+	err := m.node.Do(leaveCtx, cluster.Command{Leave: m.node.ID()})
+	cancelLeave()
 	if err != nil {
 		m.log.Info("cannot hand over lanes: the cluster does not respond", "error", err)
 		return
 	}
-	own := func() int { v, _ := m.node.View(); return lanesOf(v, m.node.ID()) }
-	left, moved := own(), time.Now()
-	for left > 0 && time.Since(moved) < moveStall && pause.For(ctx, 20*time.Millisecond) {
-		if now := own(); now != left {
-			left, moved = now, time.Now()
+	countOwn := func() int { v, _ := m.node.View(); return countLanes(v, m.node.ID()) }
+	remaining, lastMove := countOwn(), time.Now()
+	for remaining > 0 && time.Since(lastMove) < moveStall && pause.For(ctx, 20*time.Millisecond) {
+		if count := countOwn(); count != remaining {
+			remaining, lastMove = count, time.Now()
 		}
 	}
-	if left > 0 {
-		m.log.Info("stopping lanes that no node took over", "lanes", left)
+	if remaining > 0 {
+		m.log.Info("stopping lanes that no node took over", "lanes", remaining)
 	}
 }
 
@@ -278,8 +278,8 @@ func (m *Member) alone() bool {
 	return true
 }
 
-// lanesOf counts the lanes that a node has.
-func lanesOf(v *cluster.View, id string) (n int) {
+// countLanes counts the lanes that a node has.
+func countLanes(v *cluster.View, id string) (n int) {
 	v.Each(func(_ model.Lane, _ *cluster.Topic, l cluster.Lane) {
 		if l.Owner == id {
 			n++
@@ -298,7 +298,7 @@ func (m *Member) End(hard context.Context, clean bool) error {
 		cancel()
 	}
 	m.stop()
-	<-m.ended
+	<-m.stopped
 	return m.err
 }
 

@@ -21,19 +21,19 @@ func (c *Placement) Order(ctx context.Context, o model.Order) ([]model.OrderStep
 	case o.Kind == model.OrderPause, o.Kind == model.OrderResume:
 		return c.orderPause(ctx, o)
 	case o.Kind == model.OrderAccept && len(o.Topics) == 0 && len(o.Lanes) == 0:
-		return c.l.Manager.Order(ctx, o)
+		return c.link.Manager.Order(ctx, o)
 	}
-	parts, err := c.share(o)
+	parts, err := c.splitByOwner(o)
 	if err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex
 	var steps []model.OrderStep
 	var errs []error
-	var working sync.WaitGroup
+	var wg sync.WaitGroup
 	for id, part := range parts {
-		working.Go(func() {
-			done, err := c.orderAt(ctx, id, part)
+		wg.Go(func() {
+			done, err := c.orderOnNode(ctx, id, part)
 			mu.Lock()
 			defer mu.Unlock()
 			steps = append(steps, done...)
@@ -42,26 +42,26 @@ func (c *Placement) Order(ctx context.Context, o model.Order) ([]model.OrderStep
 			}
 		})
 	}
-	working.Wait()
+	wg.Wait()
 	if !o.DryRun {
-		c.m.cache.refresh(ctx, c.l.Name) // whoever looks next sees what was done
+		c.member.cache.refresh(ctx, c.link.Name) // whoever looks next sees what was done
 	}
 	slices.SortFunc(steps, func(a, b model.OrderStep) int { return cmp.Compare(a.Subject, b.Subject) })
 	if len(errs) == len(parts) || len(errs) > 0 && len(steps) == 0 {
 		return nil, errors.Join(errs...)
 	}
 	for _, err := range errs { // some nodes have done their part
-		steps = append(steps, model.OrderStep{Subject: c.l.Name, Does: string(o.Kind), Error: err.Error()})
+		steps = append(steps, model.OrderStep{Subject: c.link.Name, Does: string(o.Kind), Error: err.Error()})
 	}
 	return steps, nil
 }
 
-// share splits an order among the nodes that have its lanes.
-func (c *Placement) share(o model.Order) (map[string]model.Order, error) {
-	v, _ := c.m.node.View()
+// splitByOwner splits an order among the nodes that have its lanes.
+func (c *Placement) splitByOwner(o model.Order) (map[string]model.Order, error) {
+	v, _ := c.member.node.View()
 	parts := make(map[string]model.Order)
 	for _, ref := range o.Lanes {
-		id := model.Lane{Link: c.l.Name, Topic: ref.Topic, Partition: ref.Partition}
+		id := model.Lane{Link: c.link.Name, Topic: ref.Topic, Partition: ref.Partition}
 		l, ok := v.Lane(id)
 		if !ok || l.Owner == "" {
 			return nil, fmt.Errorf("no node has lane %s", id)
@@ -78,7 +78,7 @@ func (c *Placement) share(o model.Order) (map[string]model.Order, error) {
 		return parts, nil
 	}
 	known := make(map[string]bool)
-	for _, s := range c.m.cache.lanes(c.l.Name, time.Now()) {
+	for _, s := range c.member.cache.lanes(c.link.Name, time.Now()) {
 		known[s.Topic] = true
 		if s.Node != "" && (len(o.Topics) == 0 || slices.Contains(o.Topics, s.Topic)) {
 			part := o
@@ -93,7 +93,7 @@ func (c *Placement) share(o model.Order) (map[string]model.Order, error) {
 	}
 	for _, t := range o.Topics {
 		if !known[t] {
-			return nil, fmt.Errorf("link %s has no lane of topic %s", c.l.Name, t)
+			return nil, fmt.Errorf("link %s has no lane of topic %s", c.link.Name, t)
 		}
 	}
 	if len(parts) == 0 {
@@ -102,43 +102,43 @@ func (c *Placement) share(o model.Order) (map[string]model.Order, error) {
 	return parts, nil
 }
 
-func (c *Placement) orderAt(ctx context.Context, id string, o model.Order) ([]model.OrderStep, error) {
-	if id == c.m.node.ID() {
-		return c.l.Manager.Order(ctx, o)
+func (c *Placement) orderOnNode(ctx context.Context, id string, o model.Order) ([]model.OrderStep, error) {
+	if id == c.member.node.ID() {
+		return c.link.Manager.Order(ctx, o)
 	}
-	return callMember[[]model.OrderStep](ctx, c.m, id, c.l.Name, "order", o)
+	return callMember[[]model.OrderStep](ctx, c.member, id, c.link.Name, "order", o)
 }
 
 // orderPause stores a pause, or its end, and waits until the lanes of all nodes follow.
 func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	counted := c.elsewhere(o)
+	counted := c.pendingOnOthers(o)
 	maps.Copy(counted, o.Elsewhere)
 	o.Elsewhere = counted
-	steps, err := c.l.Manager.Order(ctx, o)
+	steps, err := c.link.Manager.Order(ctx, o)
 	if err != nil || o.DryRun {
 		return steps, err
 	}
 	if o.Kind == model.OrderResume {
-		c.m.cache.refresh(ctx, c.l.Name)
+		c.member.cache.refresh(ctx, c.link.Name)
 		return steps, nil
 	}
-	for backoff := (pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}); len(c.elsewhere(o)) > 0; {
+	for backoff := (pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}); len(c.pendingOnOthers(o)) > 0; {
 		if !backoff.Wait(ctx) {
 			for i := range steps {
 				steps[i].Done, steps[i].Error = false, "some lanes on other nodes have not stopped yet: they are still stopping"
 			}
 			return steps, nil
 		}
-		c.m.cache.refresh(ctx, c.l.Name)
+		c.member.cache.refresh(ctx, c.link.Name)
 	}
 	return steps, nil
 }
 
-// elsewhere counts, by topic, the lanes of other nodes that pausing ends, or resuming opens.
-func (c *Placement) elsewhere(o model.Order) map[string]int {
+// pendingOnOthers counts, by topic, the lanes of other nodes that pausing ends, or resuming opens.
+func (c *Placement) pendingOnOthers(o model.Order) map[string]int {
 	out := make(map[string]int)
-	for _, s := range c.m.cache.lanes(c.l.Name, time.Now()) {
-		if s.Node == c.m.node.ID() || s.Node == "" || len(o.Topics) > 0 && !slices.Contains(o.Topics, s.Topic) {
+	for _, s := range c.member.cache.lanes(c.link.Name, time.Now()) {
+		if s.Node == c.member.node.ID() || s.Node == "" || len(o.Topics) > 0 && !slices.Contains(o.Topics, s.Topic) {
 			continue
 		}
 		paused := s.State == model.StatePaused
@@ -151,42 +151,42 @@ func (c *Placement) elsewhere(o model.Order) map[string]int {
 
 // Remake has a target topic made again, whoever leads.
 func (c *Placement) Remake(ctx context.Context, topic string) {
-	leader := c.m.node.Leader().ID
-	if leader == c.m.node.ID() {
-		c.l.Remake(topic)
+	leader := c.member.node.Leader().ID
+	if leader == c.member.node.ID() {
+		c.link.Remake(topic)
 		return
 	}
-	if _, err := callMember[struct{}](ctx, c.m, leader, c.l.Name, "remake", topic); err != nil {
-		c.l.Log.Warn("cannot ask the leader to recreate a target topic", "topic", topic, "error", err)
+	if _, err := callMember[struct{}](ctx, c.member, leader, c.link.Name, "remake", topic); err != nil {
+		c.link.Log.Warn("cannot ask the leader to recreate a target topic", "topic", topic, "error", err)
 	}
 }
 
 // SyncConfigs has the leader sync one topic's configs now.
 func (c *Placement) SyncConfigs(ctx context.Context, topic string) error {
-	if leader := c.m.node.Leader().ID; leader != c.m.node.ID() {
-		_, err := callMember[struct{}](ctx, c.m, leader, c.l.Name, "configs", topic)
+	if leader := c.member.node.Leader().ID; leader != c.member.node.ID() {
+		_, err := callMember[struct{}](ctx, c.member, leader, c.link.Name, "configs", topic)
 		return err
 	}
-	return c.m.syncConfigs(ctx, c.l, topic)
+	return c.member.syncConfigs(ctx, c.link, topic)
 }
 
 func (m *Member) syncConfigs(ctx context.Context, l Link, topic string) error {
-	term, _ := m.leadership.enter()
-	if term == nil {
+	leaderCtx, _ := m.leadership.beginTask()
+	if leaderCtx == nil {
 		return errors.New("this node is not the active leader")
 	}
-	return m.leadership.call(ctx, term, func(ctx context.Context) error { return cmp.Or(l.SyncConfigs(ctx, topic), ctx.Err()) })
+	return m.leadership.runTask(ctx, leaderCtx, func(ctx context.Context) error { return cmp.Or(l.SyncConfigs(ctx, topic), ctx.Err()) })
 }
 
 // Flush has every node store how far its lanes came.
 func (c *Placement) Flush(ctx context.Context) {
-	c.l.Manager.Flush(ctx)
+	c.link.Manager.Flush(ctx)
 	var flushing sync.WaitGroup
-	for _, s := range c.m.node.Status(time.Now()) {
-		if s.ID != c.m.node.ID() && s.Alive {
+	for _, s := range c.member.node.Status(time.Now()) {
+		if s.ID != c.member.node.ID() && s.Alive {
 			flushing.Go(func() {
-				if _, err := callMember[struct{}](ctx, c.m, s.ID, c.l.Name, "flush", struct{}{}); err != nil {
-					c.l.Log.Debug("a node did not store its lanes' source offsets", "member", s.ID, "error", err)
+				if _, err := callMember[struct{}](ctx, c.member, s.ID, c.link.Name, "flush", struct{}{}); err != nil {
+					c.link.Log.Debug("a node did not store its lanes' source offsets", "member", s.ID, "error", err)
 				}
 			})
 		}

@@ -34,18 +34,18 @@ type Link struct {
 // Placement spreads the lanes of one link over the nodes of a cluster. The leader offers lanes, and each node copies those that it is
 // assigned.
 type Placement struct {
-	m       *Member
-	l       Link
-	target  string          // the target's cluster id
-	existed bool            // the link existed before this process
-	young   bool            // the link existed before this node became the leader: topics that appear now are younger than it
-	ages    replicator.Ages // of the records in the lanes of all nodes, since this node became the leader
+	member         *Member
+	link           Link
+	target         string          // the target's cluster id
+	existed        bool            // the link existed before this process
+	startedEarlier bool            // the link existed before this node became the leader: topics that appear now are younger than it
+	ages           replicator.Ages // of the records in the lanes of all nodes, since this node became the leader
 }
 
 // Place returns the placement of a link in the cluster.
 func (m *Member) Place(l Link) *Placement {
 	l.Manager.KeepClaim() // the claim is the cluster's
-	return &Placement{m: m, l: l}
+	return &Placement{member: m, link: l}
 }
 
 // Begin notes the target's cluster id, and whether the link existed before this process.
@@ -54,10 +54,10 @@ func (c *Placement) Begin(target string, existed bool) { c.target, c.existed = t
 // Run copies the lanes that are assigned to this node until ctx ends, and calls lead each time this node becomes the leader.
 func (c *Placement) Run(ctx context.Context, lead func(context.Context) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { newWorker(c.m, c.l.Name, c.target, c.l.Manager).run(ctx); return nil })
-	g.Go(func() error { c.spreadRewound(ctx); return nil })
+	g.Go(func() error { newWorker(c.member, c.link.Name, c.target, c.link.Manager).run(ctx); return nil })
+	g.Go(func() error { c.broadcastRewound(ctx); return nil })
 	g.Go(func() error {
-		return c.m.leadership.each(ctx, func(ctx context.Context) error {
+		return c.member.leadership.whileLeader(ctx, func(ctx context.Context) error {
 			c.becomeLeader()
 			return lead(ctx)
 		})
@@ -69,21 +69,21 @@ func (c *Placement) Run(ctx context.Context, lead func(context.Context) error) e
 func (c *Placement) Shared() bool { return true }
 
 // Leads reports whether this node runs the leader-only tasks.
-func (c *Placement) Leads() bool { return c.m.leadership.active() }
+func (c *Placement) Leads() bool { return c.member.leadership.active() }
 
 // WithOthers adds the lanes of the other nodes to those of this one.
 func (c *Placement) WithOthers(own []model.LaneStatus) []model.LaneStatus {
-	return c.m.cache.merge(c.l.Name, own, time.Now())
+	return c.member.cache.merge(c.link.Name, own, time.Now())
 }
 
 // CopiedByOthers returns what the other nodes have copied of the link, without those that have not reported lately.
 func (c *Placement) CopiedByOthers(now time.Time) map[string]model.Copied {
-	return c.m.cache.copied(c.l.Name, now)
+	return c.member.cache.copied(c.link.Name, now)
 }
 
 // Lanes returns the number of the link's lanes on all nodes and their statuses, in order. It also records their end offsets for Age.
 func (c *Placement) Lanes() (int, iter.Seq[model.LaneStatus]) {
-	status := c.m.cache.lanes(c.l.Name, time.Now())
+	status := c.member.cache.lanes(c.link.Name, time.Now())
 	c.ages.See(status, time.Now())
 	return len(status), slices.Values(status)
 }
@@ -93,23 +93,23 @@ func (c *Placement) Age(id model.Lane, src int64) (age time.Duration, atLeast bo
 	return c.ages.Age(id, src, time.Now())
 }
 
-// perOffer bounds the lanes in one command.
-const perOffer = 400
+// lanesPerOffer bounds the lanes in one command.
+const lanesPerOffer = 400
 
 // Offer tells the cluster of lanes that can be copied. What it knows already is left out: a new leader finds everything
 // anew.
 func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
-	v, _ := c.m.node.View()
-	c.Gone(ctx, leftBehind(v, ready, c.target), model.ReasonTargetLost)
+	v, _ := c.member.node.View()
+	c.Gone(ctx, lanesLostWithMirror(v, ready, c.target), model.ReasonTargetLost)
 	var part []cluster.OfferedTopic
 	n := 0
 	flush := func() error {
 		if n == 0 {
 			return nil
 		}
-		cmd := cluster.Command{Offer: &cluster.Offer{Link: c.l.Name, Target: c.target, Topics: part}}
+		cmd := cluster.Command{Offer: &cluster.Offer{Link: c.link.Name, Target: c.target, Topics: part}}
 		part, n = nil, 0
-		if err := c.m.node.Do(ctx, cmd); err != nil {
+		if err := c.member.node.Do(ctx, cmd); err != nil {
 			return fmt.Errorf("report lanes to the cluster: %w", err)
 		}
 		return nil
@@ -126,7 +126,7 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 		if known && lane.Gone == "" && bytes.Equal(was.Limits, limits) {
 			continue
 		}
-		born := r.BornAfterStart || c.young && !r.Chosen
+		born := r.BornAfterStart || c.startedEarlier && !r.Chosen
 		if known { // where it begins was settled when it was found first
 			born = lane.Born
 		}
@@ -135,7 +135,7 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 		}
 		top := &part[len(part)-1]
 		top.Lanes = append(top.Lanes, cluster.OfferedLane{Partition: r.Lane.Partition, Born: born})
-		if n++; n == perOffer {
+		if n++; n == lanesPerOffer {
 			if err := flush(); err != nil {
 				return err
 			}
@@ -144,17 +144,17 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 	return flush()
 }
 
-// leftBehind returns the lanes that are not ready of topics whose target topic is another one now, as one with fewer partitions has
+// lanesLostWithMirror returns the lanes that are not ready of topics whose target topic is another one now, as one with fewer partitions has
 // them. The cluster knows one identity for all lanes of a topic: they would count as ready.
-func leftBehind(v *cluster.View, ready []topicsync.Ready, target string) (lanes []model.Lane) {
-	now, comes := make(map[cluster.TopicKey]model.TopicID), make(map[model.Lane]bool)
+func lanesLostWithMirror(v *cluster.View, ready []topicsync.Ready, target string) (lanes []model.Lane) {
+	mirrorIDs, isReady := make(map[cluster.TopicKey]model.TopicID), make(map[model.Lane]bool)
 	for _, r := range ready {
-		now[cluster.TopicKey{Link: r.Lane.Link, Topic: r.Lane.Topic}], comes[r.Lane] = r.Identity.Dst, true
+		mirrorIDs[cluster.TopicKey{Link: r.Lane.Link, Topic: r.Lane.Topic}], isReady[r.Lane] = r.Identity.Dst, true
 	}
 	v.Each(func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
-		dst, was := now[cluster.TopicKey{Link: id.Link, Topic: id.Topic}], t.Identity.Dst
-		other := dst.Differs(was) && !t.Outdated(target)
-		if other && l.Offered && l.Gone == "" && !comes[id] {
+		dst, was := mirrorIDs[cluster.TopicKey{Link: id.Link, Topic: id.Topic}], t.Identity.Dst
+		recreated := dst.Differs(was) && !t.Outdated(target)
+		if recreated && l.Offered && l.Gone == "" && !isReady[id] {
 			lanes = append(lanes, id)
 		}
 	})
@@ -163,28 +163,28 @@ func leftBehind(v *cluster.View, ready []topicsync.Ready, target string) (lanes 
 
 // Gone tells the cluster that lanes have nothing to copy any more.
 func (c *Placement) Gone(ctx context.Context, lanes []model.Lane, why model.Reason) {
-	v, _ := c.m.node.View()
-	of := make(map[string][]int32)
+	v, _ := c.member.node.View()
+	byTopic := make(map[string][]int32)
 	for _, l := range lanes {
 		if known, ok := v.Lane(l); !ok || known.Gone != string(why) {
-			of[l.Topic] = append(of[l.Topic], l.Partition)
+			byTopic[l.Topic] = append(byTopic[l.Topic], l.Partition)
 		}
 	}
-	for topic, partitions := range of {
-		g := cluster.Gone{Link: c.l.Name, Topic: topic, Partitions: partitions, Why: string(why)}
-		if err := c.m.node.Do(ctx, cluster.Command{Gone: &g}); err != nil {
-			c.l.Log.Warn("cannot report a deleted topic to the cluster", "topic", topic, "error", err)
+	for topic, partitions := range byTopic {
+		g := cluster.Gone{Link: c.link.Name, Topic: topic, Partitions: partitions, Why: string(why)}
+		if err := c.member.node.Do(ctx, cluster.Command{Gone: &g}); err != nil {
+			c.link.Log.Warn("cannot report a deleted topic to the cluster", "topic", topic, "error", err)
 		} else if why == model.ReasonSourceDeleted {
-			c.l.Manager.CountDeleted([]model.Lane{{Link: c.l.Name, Topic: topic}})
+			c.link.Manager.CountDeleted([]model.Lane{{Link: c.link.Name, Topic: topic}})
 		}
 	}
 }
 
 // Assigned returns the lanes that are offered and not gone, of the topics that match accepts.
 func (c *Placement) Assigned(match func(topic string) bool) (lanes []model.Lane) {
-	v, _ := c.m.node.View()
+	v, _ := c.member.node.View()
 	for key, t := range v.Topics {
-		if key.Link != c.l.Name || t.Outdated(c.target) || !match(key.Topic) {
+		if key.Link != c.link.Name || t.Outdated(c.target) || !match(key.Topic) {
 			continue
 		}
 		for p, l := range t.Lanes {
@@ -199,12 +199,12 @@ func (c *Placement) Assigned(match func(topic string) bool) (lanes []model.Lane)
 // Leave takes topics away from all nodes, and waits until none copies them any more.
 func (c *Placement) Leave(ctx context.Context, topics []string) {
 	if err := c.withdraw(ctx, topics); err != nil {
-		c.l.Log.Warn("cannot withdraw topics from the cluster yet; their lanes stop later", "topics", topics, "error", err)
+		c.link.Log.Warn("cannot withdraw topics from the cluster yet; their lanes stop later", "topics", topics, "error", err)
 		return
 	}
 	for backoff := (pause.Backoff{First: 50 * time.Millisecond, Max: time.Second}); ; {
-		lanes, whole := c.m.cache.copying(ctx, c.l.Name)
-		if whole && !slices.ContainsFunc(lanes, func(s model.LaneStatus) bool {
+		lanes, complete := c.member.cache.pollAll(ctx, c.link.Name)
+		if complete && !slices.ContainsFunc(lanes, func(s model.LaneStatus) bool {
 			return slices.Contains(topics, s.Topic) && s.State != model.StateClosed
 		}) {
 			return
@@ -216,12 +216,12 @@ func (c *Placement) Leave(ctx context.Context, topics []string) {
 }
 
 func (c *Placement) withdraw(ctx context.Context, topics []string) error {
-	return c.m.node.Do(ctx, cluster.Command{Withdraw: &cluster.Withdraw{Link: c.l.Name, Topics: topics}})
+	return c.member.node.Do(ctx, cluster.Command{Withdraw: &cluster.Withdraw{Link: c.link.Name, Topics: topics}})
 }
 
 // Retire gives up all lanes of a link that nobody copies any more: whoever is drained would wait for them for ever.
 func (c *Placement) Retire(ctx context.Context) {
-	c.m.WhileLeader(ctx, func(ctx context.Context) {
+	c.member.WhileLeader(ctx, func(ctx context.Context) {
 		for c.withdraw(ctx, nil) != nil && pause.For(ctx, retryInterval) {
 		}
 	})
@@ -229,13 +229,13 @@ func (c *Placement) Retire(ctx context.Context) {
 
 // Tidy takes topics away that another leader offered and this configuration does not select, or for another target.
 func (c *Placement) Tidy(ctx context.Context) {
-	v, _ := c.m.node.View()
+	v, _ := c.member.node.View()
 	var topics []string
 	for k, t := range v.Topics {
-		if k.Link != c.l.Name {
+		if k.Link != c.link.Name {
 			continue
 		}
-		if _, selected := c.l.Selects(k.Topic); !selected || t.Outdated(c.target) {
+		if _, selected := c.link.Selects(k.Topic); !selected || t.Outdated(c.target) {
 			topics = append(topics, k.Topic)
 		}
 	}
@@ -244,43 +244,43 @@ func (c *Placement) Tidy(ctx context.Context) {
 	}
 	slices.Sort(topics)
 	if err := c.withdraw(ctx, topics); err != nil {
-		c.l.Log.Warn("cannot withdraw topics that are no longer selected yet; their lanes stop later", "topics", len(topics), "error", err)
+		c.link.Log.Warn("cannot withdraw topics that are no longer selected yet; their lanes stop later", "topics", len(topics), "error", err)
 	}
 }
 
 // becomeLeader prepares a time in which this node leads.
 func (c *Placement) becomeLeader() {
-	v, _ := c.m.node.View()
-	c.young = c.existed
+	v, _ := c.member.node.View()
+	c.startedEarlier = c.existed
 	for k, t := range v.Topics {
-		c.young = c.young || k.Link == c.l.Name && !t.Outdated(c.target)
+		c.startedEarlier = c.startedEarlier || k.Link == c.link.Name && !t.Outdated(c.target)
 	}
 	c.ages.See(nil, time.Now()) // what came while another node led would look new
 }
 
-// spreadRewound tells the other nodes, until ctx ends, of a source that was restored from an older copy. Their own lanes may have
+// broadcastRewound tells the other nodes, until ctx ends, of a source that was restored from an older copy. Their own lanes may have
 // lost nothing, and yet the link stops as a whole, and the leader is who is told to accept it. It tells again and again, for nodes
 // that were away.
-func (c *Placement) spreadRewound(ctx context.Context) {
+func (c *Placement) broadcastRewound(ctx context.Context) {
 	for ctx.Err() == nil {
-		r, changed := c.l.Manager.Replaced()
+		r, changed := c.link.Manager.Replaced()
 		if r != nil && r.Rewound {
-			c.tellOthers(ctx, "rewound", r)
+			c.broadcast(ctx, "rewound", r)
 		}
 		pause.OrWake(ctx, retryInterval, changed)
 	}
 }
 
-// tellOthers calls all other members side by side, and does not wait long for any.
-func (c *Placement) tellOthers(ctx context.Context, what string, in any) {
+// broadcast calls all other members side by side, and does not wait long for any.
+func (c *Placement) broadcast(ctx context.Context, endpoint string, in any) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	var telling sync.WaitGroup
-	v, _ := c.m.node.View()
+	var wg sync.WaitGroup
+	v, _ := c.member.node.View()
 	for id := range v.Members {
-		if id != c.m.node.ID() {
-			telling.Go(func() { _, _ = callMember[struct{}](ctx, c.m, id, c.l.Name, what, in) }) // who is away shows among the members
+		if id != c.member.node.ID() {
+			wg.Go(func() { _, _ = callMember[struct{}](ctx, c.member, id, c.link.Name, endpoint, in) }) // who is away shows among the members
 		}
 	}
-	telling.Wait()
+	wg.Wait()
 }

@@ -13,8 +13,8 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// passedOn is the header of a request that another node passed on: it is not passed on again.
-const passedOn = "Lockstep-Passed-On-By"
+// forwardedHeader is the header of a request that another node passed on: it is not passed on again.
+const forwardedHeader = "Lockstep-Passed-On-By"
 
 // ToLeader has requests answered by the node that leads, which knows of all lanes, topics and groups. Without a leader
 // questions are answered with what this node knows, failovers run here, and other changes are refused.
@@ -30,7 +30,7 @@ func (m *Member) ToLeader(own http.Handler) http.Handler {
 		case leader == "":
 			own.ServeHTTP(w, r)
 		default:
-			m.passOn(w, r, leader, func(err error) { m.unanswered(w, r, leader, own, err) })
+			m.forward(w, r, leader, func(err error) { m.handleForwardError(w, r, leader, own, err) })
 		}
 	})
 }
@@ -41,25 +41,25 @@ func needsLeader(r *http.Request) bool {
 	return r.Method != http.MethodGet && !strings.HasSuffix(r.URL.Path, "/translate") && !strings.HasSuffix(r.URL.Path, "/failover")
 }
 
-// unanswered is what becomes of a request that the leader does not take. A question waits a moment for another leader, and is
+// handleForwardError is what becomes of a request that the leader does not take. A question waits a moment for another leader, and is
 // answered with what this node knows otherwise; whether an order was carried out is not known.
-func (m *Member) unanswered(w http.ResponseWriter, r *http.Request, leader string, own http.Handler, err error) {
+func (m *Member) handleForwardError(w http.ResponseWriter, r *http.Request, leader string, own http.Handler, err error) {
 	if r.Method != http.MethodGet {
 		api.WriteError(w, &api.Error{Status: http.StatusBadGateway, Code: api.CodeNotReady,
 			Message: fmt.Sprintf("the leader, node %s, does not respond: %v", leader, err), Hint: "another node becomes the leader soon; check what was done before you retry"})
 		return
 	}
-	switch next := m.leaderAfter(r.Context(), leader); next {
+	switch next := m.waitForNewLeader(r.Context(), leader); next {
 	case "", m.node.ID():
 		own.ServeHTTP(w, r)
 	default:
-		m.passOn(w, r, next, func(error) { own.ServeHTTP(w, r) })
+		m.forward(w, r, next, func(error) { own.ServeHTTP(w, r) })
 	}
 }
 
-// leaderAfter waits until another node leads, and returns it; "" when none does in time.
-func (m *Member) leaderAfter(ctx context.Context, leader string) string {
-	ctx, cancel := context.WithTimeout(ctx, nextLeader)
+// waitForNewLeader waits until another node leads, and returns it; "" when none does in time.
+func (m *Member) waitForNewLeader(ctx context.Context, leader string) string {
+	ctx, cancel := context.WithTimeout(ctx, newLeaderTimeout)
 	defer cancel()
 	for pause.For(ctx, 50*time.Millisecond) {
 		if now := m.node.Leader().ID; now != leader && now != "" {
@@ -69,17 +69,17 @@ func (m *Member) leaderAfter(ctx context.Context, leader string) string {
 	return ""
 }
 
-// nextLeader bounds how long a question waits for another leader.
-const nextLeader = 4 * time.Second
+// newLeaderTimeout bounds how long a question waits for another leader.
+const newLeaderTimeout = 4 * time.Second
 
-func (m *Member) passOn(w http.ResponseWriter, r *http.Request, leader string, failed func(error)) {
+func (m *Member) forward(w http.ResponseWriter, r *http.Request, leader string, failed func(error)) {
 	conn := http.NewResponseController(w) // an order may take long; who carries it out bounds it
 	_, _ = conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: "127.0.0.1"})
 			p.Out.Host = "127.0.0.1" // the API answers its own machine only, and this came over the members' port
-			p.Out.Header.Set(passedOn, m.node.ID())
+			p.Out.Header.Set(forwardedHeader, m.node.ID())
 			api.ForwardCaller(p.Out)
 		},
 		Transport:     m.node.Client(leader).Transport,

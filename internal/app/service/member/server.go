@@ -18,33 +18,33 @@ const memberPath = "/node/v1/links/{link}/"
 // ServeCalls starts to answer other nodes: calls about the links that find returns, and forwarded API requests.
 func (m *Member) ServeCalls(apiHandler http.Handler, find func(name string) (Link, error)) {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+memberPath+"lanes", ofLink(find, func(_ context.Context, l Link, _ struct{}) ([]model.LaneStatus, error) {
+	mux.HandleFunc("GET "+memberPath+"lanes", linkHandler(find, func(_ context.Context, l Link, _ struct{}) ([]model.LaneStatus, error) {
 		return l.Manager.Status().Lanes, nil
 	}))
-	mux.HandleFunc("POST "+memberPath+"order", ofLink(find, func(ctx context.Context, l Link, o model.Order) ([]model.OrderStep, error) {
+	mux.HandleFunc("POST "+memberPath+"order", linkHandler(find, func(ctx context.Context, l Link, o model.Order) ([]model.OrderStep, error) {
 		return l.Manager.Order(ctx, o)
 	}))
-	mux.HandleFunc("POST "+memberPath+"flush", ofLink(find, func(ctx context.Context, l Link, _ struct{}) (struct{}, error) {
+	mux.HandleFunc("POST "+memberPath+"flush", linkHandler(find, func(ctx context.Context, l Link, _ struct{}) (struct{}, error) {
 		l.Manager.Flush(ctx)
 		return struct{}{}, nil
 	}))
-	mux.HandleFunc("POST "+memberPath+"remake", ofLink(find, func(_ context.Context, l Link, topic string) (struct{}, error) {
+	mux.HandleFunc("POST "+memberPath+"remake", linkHandler(find, func(_ context.Context, l Link, topic string) (struct{}, error) {
 		l.Remake(topic)
 		return struct{}{}, nil
 	}))
-	mux.HandleFunc("POST "+memberPath+"configs", ofLink(find, func(ctx context.Context, l Link, topic string) (struct{}, error) {
+	mux.HandleFunc("POST "+memberPath+"configs", linkHandler(find, func(ctx context.Context, l Link, topic string) (struct{}, error) {
 		return struct{}{}, m.syncConfigs(ctx, l, topic)
 	}))
-	mux.HandleFunc("POST "+memberPath+"rewound", ofLink(find, func(_ context.Context, l Link, r replicator.Replacement) (struct{}, error) {
+	mux.HandleFunc("POST "+memberPath+"rewound", linkHandler(find, func(_ context.Context, l Link, r replicator.Replacement) (struct{}, error) {
 		l.Manager.Heed(r)
 		return struct{}{}, nil
 	}))
 	mux.Handle("/", apiHandler)
-	m.serving.Store(mux)
+	m.peerMux.Store(mux)
 }
 
-// ofLink answers a call about a link.
-func ofLink[In, Out any](find func(string) (Link, error), fn func(context.Context, Link, In) (Out, error)) http.HandlerFunc {
+// linkHandler answers a call about a link.
+func linkHandler[In, Out any](find func(string) (Link, error), fn func(context.Context, Link, In) (Out, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var in In
 		if err := json.NewDecoder(r.Body).Decode(&in); err != nil && !errors.Is(err, io.EOF) {
@@ -66,9 +66,9 @@ func ofLink[In, Out any](find func(string) (Link, error), fn func(context.Contex
 	}
 }
 
-// serve answers what other members ask beyond the cluster's own calls.
-func (m *Member) serve(w http.ResponseWriter, r *http.Request) {
-	h := m.serving.Load()
+// servePeer answers what other members ask beyond the cluster's own calls.
+func (m *Member) servePeer(w http.ResponseWriter, r *http.Request) {
+	h := m.peerMux.Load()
 	if h == nil {
 		http.Error(w, "the node is starting", http.StatusServiceUnavailable)
 		return

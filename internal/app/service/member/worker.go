@@ -17,27 +17,27 @@ import (
 // worker has a link's manager copy the lanes that the cluster gave to this node. It goes by what the view says now, however
 // that came about.
 type worker struct {
-	member *Member
-	node   *cluster.Node
-	link   string
-	target string // cluster id
-	m      *replicator.Manager
+	member  *Member
+	node    *cluster.Node
+	link    string
+	target  string // cluster id
+	manager *replicator.Manager
 
-	given           map[model.Lane]told // what the manager was told last
-	letting         map[cluster.LaneEpoch]bool
+	assigned        map[model.Lane]laneSpec // what the manager was told last
+	releasing       map[cluster.LaneEpoch]bool
 	expected        map[cluster.LaneEpoch]func() // lanes that are to come, and how the manager is told that they need no more care
 	ready, released []cluster.LaneEpoch          // as the leader was told
-	rates           map[model.Lane]int64         // bytes that lanes had copied when rates were taken last
-	ratedAt         time.Time
+	sampledBytes    map[model.Lane]int64         // bytes that lanes had copied when rates were taken last
+	sampledAt       time.Time
 
-	mu    sync.Mutex                 // guards the two fields below
-	gone  map[cluster.LaneEpoch]bool // lanes that were let go, and have left
-	known map[cluster.LaneEpoch]bool // lanes that are to come, and can go on here at once
-	news  chan struct{}              // holds an element when one of them is new
+	mu       sync.Mutex                 // guards the two fields below
+	departed map[cluster.LaneEpoch]bool // lanes that were let go, and have left
+	prepared map[cluster.LaneEpoch]bool // lanes that are to come, and can go on here at once
+	wake     chan struct{}              // holds an element when one of them is new
 }
 
-// told is what the manager knows of a lane.
-type told struct {
+// laneSpec is what the manager knows of a lane.
+type laneSpec struct {
 	identity model.Identity
 	limits   string
 	epoch    uint64
@@ -45,21 +45,21 @@ type told struct {
 	gone     string
 }
 
-// toldOf is what the manager is to know. Of a lane that is gone it is nothing but that: to hear it again, when others of its topic
+// specOf is what the manager is to know. Of a lane that is gone it is nothing but that: to hear it again, when others of its topic
 // are back, would call off the order for which it waits.
-func toldOf(t *cluster.Topic, l cluster.Lane) told {
+func specOf(t *cluster.Topic, l cluster.Lane) laneSpec {
 	if l.Gone != "" {
-		return told{epoch: l.Epoch, gone: l.Gone}
+		return laneSpec{epoch: l.Epoch, gone: l.Gone}
 	}
-	return told{identity: t.Identity, limits: string(t.Limits), epoch: l.Epoch, born: l.Born}
+	return laneSpec{identity: t.Identity, limits: string(t.Limits), epoch: l.Epoch, born: l.Born}
 }
 
 const rateEvery = 5 * time.Second
 
 func newWorker(member *Member, link, target string, m *replicator.Manager) *worker {
-	return &worker{member: member, node: member.node, link: link, target: target, m: m, given: make(map[model.Lane]told), letting: make(map[cluster.LaneEpoch]bool),
-		expected: make(map[cluster.LaneEpoch]func()), rates: make(map[model.Lane]int64), gone: make(map[cluster.LaneEpoch]bool),
-		known: make(map[cluster.LaneEpoch]bool), news: make(chan struct{}, 1)}
+	return &worker{member: member, node: member.node, link: link, target: target, manager: m, assigned: make(map[model.Lane]laneSpec), releasing: make(map[cluster.LaneEpoch]bool),
+		expected: make(map[cluster.LaneEpoch]func()), sampledBytes: make(map[model.Lane]int64), departed: make(map[cluster.LaneEpoch]bool),
+		prepared: make(map[cluster.LaneEpoch]bool), wake: make(chan struct{}, 1)}
 }
 
 // run works until ctx ends. It asks no broker: one that hangs would hold up every lane that moves. Its lanes end with the manager.
@@ -69,50 +69,50 @@ func (w *worker) run(ctx context.Context) {
 	defer w.node.Report(func(r *cluster.Report) { r.Forget(w.link) })
 	for ctx.Err() == nil {
 		v, changed := w.node.View()
-		w.align(v)
+		w.reconcile(v)
 		select {
 		case <-changed:
-		case <-w.news:
+		case <-w.wake:
 		case <-rate.C:
-			w.rate(time.Now())
+			w.reportRates(time.Now())
 		case <-ctx.Done():
 		}
 	}
 }
 
-// align gives the manager what is new, takes away what went to others, and tells the leader what it waits for.
-func (w *worker) align(v *cluster.View) {
-	self, applies := w.node.ID(), w.member.applies(v, w.link)
-	mine := make(map[model.Lane]bool)
+// reconcile gives the manager what is new, takes away what went to others, and tells the leader what it waits for.
+func (w *worker) reconcile(v *cluster.View) {
+	self, configActive := w.node.ID(), w.member.hasActiveLinkConfig(v, w.link)
+	owned := make(map[model.Lane]bool)
 	var offers []replicator.Assignment
-	var leave, deletedEarlier []model.Lane
+	var toRelease, deletedEarlier []model.Lane
 	var ready, released []cluster.LaneEpoch
-	next := make(map[cluster.LaneEpoch]bool)
+	incoming := make(map[cluster.LaneEpoch]bool)
 	gone := make(map[model.Reason][]model.Lane)
-	all := 0
-	w.each(v, func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
+	total := 0
+	w.eachLane(v, func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
 		if l.Owner != "" {
-			all++
+			total++
 		}
 		ref := cluster.LaneEpoch{Lane: id, Epoch: l.Epoch}
 		switch {
 		case l.Owner == self && l.Release:
-			mine[id] = true
-			if w.hasLeft(ref) {
+			owned[id] = true
+			if w.hasDeparted(ref) {
 				released = append(released, ref)
-			} else if !w.letting[ref] {
-				w.letting[ref] = true
-				leave = append(leave, id)
-				delete(w.given, id)
+			} else if !w.releasing[ref] {
+				w.releasing[ref] = true
+				toRelease = append(toRelease, id)
+				delete(w.assigned, id)
 			}
 		case l.Owner == self:
-			mine[id] = true
-			now := toldOf(t, l)
-			was, had := w.given[id]
-			if was == now || !applies {
+			owned[id] = true
+			spec := specOf(t, l)
+			was, had := w.assigned[id]
+			if was == spec || !configActive {
 				break
 			}
-			w.given[id] = now
+			w.assigned[id] = spec
 			if !had && l.Gone == string(model.ReasonSourceDeleted) {
 				deletedEarlier = append(deletedEarlier, id)
 				break
@@ -121,39 +121,39 @@ func (w *worker) align(v *cluster.View) {
 				gone[model.Reason(l.Gone)] = append(gone[model.Reason(l.Gone)], id)
 				break
 			}
-			offers = append(offers, replicator.Assignment{Lane: id, Identity: t.Identity, Limits: limitsOf(t.Limits), Born: l.Born, Epoch: l.Epoch})
+			offers = append(offers, replicator.Assignment{Lane: id, Identity: t.Identity, Limits: decodeLimits(t.Limits), Born: l.Born, Epoch: l.Epoch})
 		case l.Next == self:
-			next[ref] = true
+			incoming[ref] = true
 			if w.expect(ref, t.Identity) && !l.Release {
 				ready = append(ready, ref)
 			}
 		}
 	})
-	for id := range w.given {
-		if !mine[id] {
-			delete(w.given, id)
-			leave = append(leave, id)
+	for id := range w.assigned {
+		if !owned[id] {
+			delete(w.assigned, id)
+			toRelease = append(toRelease, id)
 		}
 	}
-	w.forget(v)
-	w.m.Share(len(mine), all)
+	w.pruneReleases(v)
+	w.manager.Share(len(owned), total)
 	if len(offers) > 0 {
-		w.m.Offer(offers)
+		w.manager.Offer(offers)
 	}
 	for why, lanes := range gone {
-		w.m.Gone(lanes, why)
+		w.manager.Gone(lanes, why)
 	}
-	w.m.DeletedEarlier(deletedEarlier)
-	w.letGo(v, leave)
-	w.expectOnly(next)
+	w.manager.DeletedEarlier(deletedEarlier)
+	w.release(v, toRelease)
+	w.expectOnly(incoming)
 	if !slices.Equal(ready, w.ready) || !slices.Equal(released, w.released) {
 		w.ready, w.released = ready, released
 		w.node.Report(func(r *cluster.Report) { r.Set(w.link, ready, released) })
 	}
 }
 
-// each calls fn with the link's lanes. Those of an earlier target wait until the leader has offered them anew.
-func (w *worker) each(v *cluster.View, fn func(model.Lane, *cluster.Topic, cluster.Lane)) {
+// eachLane calls fn with the link's lanes. Those of an earlier target wait until the leader has offered them anew.
+func (w *worker) eachLane(v *cluster.View, fn func(model.Lane, *cluster.Topic, cluster.Lane)) {
 	v.Each(func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
 		if id.Link == w.link && !t.Outdated(w.target) {
 			fn(id, t, l)
@@ -161,8 +161,8 @@ func (w *worker) each(v *cluster.View, fn func(model.Lane, *cluster.Topic, clust
 	})
 }
 
-// letGo ends lanes cleanly. Those that the leader waits for are told to it, each as it has left.
-func (w *worker) letGo(v *cluster.View, lanes []model.Lane) {
+// release ends lanes cleanly. Those that the leader waits for are told to it, each as it has left.
+func (w *worker) release(v *cluster.View, lanes []model.Lane) {
 	if len(lanes) == 0 {
 		return
 	}
@@ -172,72 +172,72 @@ func (w *worker) letGo(v *cluster.View, lanes []model.Lane) {
 			epochs[id] = l.Epoch
 		}
 	}
-	w.m.Depart(lanes, func(id model.Lane) { w.note(w.gone, cluster.LaneEpoch{Lane: id, Epoch: epochs[id]}) })
+	w.manager.Depart(lanes, func(id model.Lane) { w.markAndWake(w.departed, cluster.LaneEpoch{Lane: id, Epoch: epochs[id]}) })
 }
 
-// note adds a lane to what the manager has told, and has it looked at.
-func (w *worker) note(set map[cluster.LaneEpoch]bool, ref cluster.LaneEpoch) {
+// markAndWake adds a lane to what the manager has told, and has it looked at.
+func (w *worker) markAndWake(set map[cluster.LaneEpoch]bool, ref cluster.LaneEpoch) {
 	w.mu.Lock()
 	set[ref] = true
 	w.mu.Unlock()
 	select {
-	case w.news <- struct{}{}:
+	case w.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (w *worker) hasLeft(ref cluster.LaneEpoch) bool {
+func (w *worker) hasDeparted(ref cluster.LaneEpoch) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.gone[ref]
+	return w.departed[ref]
 }
 
 // expect has the manager prepare for a lane that is to come, and reports whether it is ready for it.
 func (w *worker) expect(ref cluster.LaneEpoch, ident model.Identity) (ready bool) {
 	if w.expected[ref] == nil {
-		w.expected[ref] = w.m.Expect(ref.Lane, ident, func() { w.note(w.known, ref) })
+		w.expected[ref] = w.manager.Expect(ref.Lane, ident, func() { w.markAndWake(w.prepared, ref) })
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.known[ref]
+	return w.prepared[ref]
 }
 
 // expectOnly ends what was prepared for lanes that have come, or went elsewhere.
-func (w *worker) expectOnly(next map[cluster.LaneEpoch]bool) {
+func (w *worker) expectOnly(incoming map[cluster.LaneEpoch]bool) {
 	for ref, end := range w.expected {
-		if !next[ref] {
+		if !incoming[ref] {
 			end()
 			delete(w.expected, ref)
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.known, func(ref cluster.LaneEpoch, _ bool) bool { return !next[ref] })
+	maps.DeleteFunc(w.prepared, func(ref cluster.LaneEpoch, _ bool) bool { return !incoming[ref] })
 }
 
-// forget drops what was said of epochs that are over.
-func (w *worker) forget(v *cluster.View) {
+// pruneReleases drops what was said of epochs that are over.
+func (w *worker) pruneReleases(v *cluster.View) {
 	over := func(ref cluster.LaneEpoch, _ bool) bool {
 		l, ok := v.Lane(ref.Lane)
 		return !ok || l.Epoch != ref.Epoch || l.Owner != w.node.ID()
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.gone, over)
-	maps.DeleteFunc(w.letting, over)
+	maps.DeleteFunc(w.departed, over)
+	maps.DeleteFunc(w.releasing, over)
 }
 
-// rate tells the leader what the lanes moved lately.
-func (w *worker) rate(now time.Time) {
-	passed := now.Sub(w.ratedAt).Seconds()
-	first := w.ratedAt.IsZero()
-	w.ratedAt = now
+// reportRates tells the leader what the lanes moved lately.
+func (w *worker) reportRates(now time.Time) {
+	elapsed := now.Sub(w.sampledAt).Seconds()
+	first := w.sampledAt.IsZero()
+	w.sampledAt = now
 	var rates []cluster.Rate
-	for _, s := range w.m.Status().Lanes {
-		was, known := w.rates[s.Lane]
-		w.rates[s.Lane] = s.Bytes
-		if _, mine := w.given[s.Lane]; mine && known && !first && s.Bytes > was {
-			rates = append(rates, cluster.Rate{Lane: s.Lane, BytesPerSecond: float64(s.Bytes-was) / passed})
+	for _, s := range w.manager.Status().Lanes {
+		was, known := w.sampledBytes[s.Lane]
+		w.sampledBytes[s.Lane] = s.Bytes
+		if _, mine := w.assigned[s.Lane]; mine && known && !first && s.Bytes > was {
+			rates = append(rates, cluster.Rate{Lane: s.Lane, BytesPerSecond: float64(s.Bytes-was) / elapsed})
 		}
 	}
 	w.node.Report(func(r *cluster.Report) {
@@ -246,8 +246,8 @@ func (w *worker) rate(now time.Time) {
 	})
 }
 
-// limitsOf reads what the leader told of a target topic.
-func limitsOf(b json.RawMessage) (l batch.Limits) {
+// decodeLimits reads what the leader told of a target topic.
+func decodeLimits(b json.RawMessage) (l batch.Limits) {
 	if json.Unmarshal(b, &l) != nil {
 		return batch.Limits{} // another version wrote it: a batch that is refused has the limits read again
 	}

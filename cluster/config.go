@@ -33,33 +33,33 @@ func (v *View) Conflict(m Member) (keys []string) {
 	return keys
 }
 
-// agreed returns the settings that are to be in force: those of every living member's file when all are the same; what is
+// nextConfig returns the settings that are to be in force: those of every living member's file when all are the same; what is
 // in force as long as a living member works by it; else what most living members' files say. nil: no change.
-func (v *View) agreed(alive []string, self string) map[string]string {
+func (v *View) nextConfig(alive []string, self string) map[string]string {
 	var files []map[string]string
-	kept := false
+	keepActive := false
 	for _, id := range alive {
 		m := v.Members[id]
 		files = append(files, m.File)
-		kept = kept || v.Config != nil && v.Agrees(m)
+		keepActive = keepActive || v.Config != nil && v.Agrees(m)
 	}
 	if len(files) == 0 {
 		return nil
 	}
 	want := files[0]
 	if !slices.ContainsFunc(files, func(f map[string]string) bool { return !maps.Equal(f, want) }) {
-		kept = false // all are the same
-	} else if !kept {
-		want = most(files, v.Members[self].File)
+		keepActive = false // all are the same
+	} else if !keepActive {
+		want = mostCommon(files, v.Members[self].File)
 	}
-	if kept || want == nil || maps.Equal(want, v.Config) {
+	if keepActive || want == nil || maps.Equal(want, v.Config) {
 		return nil
 	}
 	return want
 }
 
-// most returns the settings that occur most often; of several such, the leader's own, or else the first in the order of members.
-func most(files []map[string]string, own map[string]string) map[string]string {
+// mostCommon returns the settings that occur most often; of several such, the leader's own, or else the first in the order of members.
+func mostCommon(files []map[string]string, own map[string]string) map[string]string {
 	count := func(f map[string]string) (n int) {
 		for _, o := range files {
 			if maps.Equal(f, o) {

@@ -41,7 +41,7 @@ func TestView_Agreed(t *testing.T) {
 				}
 				v.Members[id], ids = m, append(ids, id)
 			}
-			if diff := cmp.Diff(tt.want, v.agreed(ids, "1")); diff != "" {
+			if diff := cmp.Diff(tt.want, v.nextConfig(ids, "1")); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}
 		})
