@@ -7,14 +7,14 @@ import (
 	"slices"
 )
 
-// The answers to commands that the members refuse.
+// Errors of commands that the state machine rejects.
 var (
 	errNoMember = errors.New("no such member")
 	errRepeated = errors.New("the command was already applied")
 )
 
-// next returns the view after a command. It is the same on every member: nothing but the view and the command goes
-// into it. The error says why nothing was changed; members agree on it too.
+// next returns the view after the command at a Raft index. A rejected command changes nothing. The result and the error depend
+// only on v and the arguments, so they are the same on every member.
 func (v *View) next(c Command, index uint64) (*View, error) {
 	d := newDraft(v, index)
 	if m, ok := v.Members[c.By]; ok && c.Request > 0 {
@@ -22,7 +22,7 @@ func (v *View) next(c Command, index uint64) (*View, error) {
 			return v, errRepeated
 		}
 		if m.Boot != c.Boot {
-			m.Leaving = false // it has started again
+			m.Leaving = false // the member has restarted
 		}
 		m.Boot, m.Request = c.Boot, c.Request
 		d.setMember(m)
@@ -82,7 +82,7 @@ func (d *draft) moveLanes(c Command) {
 	}
 }
 
-// join takes a member up, or what is new of it.
+// join adds or updates a member. An update keeps Draining and Leaving.
 func (d *draft) join(m Member, c Command) {
 	if was, ok := d.view.Members[m.ID]; ok {
 		m.Draining, m.Leaving = was.Draining, was.Leaving
@@ -101,7 +101,7 @@ func (d *draft) drain(c Drain) error {
 	return nil
 }
 
-// markLeaving notes that a member is about to end.
+// markLeaving records that a member's process is about to stop.
 func (d *draft) markLeaving(id string) error {
 	m, ok := d.view.Members[id]
 	if !ok {
@@ -112,7 +112,7 @@ func (d *draft) markLeaving(id string) error {
 	return nil
 }
 
-// markExited notes that a member's process has ended cleanly: whoever gets its lanes need not wait.
+// markExited unassigns the lanes of a member that has stopped cleanly, so that they need not wait for its lease to expire.
 func (d *draft) markExited(id string) error {
 	if _, ok := d.view.Members[id]; !ok {
 		return fmt.Errorf("left %s: %w", id, errNoMember)
@@ -121,7 +121,7 @@ func (d *draft) markExited(id string) error {
 	return nil
 }
 
-// remove forgets a member. Its lanes are nobody's: whoever gets them takes them for lost.
+// remove deletes a member, and unassigns its lanes as lost.
 func (d *draft) remove(id string) error {
 	if _, ok := d.view.Members[id]; !ok {
 		return fmt.Errorf("remove %s: %w", id, errNoMember)
@@ -131,7 +131,7 @@ func (d *draft) remove(id string) error {
 	return nil
 }
 
-// unassignLanes takes a member's lanes away from it.
+// unassignLanes leaves a member's lanes without an owner, and cancels the planned moves from and to that member.
 func (d *draft) unassignLanes(id string, why Why) {
 	for _, k := range d.view.topicKeys() {
 		for p, l := range d.view.Topics[k].Lanes {
@@ -147,10 +147,10 @@ func (d *draft) unassignLanes(id string, why Why) {
 	}
 }
 
-// maxPartitions bounds what a damaged entry can make of a topic; no Kafka cluster has that many.
+// maxPartitions limits the lanes that a damaged entry can allocate for a topic. No Kafka topic has that many partitions.
 const maxPartitions = 1 << 20
 
-// offer takes lanes up. A lane whose topics are other ones now is as if it were new, with its owner.
+// offer marks lanes as ready to be copied. A lane keeps its owner and epoch, even if its topic's identity changes.
 func (d *draft) offer(o Offer) {
 	for _, ot := range o.Topics {
 		t := d.editTopic(TopicKey{o.Link, ot.Topic})
@@ -167,7 +167,8 @@ func (d *draft) offer(o Offer) {
 	}
 }
 
-// ensureLane returns a lane of a topic that may be changed; it is made if it is not there.
+// ensureLane returns the lane of partition p, and extends t.Lanes if needed. It returns nil if p is out of range. t must come
+// from editTopic.
 func (t *Topic) ensureLane(p int32) *Lane {
 	if p < 0 || p >= maxPartitions {
 		return nil
@@ -178,7 +179,8 @@ func (t *Topic) ensureLane(p int32) *Lane {
 	return &t.Lanes[p]
 }
 
-// markGone notes that there is nothing to copy any more, also of lanes that were not offered: they are shown.
+// markGone records why lanes have nothing more to copy. It also marks them as offered, so that each gets an owner that shows
+// its status.
 func (d *draft) markGone(g Gone) {
 	for _, p := range g.Partitions {
 		if l := d.editTopic(TopicKey{g.Link, g.Topic}).ensureLane(p); l != nil {
@@ -201,13 +203,13 @@ func (d *draft) withdraw(w Withdraw) {
 	}
 }
 
-// assign gives a lane to a member at once.
+// assign gives a lane to a member without waiting for the previous owner.
 func (d *draft) assign(m Move) {
 	if _, ok := d.view.Members[m.To]; !ok {
 		return
 	}
 	if l := d.editLane(m.LaneEpoch); l != nil && l.Offered {
-		if m.Why != WhyNew || l.Why == "" { // why it has no owner is known better
+		if m.Why != WhyNew || l.Why == "" { // unassignLanes may have left a more precise reason than "new"
 			l.Why = m.Why
 		}
 		l.Owner = m.To
@@ -217,7 +219,7 @@ func (d *draft) assign(m Move) {
 	}
 }
 
-// planMove says who is to get a lane once its owner has let go.
+// planMove sets a lane's next owner, or cancels the move if m.To is "". It does nothing once the owner was asked to release the lane.
 func (d *draft) planMove(m Move) {
 	if _, ok := d.view.Members[m.To]; !ok && m.To != "" {
 		return
@@ -227,7 +229,7 @@ func (d *draft) planMove(m Move) {
 	}
 }
 
-// completeMove passes a lane on, when it is its owner who says so.
+// completeMove gives a lane to its next owner, if by is the owner that was asked to release it.
 func (d *draft) completeMove(ref LaneEpoch, by string) {
 	if l := d.editLane(ref); l != nil && l.Owner == by && l.Release {
 		l.Owner = l.Next
@@ -237,5 +239,5 @@ func (d *draft) completeMove(ref LaneEpoch, by string) {
 	}
 }
 
-// sortedMembers returns the members' names in order.
+// sortedMembers returns the members' ids in order.
 func (v *View) sortedMembers() []string { return slices.Sorted(maps.Keys(v.Members)) }

@@ -16,23 +16,21 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// RestoreFile is the name of a backup in a data folder that belongs to no cluster yet. The cluster that this node founds begins with
-// it: who the members are, which lanes there are, which links are stopped. Nobody has a lane then, and the leader gives them out
-// anew. A cluster that is there already does not take it.
+// RestoreFile is the name of a backup in a data directory that belongs to no cluster yet. A new cluster starts with the
+// backup's members, lanes and stopped links, and its leader assigns all lanes again. An existing cluster ignores the file.
 const RestoreFile = "restore.snapshot"
 
-// restoredFile is its name once it was loaded.
+// restoredFile is the backup's name after it was loaded.
 const restoredFile = RestoreFile + ".loaded"
 
-// restoreIndexJump is how far behind the backup's newest entry the restored cluster counts on. Entries that were made after the backup are lost, and
-// the numbers of lanes' owners that they gave must not come again. No cluster makes so many.
+// restoreIndexJump is added to a backup's Raft index. Lane epochs are Raft indexes, and those of the lost entries after the
+// backup must not be reused. No cluster writes that many entries.
 const restoreIndexJump = 1 << 32
 
-// restoreTimeout bounds the loading of a backup.
 const restoreTimeout = time.Minute
 
-// Backup writes what the members agree on, as of a moment after the call. Any member may be asked; it asks the leader how far the
-// others are, so that there has to be one. What is written is read by RestoreFile.
+// Backup writes a snapshot, for use as RestoreFile, that includes every command committed before the call. It works on any
+// member, but needs a leader.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, errors.New("no leader of the cluster was found in time"))
 	defer cancel()
@@ -47,7 +45,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	return writeSnapshot(w, v)
 }
 
-// leaderIndex asks the leader for the newest view that the members agreed on.
+// leaderIndex requests the index of the leader's latest view, and retries until ctx ends.
 func (n *Node) leaderIndex(ctx context.Context) (viewRef, error) {
 	for backoff := (pause.Backoff{First: retryEvery, Max: time.Second}); ; {
 		at, err := n.indexAsLeader()
@@ -60,7 +58,7 @@ func (n *Node) leaderIndex(ctx context.Context) (viewRef, error) {
 	}
 }
 
-// indexAsLeader names the newest view: the leader does, once the others have confirmed that it leads.
+// indexAsLeader returns the index of the latest view, after a barrier has confirmed that this node still leads.
 func (n *Node) indexAsLeader() (viewRef, error) {
 	if err := n.checkLeader(); err != nil {
 		return viewRef{}, err
@@ -72,7 +70,7 @@ func (n *Node) indexAsLeader() (viewRef, error) {
 	return viewRef{Index: v.Index}, nil
 }
 
-// findRestore looks for a backup to begin with, and that it is whole.
+// findRestore sets restorePending if a data directory without a cluster has a backup. It fails if that backup is damaged.
 func (n *Node) findRestore() error {
 	path := filepath.Join(n.o.Dir, RestoreFile)
 	_, err := readBackup(path)
@@ -98,8 +96,8 @@ func readBackup(path string) (*View, error) {
 	return v, errors.Join(err, f.Close())
 }
 
-// restore begins a new cluster with a backup, if there is one: this node's, or by passing leadership on to the node that has one. done
-// says that there was one.
+// restore starts a new cluster from this node's backup, or transfers leadership to a peer that has one. done is false if no
+// reachable node has a backup.
 func (n *Node) restore(ctx context.Context) (done bool, err error) {
 	for ctx.Err() == nil {
 		if n.restorePending.Load() {
@@ -120,7 +118,7 @@ func (n *Node) restore(ctx context.Context) (done bool, err error) {
 	return true, ctx.Err()
 }
 
-// loadBackup has all members begin with this node's backup.
+// loadBackup installs this node's backup as the Raft snapshot of all members.
 func (n *Node) loadBackup() error {
 	path := filepath.Join(n.o.Dir, RestoreFile)
 	v, err := readBackup(path)
@@ -131,7 +129,7 @@ func (n *Node) loadBackup() error {
 	if err := writeSnapshot(&b, v.withoutOwners()); err != nil {
 		return err
 	}
-	// Raft counts on from the index that it is told.
+	// Raft continues its log after this index.
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: v.Index + restoreIndexJump, Size: int64(b.Len())}
 	n.restorePending.Store(false)
 	if err := n.raft.Restore(meta, &b, restoreTimeout); err != nil {
@@ -145,14 +143,14 @@ func (n *Node) loadBackup() error {
 	return nil
 }
 
-// skipRestore says that the cluster began without this node's backup.
+// skipRestore cancels a pending restore with a warning, because the cluster has formed without this node's backup.
 func (n *Node) skipRestore(cluster string) {
 	if n.restorePending.Swap(false) {
 		n.log.Warn("the backup was not loaded, since the other nodes already form a cluster", "file", filepath.Join(n.o.Dir, RestoreFile), "cluster", cluster)
 	}
 }
 
-// withoutOwners returns the view with all lanes nobody's.
+// withoutOwners returns a view in which no lane has an owner or a planned move.
 func (v *View) withoutOwners() *View {
 	d := newDraft(v, v.Index)
 	for _, k := range v.topicKeys() {

@@ -41,8 +41,8 @@ func TestBackup_OfAnyMember(t *testing.T) {
 	}
 }
 
-// The cluster that begins with a backup has all that is in it, whichever node has the file and whoever is elected first. Its lanes are given
-// out anew, with epochs that the cluster which made the backup never came to.
+// A new cluster restores the complete backup, whichever node has the file or is elected first. Its lanes are reassigned with
+// epochs that the original cluster never reached.
 func TestBackup_ANewClusterBeginsWithIt(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)
@@ -84,7 +84,7 @@ func TestBackup_ANewClusterBeginsWithIt(t *testing.T) {
 		_, err := os.Stat(filepath.Join(r.dirs["n2"], RestoreFile))
 		return errors.Is(err, os.ErrNotExist), fmt.Sprint(err)
 	})
-	// All of it outlives a restart, and a backup in a folder that belongs to a cluster changes nothing.
+	// The restored state survives a restart, and a backup in a directory that belongs to a cluster is ignored.
 	for _, id := range r.ids() {
 		r.end(id)
 	}

@@ -18,27 +18,27 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// The store trusts its file. Where pages are missing or point to themselves it does not stop reading, and takes all memory. So the file
-// is walked through before it is opened: every page that is in use has to be there, be what it is taken for, and be reached once.
+// bbolt trusts its file: missing or cyclic pages make it read until memory runs out. So the file is walked before it is
+// opened. Every page in use must exist, have the expected type, and be reached only once.
 
-// bolt's file: pages, each with a head; the first two tell where the others begin.
+// The layout of a bbolt file. Each page starts with a header, and the first two are meta pages, which locate the others.
 const (
-	boltHead     = 16 // id, flags, number of elements, pages that follow
+	boltHead     = 16 // bytes: page id, flags, element count, overflow page count
 	boltElement  = 16
 	boltBranch   = 0x01
 	boltLeaf     = 0x02
 	boltFreelist = 0x10
 	boltMagic    = 0xED0CDAED
 	boltVersion  = 2
-	boltMeta     = 56 // the bytes that its checksum covers
+	boltMeta     = 56 // the bytes of a meta page that its checksum covers
 	boltNoList   = ^uint64(0)
-	boltBucket   = 0x01 // a leaf's element that is a bucket
+	boltBucket   = 0x01 // flag of a leaf element that is a bucket
 )
 
 var native = binary.NativeEndian
 
-// checkBolt reads a log's file and returns what is wrong with it. A file that is not there or empty is a new one. Nobody writes it
-// meanwhile: the error is the store's own when another process has it.
+// checkBolt returns an error if a bbolt file is damaged. A missing or empty file is valid. A shared lock keeps writers out; if
+// another process has the file open, the error is bbolt's ErrTimeout.
 func checkBolt(path string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -47,7 +47,7 @@ func checkBolt(path string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close() // it was only read, and gives the lock free
+	defer f.Close() // releases the lock; nothing was written
 	if err := lockFile(f, unix.LOCK_SH); err != nil {
 		return err
 	}
@@ -62,8 +62,8 @@ func checkBolt(path string) error {
 	return w.walk()
 }
 
-// lockFile takes a shared or an exclusive lock. It waits up to lockTimeout, since a process that was just killed holds its locks
-// until the kernel has freed its memory.
+// lockFile takes a shared or an exclusive lock. It waits up to lockTimeout, since a process that was just killed holds its
+// locks until the kernel has freed its memory.
 func lockFile(f *os.File, how int) error {
 	for began := time.Now(); ; {
 		err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
@@ -79,16 +79,16 @@ func lockFile(f *os.File, how int) error {
 // lockEvery is the pause between attempts to take a lock.
 const lockEvery = 50 * time.Millisecond
 
-// boltWalk is a walk through a file.
+// boltWalk checks the pages of one bbolt file in memory.
 type boltWalk struct {
 	file           []byte
-	pageSize       uint64 // of a page
+	pageSize       uint64
 	root, freelist uint64
 	end            uint64 // the first page that was never used
 	seen           map[uint64]bool
 }
 
-// newBoltWalk reads the newest of the two pages that begin the file and are whole.
+// newBoltWalk starts from the newest intact meta page. It tries each possible page size to find the second one.
 func newBoltWalk(file []byte) (*boltWalk, error) {
 	type meta struct{ size, root, freelist, end, tx uint64 }
 	var found []meta
@@ -132,7 +132,7 @@ func (w *boltWalk) walk() error {
 	return w.checkTree(w.root)
 }
 
-// visitPage returns a page, which has to be of one of these kinds, with the pages that belong to it.
+// visitPage marks a page as seen, and returns it with its overflow pages. kinds is the mask of allowed page types.
 func (w *boltWalk) visitPage(id uint64, kinds uint16) ([]byte, error) {
 	if id < 2 || id >= w.end || w.seen[id] {
 		return nil, fmt.Errorf("%w: page %d is used twice or does not exist", errDamaged, id)
@@ -146,7 +146,7 @@ func (w *boltWalk) visitPage(id uint64, kinds uint16) ([]byte, error) {
 	return p[:(overflow+1)*w.pageSize], nil
 }
 
-// checkFreelist checks the list of free pages.
+// checkFreelist marks the free pages as seen, so that no tree may use them.
 func (w *boltWalk) checkFreelist(p []byte) error {
 	n, at := uint64(native.Uint16(p[10:])), uint64(boltHead)
 	if n == 0xFFFF {
@@ -165,7 +165,7 @@ func (w *boltWalk) checkFreelist(p []byte) error {
 	return nil
 }
 
-// checkTree checks a page and what is below it.
+// checkTree checks a branch or leaf page and its descendants.
 func (w *boltWalk) checkTree(id uint64) error {
 	p, err := w.visitPage(id, boltBranch|boltLeaf)
 	if err != nil {
@@ -190,7 +190,7 @@ func (w *boltWalk) checkTree(id uint64) error {
 	return nil
 }
 
-// checkLeaf checks a page of keys and values, some of which are trees themselves.
+// checkLeaf checks a page of keys and values, including the values that are buckets.
 func (w *boltWalk) checkLeaf(p []byte) error {
 	n := uint64(native.Uint16(p[10:]))
 	if boltHead+n*boltElement > uint64(len(p)) {
@@ -213,7 +213,7 @@ func (w *boltWalk) checkLeaf(p []byte) error {
 	return nil
 }
 
-// checkBucket checks a tree that a value names, or that stands in it.
+// checkBucket checks a bucket, whose value has either the id of its root page, or 0 and an inline leaf.
 func (w *boltWalk) checkBucket(v []byte) error {
 	switch {
 	case len(v) < 16:

@@ -13,16 +13,15 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// discoverEvery is the pause between two looks at the others before this node has a cluster.
+// discoverEvery is the shortest pause between queries to the peers while this node has no cluster.
 const discoverEvery = 300 * time.Millisecond
 
-// joinOrBootstrap finds out how this node begins: with what its data folder holds, as a new member of a cluster that the others
-// have, or by founding one with them.
+// joinOrBootstrap has a node without Raft state join its peers' cluster, or bootstrap a new one with them. A node with Raft
+// state needs neither.
 //
-// A node with an empty folder founds a cluster only when most of cluster.peers, itself included, say that they belong to
-// none and nobody has said that there is one: otherwise a node that lost its folder would make a second cluster beside the
-// first. All founders write the same first entry, whenever they do, and Raft takes it for one; until enough have done so
-// there is no leader, and until there is one the cluster has no identity.
+// Bootstrapping needs bootstrapQuorum peers without a cluster, and no response that names one. Otherwise a node that lost its
+// data directory would create a second cluster. All nodes bootstrap with the same first entry, so their timing does not
+// matter. There is no leader until enough of them have done so, and the first leader sets the cluster id.
 func (n *Node) joinOrBootstrap(ctx context.Context) error {
 	empty, err := n.disk.empty()
 	if err != nil || !empty {
@@ -53,8 +52,8 @@ func (n *Node) joinOrBootstrap(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// bootstrapQuorum is how many peers, this one included, have to say that they belong to no cluster: most, and all once there was a sign
-// of one. It is there still while its nodes are restarted.
+// bootstrapQuorum is how many peers, including this node, must report no cluster. That is a majority, or all after any sign of
+// a cluster, whose nodes may only be restarting.
 func (n *Node) bootstrapQuorum() int {
 	if n.sawCluster.Load() {
 		return len(n.o.Peers)
@@ -62,12 +61,12 @@ func (n *Node) bootstrapQuorum() int {
 	return len(n.o.Peers)/2 + 1
 }
 
-// anyRefused reports whether a peer is there and does not talk with us: it may have a cluster.
+// anyRefused reports whether a running peer rejected the handshake. Such a peer may have a cluster.
 func anyRefused(errs []error) bool {
 	return slices.ContainsFunc(errs, func(err error) bool { return errors.As(err, new(*refusedError)) })
 }
 
-// queryPeers asks every other peer what it knows, and keeps any sign of a cluster in mind.
+// queryPeers requests a Hello from every other peer, and records any sign of a cluster in sawCluster.
 func (n *Node) queryPeers(ctx context.Context) (hellos []Hello, errs []error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -106,8 +105,8 @@ func (n *Node) hello() (Hello, error) {
 	return h, err
 }
 
-// leaderFromPeers asks the others who leads. A member whose log cannot be written is deaf to the leader, and its lanes are its own as long as
-// it reports to it.
+// leaderFromPeers returns another node that a peer names as the leader, or "". A member that cannot write its log does not
+// learn the leader from Raft, but keeps its lanes as long as it reports to that leader.
 func (n *Node) leaderFromPeers(ctx context.Context) string {
 	hellos, _ := n.queryPeers(ctx)
 	for _, h := range hellos {
@@ -118,7 +117,7 @@ func (n *Node) leaderFromPeers(ctx context.Context) string {
 	return ""
 }
 
-// requestJoin has the leader take this node up, as a new member: what it had promised in the vote it has forgotten.
+// requestJoin asks the leader to add this node as a new member, which remembers no earlier vote.
 func (n *Node) requestJoin(ctx context.Context, hellos []Hello) error {
 	for _, h := range hellos {
 		if h.Leader != "" {
@@ -128,8 +127,8 @@ func (n *Node) requestJoin(ctx context.Context, hellos []Hello) error {
 	return errors.New("the cluster has no leader now; it accepts new members once a quorum of its nodes is reachable")
 }
 
-// rejoinIfRemoved asks to be let in again, as long as this node has a cluster that it hears nothing of: it may have been taken out while it was
-// away, and nobody tells who is out.
+// rejoinIfRemoved asks to be added again whenever the peers know a leader and this node does not, until ctx ends. The node may
+// have been removed while it was down, and Raft does not contact removed nodes.
 func (n *Node) rejoinIfRemoved(ctx context.Context) error {
 	for pause.For(ctx, rejoinElections*n.o.Timing.Election) {
 		if n.Leader().ID != "" {
@@ -146,10 +145,10 @@ func (n *Node) rejoinIfRemoved(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// rejoinElections is how many times the patience for a leader a node waits before it asks to be let in.
+// rejoinElections is the interval of rejoinIfRemoved, in election timeouts.
 const rejoinElections = 5
 
-// bootstrap writes the first entry: who the members are.
+// bootstrap writes the first Raft entry, which lists all peers as voters.
 func (n *Node) bootstrap() error {
 	var servers []raft.Server
 	for id := range n.o.Peers {
@@ -163,14 +162,14 @@ func (n *Node) bootstrap() error {
 	return nil
 }
 
-// joinRequest is a node that asks to be let in.
+// joinRequest asks the leader to add a node to the voters.
 type joinRequest struct {
 	ID    string `json:"id"`
-	Boot  string `json:"boot"`  // of this process
-	Fresh bool   `json:"fresh"` // it knows nothing any more
+	Boot  string `json:"boot"`  // the id of the node's process
+	Fresh bool   `json:"fresh"` // the node has no Raft state
 }
 
-// admit lets a node into the cluster: the leader does.
+// admit handles a joinRequest on the leader.
 func (n *Node) admit(j joinRequest) error {
 	if err := n.checkLeader(); err != nil {
 		return err
@@ -189,7 +188,7 @@ func (n *Node) admit(j joinRequest) error {
 	return nil
 }
 
-// removeWipedVoter takes a node that lost its folder out of the voters before it comes in again: it may have voted, and does not know.
+// removeWipedVoter removes a voter that has lost its data directory, before admit adds it again: it has forgotten its votes.
 func (n *Node) removeWipedVoter(j joinRequest) error {
 	conf := n.raft.GetConfiguration()
 	if err := conf.Error(); err != nil {
@@ -198,7 +197,7 @@ func (n *Node) removeWipedVoter(j joinRequest) error {
 	servers := conf.Configuration().Servers
 	known := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == j.ID })
 	if !known || !j.Fresh {
-		return nil // who is in is added once more, which changes nothing
+		return nil // adding an existing voter again changes nothing
 	}
 	n.log.Warn("a member returned with an empty data directory; removing it and adding it again", "member", j.ID)
 	if err := n.await(n.raft.RemoveServer(raft.ServerID(j.ID), 0, callTimeout)); err != nil {

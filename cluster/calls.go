@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// The paths of calls between members. They are as private as the port they come in by.
+// The paths of the RPCs between members, which are JSON over HTTP. They have no authentication beyond that of the peer port.
 const (
 	pathHello  = "/cluster/v1/hello"
 	pathJoin   = "/cluster/v1/join"
@@ -22,7 +22,7 @@ const (
 	pathRemove = "/cluster/v1/remove"
 	pathHash   = "/cluster/v1/hash"
 	pathAgreed = "/cluster/v1/agreed"
-	// pathServing is what a node serves for others beyond that: see Options.Serving.
+	// pathServing routes all other requests to Options.Serving.
 	pathServing = "/"
 )
 
@@ -31,20 +31,20 @@ const (
 	maxBodyBytes = 64 << 20
 )
 
-// Hello is what a member says of itself when it is asked.
+// Hello is a node's response to a peer that is looking for the cluster or its leader.
 type Hello struct {
 	ID      string `json:"id"`
 	Cluster string `json:"cluster,omitempty"`
-	Empty   bool   `json:"empty"` // it knows nothing of any cluster
+	Empty   bool   `json:"empty"` // the node has no Raft state
 	Leader  string `json:"leader,omitempty"`
-	// Restores says that it has a backup which a new cluster is to begin with.
+	// Restores is true if the node has a backup to start a new cluster from.
 	Restores bool `json:"restores,omitempty"`
 }
 
-// rpcClients are HTTP clients to other members, over the wire.
+// rpcClients holds one HTTP client for the peer port of each other member.
 type rpcClients struct {
 	w        *wire
-	mu       sync.Mutex // guards to
+	mu       sync.Mutex // guards byMember
 	byMember map[string]*http.Client
 }
 
@@ -77,16 +77,16 @@ func (c *rpcClients) close() {
 	}
 }
 
-// remoteError is what another member answered instead of what was asked for.
+// remoteError is the error response of an RPC.
 type remoteError struct {
 	Text   string `json:"error"`
-	Leader string `json:"leader,omitempty"` // it is not the leader, and knows who is
+	Leader string `json:"leader,omitempty"` // set if the request needs the leader, and the responding node knows another one
 }
 
 // Error implements error.
 func (e *remoteError) Error() string { return e.Text }
 
-// call asks a member. in and out may be nil.
+// call sends in to a member, and decodes the response into out. Both may be nil.
 func (c *rpcClients) call(ctx context.Context, id, path string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -106,7 +106,7 @@ func (c *rpcClients) call(ctx context.Context, id, path string, in, out any) err
 	if err != nil {
 		return fmt.Errorf("request to node %s: %w", id, errors.Unwrap(err))
 	}
-	defer resp.Body.Close() // nothing is to be saved
+	defer resp.Body.Close()
 	limited := io.LimitReader(resp.Body, maxBodyBytes)
 	if resp.StatusCode != http.StatusOK {
 		e := &remoteError{}
@@ -124,7 +124,7 @@ func (c *rpcClients) call(ctx context.Context, id, path string, in, out any) err
 	return nil
 }
 
-// serveCalls answers other members until ctx ends.
+// serveCalls serves the RPCs of other members until ctx ends.
 func (n *Node) serveCalls(ctx context.Context) error {
 	mux := http.NewServeMux()
 	handle(mux, pathHello, func(context.Context, struct{}) (Hello, error) { return n.hello() })
@@ -149,7 +149,7 @@ func (n *Node) serveCalls(ctx context.Context) error {
 	return nil
 }
 
-// handle answers one kind of call.
+// handle registers fn as the RPC at path. An error of fn is sent as a remoteError.
 func handle[In, Out any](mux *http.ServeMux, path string, fn func(context.Context, In) (Out, error)) {
 	mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
 		var in In
@@ -173,5 +173,5 @@ func handle[In, Out any](mux *http.ServeMux, path string, fn func(context.Contex
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(v) // who asked has gone
+	_ = json.NewEncoder(w).Encode(v) // the client has disconnected
 }

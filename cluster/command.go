@@ -8,17 +8,17 @@ import (
 	"lockstep/internal/model"
 )
 
-// commandVersion is the form of commands that this version writes. It reads this one and older ones.
+// commandVersion is the command format that this release writes. It also reads older ones.
 const commandVersion = 1
 
-// maxEntry bounds one entry of the Raft log: larger ones delay heartbeats. Who has more to say splits it.
+// maxEntry limits the bytes of one Raft entry, since larger ones delay heartbeats. Callers split larger commands.
 const maxEntry = 256 << 10
 
-// Command is one change that the members agree on. Exactly one of its parts is set.
+// Command is one change to the View, and one entry of the Raft log. Exactly one of the fields from Found on is set.
 type Command struct {
 	V int `json:"v"`
-	// By and Boot are the member and its process that ask, Request is the number of the asking: a command that was sent
-	// again is carried out once.
+	// By is the sending member, Boot the id of its process, and Request a sequence number. With them, a command that is resent is
+	// applied only once. Commands with Request 0, as the leader's planner writes them, are not deduplicated.
 	By      string `json:"by"`
 	Boot    string `json:"boot"`
 	Request uint64 `json:"req"`
@@ -26,36 +26,36 @@ type Command struct {
 	Found    *Found    `json:"found,omitempty"`
 	Join     *Member   `json:"join,omitempty"`
 	Drain    *Drain    `json:"drain,omitempty"`
-	Remove   string    `json:"remove,omitempty"` // a member
+	Remove   string    `json:"remove,omitempty"` // a member's id
 	Offer    *Offer    `json:"offer,omitempty"`
 	Withdraw *Withdraw `json:"withdraw,omitempty"`
 	Gone     *Gone     `json:"gone,omitempty"`
-	Leave    string    `json:"leave,omitempty"` // a member whose process is about to end
-	Left     string    `json:"left,omitempty"`  // a member whose process has ended cleanly
-	// Config are the hashes of the settings that are in force from here on.
+	Leave    string    `json:"leave,omitempty"` // a member whose process is about to stop
+	Left     string    `json:"left,omitempty"`  // a member whose process has stopped cleanly
+	// Config activates a configuration, given as hashes by key.
 	Config   map[string]string `json:"config,omitempty"`
-	Assign   []Move            `json:"assign,omitempty"`   // lanes whose owner is gone, or that have none
-	Plan     []Move            `json:"plan,omitempty"`     // lanes that are to move while their owner lives
-	Release  []LaneEpoch       `json:"release,omitempty"`  // their next owner is ready: the owner is to let go
-	Released []LaneEpoch       `json:"released,omitempty"` // the owner has let go
+	Assign   []Move            `json:"assign,omitempty"`   // immediate moves of lanes without a live owner
+	Plan     []Move            `json:"plan,omitempty"`     // step 1 of a planned move: sets the next owner
+	Release  []LaneEpoch       `json:"release,omitempty"`  // step 2: the next owner is ready, so the owner must stop the lane
+	Released []LaneEpoch       `json:"released,omitempty"` // step 3: the owner has stopped the lane, and the next owner gets it
 	Stop     *Stop             `json:"stop,omitempty"`
 }
 
-// Found gives a new cluster its identity. A later one does nothing.
+// Found sets the id of a new cluster. It has no effect on a cluster that has one.
 type Found struct {
 	Cluster string `json:"cluster"`
 }
 
-// Drain says whether a member is to have lanes.
+// Drain sets or clears Member.Draining.
 type Drain struct {
 	Member string `json:"member"`
 	On     bool   `json:"on"`
 }
 
-// Offer tells of lanes that can be copied.
+// Offer announces lanes that are ready to be copied, so that the leader assigns them.
 type Offer struct {
 	Link   string         `json:"link"`
-	Target string         `json:"target,omitempty"` // cluster id
+	Target string         `json:"target,omitempty"` // the target's Kafka cluster id
 	Topics []OfferedTopic `json:"topics"`
 }
 
@@ -67,13 +67,13 @@ type OfferedTopic struct {
 	Lanes    []OfferedLane   `json:"lanes"`
 }
 
-// OfferedLane is one of them.
+// OfferedLane is one partition of an OfferedTopic. See Lane for Born.
 type OfferedLane struct {
 	Partition int32 `json:"p"`
 	Born      bool  `json:"b,omitempty"`
 }
 
-// Gone says that lanes of a topic have nothing to copy any more.
+// Gone marks lanes that have nothing more to copy, for example because their topic was deleted.
 type Gone struct {
 	Link       string  `json:"link"`
 	Topic      string  `json:"topic"`
@@ -81,10 +81,10 @@ type Gone struct {
 	Why        string  `json:"why"`
 }
 
-// Withdraw takes topics away: a link does not copy them any more.
+// Withdraw removes topics that a link no longer copies, with their lanes.
 type Withdraw struct {
 	Link   string   `json:"link"`
-	Topics []string `json:"topics"` // none: all of the link's
+	Topics []string `json:"topics"` // if empty, all topics of the link
 }
 
 // Move gives a lane to a member.
@@ -94,16 +94,16 @@ type Move struct {
 	Why Why    `json:"why"`
 }
 
-// Stop ends a link for a failover, or lets it go on.
+// Stop adds a link to View.Stopped, or removes it.
 type Stop struct {
 	Link string `json:"link"`
-	By   string `json:"by"` // "" lifts it
+	By   string `json:"by"` // who stopped the link; "" lifts the stop
 }
 
 // errTooLarge says that a command has to be split.
 var errTooLarge = errors.New("the command is too large for one entry")
 
-// encode returns the bytes of a command.
+// encode returns the command as the data of a Raft entry.
 func (c Command) encode() ([]byte, error) {
 	c.V = commandVersion
 	b, err := json.Marshal(c)

@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// maxLog is how large the log may become before a snapshot takes its place. The file has room for what was deleted and never
-	// shrinks, so that small steps keep it small.
+	// maxLog is how many bytes the log may grow beyond maxTrailing before a snapshot. The bbolt file reuses free pages but never
+	// shrinks, so frequent snapshots keep it small.
 	maxLog = 1 << 20
-	// maxTrailing is how much of the log stays behind a snapshot, for members that are a little behind.
+	// maxTrailing is how many bytes of entries are retained after a snapshot, for followers that lag a little.
 	maxTrailing = 512 << 10
-	// maxAge bounds how long a start has to carry out entries again, however few there are.
+	// maxAge is the longest time between snapshots of a changing log. It limits the replay at a restart.
 	maxAge = 10 * time.Minute
 )
 
-// compact keeps the log small: Raft counts entries, and few large ones would fill a disk before it took a snapshot. It returns
-// when ctx ends.
+// compact takes a snapshot whenever the log is too large or too old, or the newest snapshot is damaged, until ctx ends. Raft's
+// own trigger counts entries, so a few large ones could fill the disk first.
 func (n *Node) compact(ctx context.Context) error {
 	snapshotAt, applied := time.Now(), n.raft.AppliedIndex()
 	checked := time.Now()
@@ -41,13 +41,14 @@ func (n *Node) compact(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// logTooLarge reports whether the log has grown by more than a snapshot costs.
+// logTooLarge reports whether the log has grown by more than maxLog, and by more than a snapshot's size.
 func (n *Node) logTooLarge() bool {
 	grown := n.disk.log.bytes() - maxTrailing
 	return grown > maxLog && grown > n.disk.snapshotBytes()
 }
 
-// trySnapshot takes a snapshot, and returns when it is taken, could not be or ctx ends: while Raft waits for space it does not answer.
+// trySnapshot takes a snapshot and only logs a failure. It returns early if ctx ends, because Raft does not respond while it
+// waits for disk space.
 func (n *Node) trySnapshot(ctx context.Context) {
 	done := make(chan struct{})
 	go func() {
@@ -62,7 +63,7 @@ func (n *Node) trySnapshot(ctx context.Context) {
 	}
 }
 
-// snapshot has Raft write the view, and forget the entries before it but for the newest.
+// snapshot has Raft store the view, and truncate the log to its newest maxTrailing bytes.
 func (n *Node) snapshot() error {
 	rc := n.raft.ReloadableConfig()
 	rc.TrailingLogs = n.disk.log.entriesWithin(maxTrailing)
@@ -72,7 +73,7 @@ func (n *Node) snapshot() error {
 	return n.await(n.raft.Snapshot())
 }
 
-// bytes returns how many bytes the entries of the log have.
+// bytes returns the total size of the log's entries.
 func (l *raftLog) bytes() (sum int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -82,7 +83,7 @@ func (l *raftLog) bytes() (sum int64) {
 	return sum
 }
 
-// entriesWithin returns how many of the newest entries have so many bytes together.
+// entriesWithin returns how many of the newest entries fit into the given size.
 func (l *raftLog) entriesWithin(bytes int64) (n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,15 +6,16 @@ import (
 	"slices"
 )
 
-// The members' files have to say the same. While they do not, what was in force before stays in force: a process that runs
-// goes on with what it has until every file was changed, and one that was started with another file gets no lanes.
+// All members should have the same configuration file. While the files differ, the active configuration (View.Config) stays:
+// running nodes keep using it until every file has changed, and a node that was started with another file gets no lanes.
 
-// Agrees reports whether a member works by the settings in force, or is about to.
+// Agrees reports whether a member runs with the active configuration, or has it in its file and is about to. All members agree
+// while no configuration is active.
 func (v *View) Agrees(m Member) bool {
 	return v.Config == nil || maps.Equal(m.Config, v.Config) || maps.Equal(m.File, v.Config)
 }
 
-// Conflict names the settings in which a member's file differs from what is in force, in order; none when it does not.
+// Conflict returns the sorted keys in which a member's file differs from the active configuration.
 func (v *View) Conflict(m Member) (keys []string) {
 	if v.Config == nil {
 		return nil
@@ -33,8 +34,8 @@ func (v *View) Conflict(m Member) (keys []string) {
 	return keys
 }
 
-// nextConfig returns the settings that are to be in force: those of every living member's file when all are the same; what is
-// in force as long as a living member works by it; else what most living members' files say. nil: no change.
+// nextConfig returns the configuration to activate, or nil for no change. If all live members have the same file, that file
+// wins. Otherwise the active configuration stays while a live member agrees with it, and else the most common file wins.
 func (v *View) nextConfig(alive []string, self string) map[string]string {
 	var files []map[string]string
 	keepActive := false
@@ -48,7 +49,7 @@ func (v *View) nextConfig(alive []string, self string) map[string]string {
 	}
 	want := files[0]
 	if !slices.ContainsFunc(files, func(f map[string]string) bool { return !maps.Equal(f, want) }) {
-		keepActive = false // all are the same
+		keepActive = false // all files are equal
 	} else if !keepActive {
 		want = mostCommon(files, v.Members[self].File)
 	}
@@ -58,7 +59,7 @@ func (v *View) nextConfig(alive []string, self string) map[string]string {
 	return want
 }
 
-// mostCommon returns the settings that occur most often; of several such, the leader's own, or else the first in the order of members.
+// mostCommon returns the most frequent of files. A tie goes to own, the leader's file, or else to the first.
 func mostCommon(files []map[string]string, own map[string]string) map[string]string {
 	count := func(f map[string]string) (n int) {
 		for _, o := range files {
@@ -67,7 +68,7 @@ func mostCommon(files []map[string]string, own map[string]string) map[string]str
 			}
 		}
 		if maps.Equal(f, own) {
-			n++ // which decides between equals
+			n++ // breaks a tie
 		}
 		return n
 	}

@@ -19,14 +19,14 @@ import (
 
 const (
 	logFile           = "raft.db"
-	snapshotDir       = "snapshots" // made by the store, below the data folder
-	clusterFile       = "cluster"   // the cluster that this folder belongs to
+	snapshotDir       = "snapshots" // created by Raft's snapshot store
+	clusterFile       = "cluster"   // holds the id of the cluster that the directory belongs to
 	retainedSnapshots = 2
-	// lockTimeout is how long the log's file may be in another process' hands: one that was killed gives it free at once.
+	// lockTimeout limits the wait for another process's file lock. A killed process releases its locks sooner.
 	lockTimeout = 3 * time.Second
 )
 
-// DiskError says what is wrong with the data folder of a member, and what to do.
+// DiskError is a problem with a member's data directory. Repair is the remedy for the operator.
 type DiskError struct {
 	Path   string
 	Repair string
@@ -36,10 +36,10 @@ type DiskError struct {
 // Error implements error.
 func (e *DiskError) Error() string { return fmt.Sprintf("%s: %v; %s", e.Path, e.Err, e.Repair) }
 
-// Unwrap returns what went wrong.
+// Unwrap returns the cause.
 func (e *DiskError) Unwrap() error { return e.Err }
 
-// disk is what a member keeps in its data folder.
+// disk is a member's data directory: the Raft log, the snapshots and the cluster id.
 type disk struct {
 	dir       string
 	log       *raftLog
@@ -47,7 +47,7 @@ type disk struct {
 	id        string
 }
 
-// rejoinRemedy is the repair of a damaged folder: the others have everything.
+// rejoinRemedy is the remedy for a damaged data directory, whose state the other members have too.
 const rejoinRemedy = "stop this node, move its data directory away and start it again: it joins as a new node and gets the state from the other nodes. " +
 	"If this happens on most nodes at once, put a backup into one of the empty data directories as " + RestoreFile + " first (see lockstep cluster backup)"
 
@@ -77,7 +77,7 @@ func openDisk(dir string, log *slog.Logger) (*disk, error) {
 	return d, nil
 }
 
-// checkContinuous refuses a log that has lost its beginning: entries that no snapshot holds.
+// checkContinuous fails if entries are missing between the newest snapshot and the start of the log.
 func (d *disk) checkContinuous() error {
 	all, err := d.snapshots.List()
 	if err != nil {
@@ -89,7 +89,7 @@ func (d *disk) checkContinuous() error {
 	return d.log.checkFollows(all[0].Index)
 }
 
-// checkLogExists refuses a folder whose log is missing: a member must not forget how it voted.
+// checkLogExists fails if a used directory has lost its Raft log: a member must not forget how it voted.
 func (d *disk) checkLogExists() error {
 	path := filepath.Join(d.dir, logFile)
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
@@ -105,7 +105,7 @@ func (d *disk) checkLogExists() error {
 	return nil
 }
 
-// openLog opens the log, and reads it through.
+// openLog opens the Raft log, and verifies all its pages and entries.
 func openLog(path string, log *slog.Logger) (*raftLog, error) {
 	var bolt *boltdb.BoltStore
 	if err := checkBolt(path); err != nil {
@@ -125,7 +125,7 @@ func openLog(path string, log *slog.Logger) (*raftLog, error) {
 	return l, nil
 }
 
-// diskError adds the repair that fits.
+// diskError wraps err in a DiskError with the matching remedy.
 func diskError(path string, err error) error {
 	e := &DiskError{Path: path, Err: err, Repair: rejoinRemedy}
 	switch {
@@ -139,7 +139,7 @@ func diskError(path string, err error) error {
 	return e
 }
 
-// empty reports whether this member knows nothing of any cluster.
+// empty reports whether the directory has no Raft state.
 func (d *disk) empty() (bool, error) {
 	has, err := raft.HasExistingState(d.log, d.log, d.snapshots)
 	if err != nil {
@@ -148,7 +148,7 @@ func (d *disk) empty() (bool, error) {
 	return !has, nil
 }
 
-// cluster returns the identity of the cluster that the folder belongs to, "" for none.
+// cluster returns the cluster id that the directory had when it was opened, or "".
 func (d *disk) cluster() string { return d.id }
 
 func (d *disk) readCluster() error {
@@ -163,7 +163,7 @@ func (d *disk) readCluster() error {
 	return nil
 }
 
-// storeCluster stores which cluster the folder belongs to.
+// storeCluster writes the cluster id atomically.
 func (d *disk) storeCluster(id string) error {
 	path := filepath.Join(d.dir, clusterFile)
 	if err := writeSynced(path+".new", id+"\n"); err != nil {
@@ -184,20 +184,20 @@ func (d *disk) snapshotBytes() int64 {
 	return all[0].Size
 }
 
-// checkSnapshot reads the newest snapshot. One that is damaged is found before a member that needs it waits for it in vain.
+// checkSnapshot verifies the newest snapshot, so that damage is found before a follower needs that snapshot.
 func (d *disk) checkSnapshot() error {
 	all, err := d.snapshots.List()
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	_, r, err := d.snapshots.Open(all[0].ID) // it compares the checksum
+	_, r, err := d.snapshots.Open(all[0].ID) // Open verifies the checksum
 	if err != nil {
 		return err
 	}
 	return r.Close()
 }
 
-// bytes returns how much of the disk the log and its snapshots take.
+// bytes returns the size of the log and the snapshots on disk.
 func (d *disk) bytes() (sum int64) {
 	add := func(_ string, e fs.DirEntry, err error) error {
 		if err != nil {

@@ -49,7 +49,7 @@ func child(ctx context.Context, what, dir string) *exec.Cmd {
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// entry is entry i of a log that tests write: its data tells whether it is right.
+// entry returns entry i of a test log. Its data follows from i, so it can be verified.
 func entry(i uint64) *raft.Log {
 	return &raft.Log{Index: i, Term: 1 + i/10, Type: raft.LogCommand, Data: bytes.Repeat([]byte{byte(i)}, int(i*37%1500))}
 }
@@ -94,7 +94,7 @@ func logOf(t *testing.T, entries uint64) []byte {
 	return b
 }
 
-// opened opens a log of these bytes: it is whole, or an error tells the operator what to do. Nothing panics.
+// opened opens a log file with these bytes. The log must be intact, or fail with a remedy and without a panic.
 func opened(t *testing.T, b []byte, want uint64) (whole bool) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), logFile)
@@ -119,7 +119,7 @@ func opened(t *testing.T, b []byte, want uint64) (whole bool) {
 	return true
 }
 
-// A log whose end is torn off is either whole, since nothing stood there, or refused.
+// A truncated log is rejected, unless only unused bytes were lost.
 func TestDisk_TornLog(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
@@ -147,7 +147,7 @@ func TestDisk_TornLog(t *testing.T) {
 	}
 }
 
-// A log with damage anywhere is either whole, since nothing stood there, or refused.
+// A damaged log is rejected, unless only unused bytes were damaged.
 func TestDisk_DamagedLog(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
@@ -212,7 +212,7 @@ func FuzzCheckBolt(f *testing.F) {
 	})
 }
 
-// appendForEver is a process that tells every entry once it is in the log.
+// appendForEver is a child process that prints each entry's index once the entry is stored.
 func appendForEver(dir string) error {
 	l, err := openLog(filepath.Join(dir, logFile), quiet())
 	if err != nil {
@@ -227,7 +227,7 @@ func appendForEver(dir string) error {
 	return err
 }
 
-// A process that is killed in the middle of writing loses no entry that it told of, whenever that is.
+// A process that is killed while it writes loses no acknowledged entry.
 func TestDisk_KilledWhileAppending(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
@@ -247,7 +247,7 @@ func TestDisk_KilledWhileAppending(t *testing.T) {
 	t.Logf("%d kills, %d entries", kills, acked)
 }
 
-// killedAfter runs the child until it has told of so many entries and a bit more, and returns the last that it told.
+// killedAfter kills the child shortly after it has acknowledged that many entries, and returns the last acknowledged index.
 func killedAfter(t *testing.T, dir string, lines int) (last uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -407,7 +407,7 @@ func TestDisk_DamagedSnapshot(t *testing.T) {
 			for _, s := range r.snapshots("n1") {
 				spoil(t, filepath.Join(s, file))
 			}
-			if file == "meta.json" { // no snapshot is left for the log to go on from
+			if file == "meta.json" { // no snapshot is left that the log continues from
 				wantDiskError(t, r, "n1", "move its data directory away")
 				return
 			}
@@ -445,8 +445,8 @@ func TestDisk_LogDoesNotReachTheSnapshot(t *testing.T) {
 	r.refuses("n1", "move its data directory away")
 }
 
-// A log that is older than the snapshot, since the process died between the two, is taken up, and goes on behind the snapshot without a
-// hole, also over a restart.
+// A crash can leave a log that is older than the snapshot. That log is accepted, and continues after the snapshot without a
+// hole, also across a restart.
 func TestDisk_LogOlderThanSnapshot(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -543,7 +543,7 @@ func (r *ring) churn(via string, bytes int) {
 	}
 }
 
-// A real file that cannot grow any more: entries are refused, none that was told is lost, and once there is room the log goes on.
+// While a real file cannot grow, appends fail and no acknowledged entry is lost. They resume once there is space.
 func TestDisk_FileCannotGrow(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)

@@ -11,15 +11,15 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// commandTimeout bounds how long a command waits for a leader, and retryEvery is the pause between attempts.
+// commandTimeout limits how long a command waits for a leader, and retryEvery is the pause between attempts.
 const (
 	commandTimeout = 30 * time.Second
 	retryEvery     = 200 * time.Millisecond
 )
 
-// Do has the cluster agree on a command, whoever leads. It repeats the command until it knows what became of it; it is
-// carried out once. The error is the cluster's refusal, or that there was no leader before ctx or the patience ended. Commands of
-// one node go one after the other: their numbers tell which were carried out.
+// Do commits a command through the leader, from any member. It retries until the outcome is known, and the command is applied
+// at most once. It fails if the command is rejected, or if no leader confirms it before ctx ends or commandTimeout passes. A
+// node sends one command at a time, because duplicates are detected by sequence number.
 func (n *Node) Do(ctx context.Context, c Command) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, errors.New("no leader of the cluster was found in time"))
 	defer cancel()
@@ -46,7 +46,7 @@ func (n *Node) Do(ctx context.Context, c Command) error {
 	}
 }
 
-// tryCommand asks the leader once. refused says that asking again does not help.
+// tryCommand sends a command to the leader once. rejected means that a retry would not help.
 func (n *Node) tryCommand(ctx context.Context, c Command) (rejected bool, err error) {
 	err = n.applyAsLeader(ctx, c)
 	nl := (*notLeaderError)(nil)

@@ -7,21 +7,21 @@ import (
 	"lockstep/internal/model"
 )
 
-// draft is a view that is being made out of another. It copies what it changes, and that once.
+// draft builds the next view by copy-on-write. It clones each map and topic before the first change, so the base view stays immutable.
 type draft struct {
 	view                        View
-	membersCloned, topicsCloned bool              // the maps are the draft's own
-	stoppedCloned               bool              // so is this one
-	editable                    map[TopicKey]bool // and so are these topics
+	membersCloned, topicsCloned bool
+	stoppedCloned               bool
+	editable                    map[TopicKey]bool // topics that this draft has cloned or created
 	changed                     bool
-	index                       uint64 // of the entry that is carried out
+	index                       uint64 // the Raft index of the entry being applied
 }
 
 func newDraft(v *View, index uint64) *draft {
 	return &draft{view: *v, editable: make(map[TopicKey]bool), index: index}
 }
 
-// finish returns the view that was made, or the one that it was made of when nothing was changed.
+// finish returns the new view, or base if nothing was changed.
 func (d *draft) finish(base *View) *View {
 	if !d.changed {
 		return base
@@ -58,7 +58,7 @@ func (d *draft) stop(link, by string) {
 	d.changed = true
 }
 
-// editTopic returns a topic to change; it is made if it is not there.
+// editTopic returns a topic that may be modified, and creates it if needed.
 func (d *draft) editTopic(k TopicKey) *Topic {
 	d.cloneTopics()
 	if !d.editable[k] {
@@ -89,7 +89,7 @@ func (d *draft) cloneTopics() {
 	}
 }
 
-// editLane returns a lane to change, nil when there is none or it is not in that epoch any more.
+// editLane returns a lane that may be modified, or nil if the lane does not exist or has another epoch.
 func (d *draft) editLane(ref LaneEpoch) *Lane {
 	k := TopicKey{ref.Link, ref.Topic}
 	t := d.view.Topics[k]
@@ -106,7 +106,7 @@ func cloned[K comparable, V any](m map[K]V) map[K]V {
 	return maps.Clone(m)
 }
 
-// LaneEpoch names a lane as it was when somebody looked at it. What is said of another epoch is void.
+// LaneEpoch identifies one assignment of a lane. Commands and reports that name an outdated epoch are ignored.
 type LaneEpoch struct {
 	model.Lane
 	Epoch uint64 `json:"e"`

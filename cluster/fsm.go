@@ -14,15 +14,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// fsm carries out the commands of the Raft log. It is deterministic: it asks neither clocks nor random numbers, and
-// nothing outside of the log.
+// fsm is the Raft state machine, which applies commands to the view. It is deterministic: it uses no clock, no random numbers
+// and no input but the log.
 type fsm struct {
-	fatal chan error // holds why the node has to end
+	fatal chan error // receives the error that stops the node
 
 	mu      sync.Mutex    // guards the fields below
-	halted  error         // why this member cannot follow the others; it carries out nothing any more
+	halted  error         // set at an entry that cannot be decoded; no entry is applied from then on
 	view    *View         // never nil
-	recent  recentViews   // the newest ones, this one included
+	recent  recentViews   // includes view
 	changed chan struct{} // closed at the next change
 }
 
@@ -30,20 +30,20 @@ func newFSM() *fsm {
 	return &fsm{view: &View{}, changed: make(chan struct{}), fatal: make(chan error, 1)}
 }
 
-// View returns what was agreed on so far, and a channel that is closed when that changes.
+// View returns the current view, and a channel that is closed when it is replaced.
 func (f *fsm) View() (*View, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.view, f.changed
 }
 
-// Apply implements raft.FSM. What it returns is an error or nil.
+// Apply implements raft.FSM. It returns an error or nil.
 func (f *fsm) Apply(l *raft.Log) any {
 	c, err := decodeCommand(l.Data)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err != nil && f.halted == nil {
-		// Other members may know the command, so that from here on this one would be of another mind than they are.
+		// Other members may understand the command, so skipping it would make this member's view diverge.
 		f.halted = &fatalError{fmt.Errorf("entry %d of the Raft log: %w", l.Index, err)}
 		f.fail(f.halted)
 	}
@@ -58,7 +58,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 	return nil
 }
 
-// fail ends the node.
+// fail stops the node with err. It does not block.
 func (f *fsm) fail(err error) {
 	select {
 	case f.fatal <- err:
@@ -76,19 +76,19 @@ func (f *fsm) setLocked(next *View) {
 	f.changed = make(chan struct{})
 }
 
-// fatalError says that this member cannot follow the others.
+// fatalError means that this member cannot apply the Raft log any further.
 type fatalError struct{ error }
 
 func (e *fatalError) Unwrap() error { return e.error }
 
-// Snapshot implements raft.FSM. There is none that would lack an entry.
+// Snapshot implements raft.FSM. It fails once the state machine has halted, because the snapshot would lack an entry.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return &snapshot{f.view}, f.halted
 }
 
-// Restore implements raft.FSM. After an error the view is what it was.
+// Restore implements raft.FSM. An error leaves the view unchanged.
 func (f *fsm) Restore(r io.ReadCloser) error {
 	v, err := readSnapshot(r)
 	if err := errors.Join(err, r.Close()); err != nil {
@@ -100,7 +100,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// snapshot writes a view, which does not change while it is being written.
+// snapshot writes a view. Views are immutable, so it needs no lock.
 type snapshot struct{ view *View }
 
 // Persist implements raft.FSMSnapshot.
@@ -114,13 +114,13 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (*snapshot) Release() {}
 
-// snapshotVersion is the form of snapshots that this version writes.
+// snapshotVersion is the snapshot format that this release writes.
 const snapshotVersion = 1
 
-// maxSnapshot bounds what is unpacked: a damaged file must not fill the memory.
+// maxSnapshot limits the decompressed bytes, so that a damaged file cannot exhaust memory.
 const maxSnapshot = 1 << 30
 
-// snapshotHead begins a snapshot.
+// snapshotHead is the first line of a snapshot. Topics is the number of snapshotTopic lines after it.
 type snapshotHead struct {
 	V       int               `json:"v"`
 	Cluster string            `json:"cluster"`
@@ -131,14 +131,14 @@ type snapshotHead struct {
 	Topics  int               `json:"topics"`
 }
 
-// snapshotTopic is a line for each topic.
+// snapshotTopic is one topic's line in a snapshot.
 type snapshotTopic struct {
 	Link string `json:"link"`
 	Name string `json:"topic"`
 	Topic
 }
 
-// writeSnapshot writes a view's lines, packed, and at the end a checksum of them.
+// writeSnapshot writes a gzip stream with the lines of writeView, and their SHA-256 as the last line.
 func writeSnapshot(w io.Writer, v *View) error {
 	zip := gzip.NewWriter(w)
 	sum := sha256.New()
@@ -170,7 +170,7 @@ func writeView(w io.Writer, v *View) error {
 	return nil
 }
 
-// readSnapshot reads what writeSnapshot wrote.
+// readSnapshot decodes and verifies the output of writeSnapshot.
 func readSnapshot(r io.Reader) (*View, error) {
 	zip, err := gzip.NewReader(r)
 	if err != nil {
@@ -210,7 +210,7 @@ func readSnapshot(r io.Reader) (*View, error) {
 	return v, verifyChecksum(in, sum.Sum(nil))
 }
 
-// verifyChecksum reads the last line, and that nothing follows.
+// verifyChecksum checks that the next line is the expected checksum, and that nothing follows.
 func verifyChecksum(in *bufio.Reader, want []byte) error {
 	b, err := in.ReadBytes('\n')
 	if err != nil {

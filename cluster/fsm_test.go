@@ -81,7 +81,7 @@ func TestFSM_Story(t *testing.T) {
 	}
 }
 
-// What was said of a lane as it was before does nothing.
+// A command that names an outdated epoch has no effect.
 func TestFSM_OldEpochsAreVoid(t *testing.T) {
 	t.Parallel()
 	f := newFSM()
@@ -203,7 +203,7 @@ func drawCommand(t *rapid.T) Command {
 	return c
 }
 
-// A view that somebody holds does not change.
+// Later commands do not modify a view that was returned earlier.
 func TestFSM_ViewsDoNotChange(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -104,8 +104,8 @@ func (r *ring) one(who string) string {
 	return leader
 }
 
-// One node's disk is full, the leader's or another one's: the others go on, nothing that was agreed on is lost, and once there is
-// space the node goes on by itself.
+// While the leader's or a follower's disk is full, the other nodes continue and no committed entry is lost. The node recovers
+// once there is space.
 func TestFull_OneDisk(t *testing.T) {
 	t.Parallel()
 	for _, who := range []string{"leader", "follower"} {
@@ -143,8 +143,8 @@ func TestFull_OneDisk(t *testing.T) {
 	}
 }
 
-// All disks are full, with an election in between: nothing is agreed on then, nobody panics, and once there is space the cluster goes on by
-// itself with everything that it had agreed on.
+// While all disks are full, nothing is committed and no node panics, even in an election. Once there is space, the cluster
+// recovers with all committed entries.
 func TestFull_AllDisks(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)

@@ -17,8 +17,8 @@ import (
 // logRepeatEvery is the least time between equal log lines: an unreachable node is tried many times a second.
 const logRepeatEvery = 15 * time.Second
 
-// hcLog writes what Raft says to our log, its messages of daily life one level lower: an operator reads of leaders and members from
-// the node itself.
+// hcLog adapts Raft's logger to slog, and limits repeated lines. It lowers Info, Warn and Error by one level, because the node
+// logs changes of leader and members itself.
 type hcLog struct {
 	to      *slog.Logger
 	limiter *loglimit.Limiter[string]

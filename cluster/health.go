@@ -11,14 +11,14 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// Hash tells views apart. Members that carried out the same commands have the same one.
+// Hash returns the view's SHA-256. Members that have applied the same commands have the same hash.
 func (v *View) Hash() string {
 	sum := sha256.New()
-	_ = writeView(sum, v) // a hash takes every byte
+	_ = writeView(sum, v) // writing to a hash cannot fail
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// recentViews are the newest views, so that members can compare one of them while they go on.
+// recentViews retains the latest views, so that members can compare the one at a given index while they apply more entries.
 type recentViews struct {
 	ring [64]*View
 	next int
@@ -29,7 +29,7 @@ func (r *recentViews) add(v *View) {
 	r.next = (r.next + 1) % len(r.ring)
 }
 
-// at returns the view of an index, nil when it is not known any more.
+// at returns the view with that index, or nil if it is not retained.
 func (r *recentViews) at(index uint64) *View {
 	for _, v := range r.ring {
 		if v != nil && v.Index == index {
@@ -39,8 +39,8 @@ func (r *recentViews) at(index uint64) *View {
 	return nil
 }
 
-// waitForIndex waits until the view has come to an index, and returns the one of that index; nil when it went by long ago, or
-// never was.
+// waitForIndex waits until the view has reached index, and returns the view with exactly that index. That is nil if it is no
+// longer retained or never existed.
 func (f *fsm) waitForIndex(ctx context.Context, index uint64) (*View, error) {
 	for {
 		v, changed := f.View()
@@ -57,13 +57,13 @@ func (f *fsm) waitForIndex(ctx context.Context, index uint64) (*View, error) {
 	}
 }
 
-// viewRef names a view by the index of the entry that made it.
+// viewRef identifies a view by its Raft index, in RPCs.
 type viewRef struct {
 	Index uint64 `json:"index"`
-	Hash  string `json:"hash,omitempty"` // "" when it is not known any more
+	Hash  string `json:"hash,omitempty"` // set by hashOf, unless the view is no longer retained
 }
 
-// hashOf answers the leader, who compares.
+// hashOf handles the leader's request for the hash of a view.
 func (n *Node) hashOf(ctx context.Context, ref viewRef) (viewRef, error) {
 	v, err := n.fsm.waitForIndex(ctx, ref.Index)
 	if err != nil || v == nil {
@@ -72,21 +72,21 @@ func (n *Node) hashOf(ctx context.Context, ref viewRef) (viewRef, error) {
 	return viewRef{ref.Index, v.Hash()}, nil
 }
 
-// divergence is what a leader found out about the members' views.
+// divergence holds the results of the leader's comparisons of views.
 type divergence struct {
 	mu       sync.Mutex        // guards diverged
-	diverged map[string]uint64 // members whose view is another one, and as of which index
+	diverged map[string]uint64 // by member, the index at which its view last differed
 }
 
-// Diverged names the members whose view is another one than the leader's, as the leader found last. It is never right: those
-// nodes have to be stopped and joined anew with an empty data folder. Only the leader knows.
+// Diverged returns the members whose view differed from the leader's at the last comparison. That should never happen: such a
+// node must be stopped, and rejoin with an empty data directory. The result is empty on followers.
 func (n *Node) Diverged() []string {
 	n.divergence.mu.Lock()
 	defer n.divergence.mu.Unlock()
 	return slices.Sorted(maps.Keys(n.divergence.diverged))
 }
 
-// compareViews compares the members' views with the leader's, again and again, until ctx ends.
+// compareViews is the leader task that periodically compares each member's view with the leader's.
 func (n *Node) compareViews(ctx context.Context) error {
 	defer n.divergence.reset()
 	for pause.For(ctx, n.o.Timing.Compare) {
@@ -101,7 +101,7 @@ func (n *Node) compareViews(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// compareWith asks one member. One that does not answer, or is past that view, is asked again next time.
+// compareWith compares one member's view. It skips a member that does not respond or no longer retains that view.
 func (n *Node) compareWith(ctx context.Context, id string, mine viewRef) {
 	var theirs viewRef
 	if err := n.rpc.call(ctx, id, pathHash, viewRef{Index: mine.Index}, &theirs); err != nil || theirs.Hash == "" {
@@ -118,7 +118,7 @@ func (n *Node) compareWith(ctx context.Context, id string, mine viewRef) {
 	}
 }
 
-// record keeps what was found, and returns whether the member's view was another one before.
+// record stores a comparison's result, and returns whether the member had diverged before.
 func (a *divergence) record(id string, index uint64, same bool) (was bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

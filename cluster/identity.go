@@ -14,15 +14,15 @@ import (
 // ErrInUse says that another process holds the data directory.
 var ErrInUse = errors.New("another lockstep process uses this data directory")
 
-// Home is a data directory that this process holds. While it does, no other process of the same identity runs, so
-// whatever the identity owns in a state topic may be taken up without waiting.
+// Home is a data directory that this process has locked. No other process with the same identity can run meanwhile, so this
+// one may resume that identity's claims in a state topic without waiting.
 type Home struct {
 	ID   string // the lockstep cluster's identity, a UUID
 	lock *os.File
 }
 
-// Open creates the directory if needed, locks it and reads its identity, or draws one at the first start. The error
-// wraps ErrInUse when another process still has it after a few seconds.
+// Open creates the directory if needed, locks it and reads its identity, or generates one at the first start. The error wraps
+// ErrInUse if another process still holds the lock after a few seconds.
 func Open(dir string) (*Home, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
@@ -41,7 +41,7 @@ func Open(dir string) (*Home, error) {
 	return &Home{ID: id, lock: lock}, nil
 }
 
-// Close gives the directory free.
+// Close unlocks the directory.
 func (h *Home) Close() error {
 	// Closing alone would leave the lock with a child process that is just being started.
 	if file, err := h.lock.SyscallConn(); err == nil {
@@ -65,7 +65,7 @@ func loadIdentity(file string) (string, error) {
 	return id.String(), nil
 }
 
-// createIdentity writes a new identity so that a crash leaves either none or a whole one.
+// createIdentity generates an identity and writes it atomically, so that a crash cannot leave a partial file.
 func createIdentity(file string) (string, error) {
 	id := uuid.NewString()
 	tmp := file + ".new"

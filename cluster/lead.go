@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// maxPlannedMoves bounds how many planned moves are under way: each costs a short standstill of one lane.
+	// maxPlannedMoves limits the planned moves in progress, since each stalls a lane briefly.
 	maxPlannedMoves = 32
-	// lanesPerCommand bounds the lanes in one command, so that it stays below maxEntry with the longest names of topics.
+	// lanesPerCommand keeps a command below maxEntry, even with the longest topic names.
 	lanesPerCommand = 500
-	// balanceEvery is how often lanes may move for balance: rates are averages, and moves change them.
+	// balanceEvery is the least time between rounds of balancing: rates are averages, and moves distort them.
 	balanceEvery = 30 * time.Second
-	// replanEvery is how often lanes are planned although nothing but what they move has changed.
+	// replanEvery is how often moves are planned while only the lanes' rates change.
 	replanEvery = 5 * time.Second
 )
 
-// runPlanner gives lanes to workers until ctx ends.
+// runPlanner is the leader task that assigns lanes to members, until ctx ends.
 func (n *Node) runPlanner(ctx context.Context, previous leaderContact) error {
 	if err := n.ensureClusterID(ctx); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (n *Node) runPlanner(ctx context.Context, previous leaderContact) error {
 	}
 }
 
-// ensureClusterID gives a new cluster its identity, or has it begin with a backup, which has one.
+// ensureClusterID gives a new cluster an id, or restores a backup, which has one.
 func (n *Node) ensureClusterID(ctx context.Context) error {
 	if v, _ := n.fsm.View(); v.Cluster != "" {
 		return nil
@@ -63,26 +63,26 @@ func (n *Node) ensureClusterID(ctx context.Context) error {
 	return n.applyAsLeader(ctx, Command{Found: &Found{Cluster: uuid.NewString()}})
 }
 
-// leaderContact is which other member led last, and when this one last heard of it.
+// leaderContact is this node's last contact with another member as the leader.
 type leaderContact struct {
 	id string
 	at time.Time
 }
 
-// planner remembers what a leader waits for.
+// planner turns the members' reports and the moves of assign.Plan into commands. Its state is not replicated, and starts empty
+// each time the leader tasks start.
 type planner struct {
 	n              *Node
-	leaderSince    time.Time     // this node leads
-	previousLeader leaderContact // of the leader before
-	balancedAt     time.Time     // lanes were last moved for balance
-	plannedIndex   uint64        // the index of the view that was planned last
+	leaderSince    time.Time
+	previousLeader leaderContact
+	balancedAt     time.Time // when lanes last moved for balance
+	plannedIndex   uint64    // View.Index at the last call of assign.Plan
 	plannedAt      time.Time
-	plannedMembers []assign.Member         // as they were then
-	waitingSince   map[LaneEpoch]time.Time // planned moves whose next owner is not ready yet, and since when
+	plannedMembers []assign.Member         // the members at that call
+	waitingSince   map[LaneEpoch]time.Time // planned moves whose next owner is not ready yet
 }
 
-// round does one thing after the other: lanes that were let go are passed on, owners of lanes whose next one is ready are
-// told to let go, and the plan says what moves next.
+// round updates the active configuration, advances the planned moves in progress, and then starts new moves.
 func (p *planner) round(ctx context.Context, now time.Time) error {
 	reports := p.n.reports.latest()
 	if err := p.activateConfig(ctx, reports, now); err != nil {
@@ -97,7 +97,7 @@ func (p *planner) round(ctx context.Context, now time.Time) error {
 	return p.assign(ctx, reports, now)
 }
 
-// activateConfig puts other settings in force, when the members' files say so.
+// activateConfig changes the active configuration if the live members' files call for it. See View.nextConfig.
 func (p *planner) activateConfig(ctx context.Context, reports map[string]receivedReport, now time.Time) error {
 	v, _ := p.n.fsm.View()
 	var alive []string
@@ -114,7 +114,7 @@ func (p *planner) activateConfig(ctx context.Context, reports map[string]receive
 	return p.n.applyAsLeader(ctx, Command{Config: next})
 }
 
-// completeMoves carries out what owners said: that they let lanes go.
+// completeMoves passes the lanes that their owners report as released to their next owners.
 func (p *planner) completeMoves(ctx context.Context, reports map[string]receivedReport) error {
 	v, _ := p.n.fsm.View()
 	for _, id := range v.sortedMembers() {
@@ -131,7 +131,7 @@ func (p *planner) completeMoves(ctx context.Context, reports map[string]received
 	return nil
 }
 
-// applyInChunks has the members agree on what is to be said of many lanes, in commands that are small enough.
+// applyInChunks commits one command for every lanesPerCommand lanes.
 func applyInChunks[T any](ctx context.Context, n *Node, lanes []T, command func(part []T) Command) error {
 	for part := range slices.Chunk(lanes, lanesPerCommand) {
 		if err := n.applyAsLeader(ctx, command(part)); err != nil {
@@ -141,7 +141,8 @@ func applyInChunks[T any](ctx context.Context, n *Node, lanes []T, command func(
 	return nil
 }
 
-// requestReleases tells owners to let lanes go whose next owner is ready. A move that is not ready in time is called off.
+// requestReleases asks owners to release the lanes whose next owner is ready. It cancels moves that have waited longer than
+// Timing.Ready.
 func (p *planner) requestReleases(ctx context.Context, reports map[string]receivedReport, now time.Time) error {
 	v, _ := p.n.fsm.View()
 	ready := make(map[LaneEpoch]string)
@@ -180,15 +181,15 @@ func (p *planner) requestReleases(ctx context.Context, reports map[string]receiv
 
 func planCommand(part []Move) Command { return Command{Plan: part} }
 
-// assign plans moves and carries them out.
+// assign computes new moves and commits them.
 func (p *planner) assign(ctx context.Context, reports map[string]receivedReport, now time.Time) error {
 	v, _ := p.n.fsm.View()
 	members := p.members(v, reports, now)
 	if slices.Equal(members, p.plannedMembers) && v.Index == p.plannedIndex && now.Sub(p.plannedAt) < replanEvery {
-		return nil // with very many lanes a plan takes its time
+		return nil // planning is slow with very many lanes
 	}
 	if !slices.Equal(eligibleIDs(members), eligibleIDs(p.plannedMembers)) {
-		p.balancedAt = time.Time{} // who comes gets lanes at once
+		p.balancedAt = time.Time{} // balance now, so that a new member gets lanes at once
 	}
 	p.plannedIndex = v.Index
 	p.plannedAt = now
@@ -211,8 +212,9 @@ func (p *planner) assign(ctx context.Context, reports map[string]receivedReport,
 	return p.applyMoves(ctx, moves, epochs, now)
 }
 
-// members says which members are there. A leader that was elected just now has not heard of anybody yet, and takes nobody
-// for lost before it could have; but the leader before it was silent already when it was elected.
+// members returns which members are alive and which should have no lanes. A new leader has no reports yet, so each lease
+// counts from the start of its leadership. The previous leader's lease counts from its last contact, since it was silent
+// before the election.
 func (p *planner) members(v *View, reports map[string]receivedReport, now time.Time) (ms []assign.Member) {
 	lease := p.n.o.Timing.Lease
 	for _, id := range v.sortedMembers() {
@@ -250,8 +252,8 @@ func (p *planner) applyMoves(ctx context.Context, moves []assign.Move, epochs ma
 	return applyInChunks(ctx, p.n, deferred, planCommand)
 }
 
-// splitMoves tells moves of lanes that nobody has from those that are to wait for their owner, and leaves those for balance out where
-// it is too early for them. balances says that there are some.
+// splitMoves separates immediate moves from planned ones, which wait for the lane's owner. It drops moves for balance unless
+// mayBalance is set; balances reports whether it kept any.
 func splitMoves(moves []assign.Move, epochs map[model.Lane]uint64, mayBalance bool) (immediate, deferred []Move, balances bool) {
 	for _, m := range moves {
 		move := Move{LaneEpoch: LaneEpoch{m.Lane, epochs[m.Lane]}, To: m.To, Why: Why(m.Reason)}
@@ -267,7 +269,7 @@ func splitMoves(moves []assign.Move, epochs map[model.Lane]uint64, mayBalance bo
 	return immediate, deferred, balances
 }
 
-// watchLeader notes who leads, and which cluster this node belongs to.
+// watchLeader keeps n.leader current and stores the cluster id on disk, until ctx ends.
 func (n *Node) watchLeader(ctx context.Context) error {
 	storedID := n.disk.cluster()
 	for ctx.Err() == nil {
@@ -285,7 +287,7 @@ func (n *Node) watchLeader(ctx context.Context) error {
 		}
 		_, id := n.raft.LeaderWithID()
 		if n.raft.State() == raft.Candidate {
-			id = "" // one that was asked to take over names who asked until an election ends, which without a majority none does
+			id = "" // the target of a transfer names the old leader until the election ends, which needs a quorum
 		}
 		if id == "" && n.disk.log.writeError() != nil {
 			id = raft.ServerID(n.leaderFromPeers(ctx))
@@ -300,7 +302,7 @@ func (n *Node) watchLeader(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// recordLeaderContact keeps in mind when the leader, another one, was last heard of.
+// recordLeaderContact records the time of the last contact with the leader, if that is another node.
 func (n *Node) recordLeaderContact(id string) {
 	if id == "" || id == n.ID() {
 		return
@@ -311,8 +313,8 @@ func (n *Node) recordLeaderContact(id string) {
 	n.lastLeader = leaderContact{id, at}
 }
 
-// takePreviousLeader returns the leader whom this node follows in office, and forgets it: when this node follows itself later, that one has
-// not been silent for all the time between.
+// takePreviousLeader returns and clears the last contact with another leader. If this node later succeeded itself, the old
+// contact would make that member look dead.
 func (n *Node) takePreviousLeader() (previous leaderContact) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -320,7 +322,7 @@ func (n *Node) takePreviousLeader() (previous leaderContact) {
 	return previous
 }
 
-// Leader returns who leads, as far as this node knows; "" is nobody.
+// Leader returns the leader as far as this node knows. Its ID is "" if none is known.
 func (n *Node) Leader() Leader {
 	if l := n.leader.Load(); l != nil {
 		return *l
@@ -328,7 +330,7 @@ func (n *Node) Leader() Leader {
 	return Leader{}
 }
 
-// watchFatal ends the node when it cannot follow the others any more, and tells when it was removed.
+// watchFatal stops Raft and returns the error if the state machine or the Raft log fails.
 func (n *Node) watchFatal(ctx context.Context) error {
 	select {
 	case err := <-n.fsm.fatal:
@@ -339,7 +341,7 @@ func (n *Node) watchFatal(ctx context.Context) error {
 	}
 }
 
-// keepRegistered makes this node a member, and keeps what the others know of it right.
+// keepRegistered adds this node to View.Members and keeps its entry current, until ctx ends.
 func (n *Node) keepRegistered(ctx context.Context) error {
 	for ctx.Err() == nil {
 		v, changed := n.fsm.View()
@@ -359,7 +361,7 @@ func (n *Node) keepRegistered(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// sameAs reports whether the others know of a member what it says of itself.
+// sameAs compares the fields that a member publishes about itself.
 func (m Member) sameAs(known Member) bool {
 	return m.Raft == known.Raft && m.API == known.API && m.Version == known.Version && maps.Equal(m.Config, known.Config) && maps.Equal(m.File, known.File)
 }

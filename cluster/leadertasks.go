@@ -12,18 +12,19 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// leaderTasks are what only the leader does.
+// leaderTasks are the functions that run only while this node is the Raft leader.
 type leaderTasks struct {
-	suspensions chan suspension // asks for one
+	suspensions chan suspension // requests from suspend
 
 	mu  sync.Mutex // guards fns
 	fns []func(context.Context) error
 }
 
-// suspension is a time in which no duties run, although this node may lead.
+// suspension keeps the leader tasks stopped during a leadership transfer. leadWhenElected closes stopped once they have
+// returned, and the requester closes resumed.
 type suspension struct{ stopped, resumed chan struct{} }
 
-// confirmAndWait tells that no duties run, and waits until they may again.
+// confirmAndWait signals that no leader task runs, and waits until the suspension is over.
 func (r suspension) confirmAndWait(ctx context.Context) {
 	close(r.stopped)
 	select {
@@ -32,17 +33,17 @@ func (r suspension) confirmAndWait(ctx context.Context) {
 	}
 }
 
-// Lead has functions run while this node leads: they begin after everything agreed on before has been carried out here,
-// and have returned before leadership is passed on. It is called before Run. A function's error, unless its context has
-// ended, makes the node pass leadership on. Where nobody takes it, all functions begin again.
+// Lead registers leader tasks, and must be called before Run. The tasks start once this node leads and has applied all
+// committed entries, and they are stopped before it transfers leadership. If a task fails before its context ends, the node
+// transfers leadership. If no other node takes over, all tasks restart.
 func (n *Node) Lead(fns ...func(ctx context.Context) error) {
 	n.tasks.mu.Lock()
 	defer n.tasks.mu.Unlock()
 	n.tasks.fns = append(n.tasks.fns, fns...)
 }
 
-// PassOn gives leadership to another member, if this one has it. Before that it ends the functions given to Lead, and waits for
-// them until ctx ends; one of them that calls PassOn gives its own context. An error says that nobody took over.
+// PassOn transfers leadership to another member, if this node leads. It first stops the leader tasks and waits for them until
+// ctx ends, so a task that calls PassOn must pass its own context. An error means that no node took over.
 func (n *Node) PassOn(ctx context.Context) error {
 	if n.checkLeader() != nil {
 		return nil
@@ -55,8 +56,8 @@ func (n *Node) PassOn(ctx context.Context) error {
 	return nil
 }
 
-// transferLeadership has Raft give leadership away. By itself Raft takes the longest log, which may be a dead member's, and agrees on nothing
-// while it tries to reach that one.
+// transferLeadership names the next leader if it can. Raft would choose the longest log, which may be a dead member's, and
+// commits nothing while it tries to reach that member.
 func (n *Node) transferLeadership() error {
 	v, _ := n.fsm.View()
 	if id := successor(v, n.reports.latest(), n.ID()); id != "" {
@@ -65,7 +66,8 @@ func (n *Node) transferLeadership() error {
 	return n.await(n.raft.LeadershipTransfer())
 }
 
-// successor returns the other member that was heard of last, of those that stay and work by the settings in force; "" when there is none.
+// successor returns the other member that reported last, among those that are not leaving and agree with the active
+// configuration. It returns "" if there is none.
 func successor(v *View, reports map[string]receivedReport, self string) (id string) {
 	for other, m := range v.Members {
 		if other != self && !m.Leaving && v.Agrees(m) && reports[other].at.After(reports[id].at) {
@@ -75,7 +77,7 @@ func successor(v *View, reports map[string]receivedReport, self string) (id stri
 	return id
 }
 
-// suspend begins a recess, which lasts until resume is called. It returns when the duties have, or ctx ends.
+// suspend stops the leader tasks until resume is called. It returns when they have stopped or ctx ends.
 func (d *leaderTasks) suspend(ctx context.Context) (resume func()) {
 	r := suspension{stopped: make(chan struct{}), resumed: make(chan struct{})}
 	select {
@@ -89,8 +91,8 @@ func (d *leaderTasks) suspend(ctx context.Context) (resume func()) {
 	return func() { close(r.resumed) }
 }
 
-// leadWhenElected runs the duties whenever this node leads. It goes by what Raft says now, and not by what ended the last reign: a
-// leader without duties would keep the others from electing one that has them.
+// leadWhenElected runs the leader tasks whenever this node leads. It checks Raft's current state, whatever stopped the tasks
+// last: a leader that ran no tasks would keep the others from electing one that does.
 func (n *Node) leadWhenElected(ctx context.Context) error {
 	for ctx.Err() == nil {
 		select {
@@ -106,7 +108,8 @@ func (n *Node) leadWhenElected(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// leadOnce leads until leadership changes, a recess is over, a duty fails or ctx ends. Everything has returned when it returns.
+// leadOnce runs the leader tasks until leadership changes, they are suspended, one fails or ctx ends. It returns after all
+// tasks have, and after a suspension is over.
 func (n *Node) leadOnce(ctx context.Context) {
 	n.reports.reset()
 	previous := n.takePreviousLeader()
@@ -134,12 +137,12 @@ func (n *Node) leadOnce(ctx context.Context) {
 
 var errLeadershipEnded = errors.New("this node is no longer the leader")
 
-// runLeaderTasks runs the duties. It returns what ended them, and the recess that was asked for, if any.
+// runLeaderTasks runs the planner and the registered tasks. It returns the suspension that stopped them, if any, and the first error.
 func (n *Node) runLeaderTasks(ctx context.Context, previous leaderContact) (suspended *suspension, err error) {
 	g, taskCtx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		select {
-		case <-n.raft.LeaderCh(): // it tells the newest change only: who was elected anew begins anew
+		case <-n.raft.LeaderCh(): // delivers only the latest change, so a re-election restarts the tasks too
 		case r := <-n.tasks.suspensions:
 			suspended = &r
 		case <-taskCtx.Done():

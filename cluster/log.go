@@ -22,37 +22,37 @@ import (
 // diskFullRetry is how often a write to a full disk is tried again.
 const diskFullRetry = 500 * time.Millisecond
 
-// store keeps entries, and what a member must not forget about votes.
+// store holds the Raft entries, and the member's Raft term and vote.
 type store interface {
 	raft.LogStore
 	raft.StableStore
 	Close() error
 }
 
-// raftLog is the log as Raft sees it. What lies below panics where its file is damaged, and Raft panics when it cannot keep
-// its term or read an entry; an operator gets neither:
+// raftLog wraps the bbolt store for Raft. bbolt panics on a damaged file, and Raft panics if it cannot store its term or read
+// an entry. raftLog prevents both:
 //
-//   - each entry has a checksum, so that damage is not taken for a command;
-//   - damage is told by fail, and the goroutine of Raft that met it ends, before it could say anything to others;
-//   - on a full disk entries are refused, which Raft can bear, and its term waits until there is space again: meanwhile this member
-//     is silent, as if it were cut off.
+//   - Each entry has a checksum, so that damaged data is never applied.
+//   - Damage is reported to fail, and the Raft goroutine that found it exits before it can send anything.
+//   - On a full disk, appends fail, which Raft tolerates. Writes of the term or vote block until there is space,
+//     and meanwhile the member is silent, as if it were cut off.
 type raftLog struct {
 	path string
 	log  *slog.Logger
-	fail func(error) // the node has to end
+	fail func(error) // stops the node
 
 	mu      sync.Mutex // guards the fields below
 	store   store
 	sizes   []entrySize // of the entries in the log, in order
-	running bool        // Raft's own goroutines are calling
-	full    error       // why the last write failed, when the disk was full
+	running bool        // Raft has started, so calls come from its goroutines
+	full    error       // the last write's error, if the disk was full
 	damaged bool
 
 	once    sync.Once
-	closing chan struct{} // closed when nobody is to wait for space any more
+	closing chan struct{} // closed to end all waits for disk space
 }
 
-// entrySize is how many bytes an entry has.
+// entrySize is the approximate stored size of one entry.
 type entrySize struct {
 	index uint64
 	bytes int64
@@ -63,7 +63,7 @@ func newRaftLog(path string, s store, log *slog.Logger) (*raftLog, error) {
 	return l, l.scan()
 }
 
-// scan reads the log once: it finds damage before anybody relies on it, and how large the log is.
+// scan reads every entry, to record its size and to find damage before Raft starts.
 func (l *raftLog) scan() error {
 	first, err := l.FirstIndex()
 	if err != nil {
@@ -86,7 +86,7 @@ func (l *raftLog) scan() error {
 	return nil
 }
 
-// checkFollows returns an error when entries are missing between a snapshot that ends with entry last, 0 for none, and the log.
+// checkFollows fails if entries are missing between a snapshot and the log. last is the snapshot's index, or 0 if there is none.
 func (l *raftLog) checkFollows(last uint64) error {
 	first, err := l.FirstIndex()
 	if err != nil || first <= last+1 {
@@ -99,20 +99,20 @@ func sizeOf(e *raft.Log) entrySize {
 	return entrySize{e.Index, int64(len(e.Data) + len(e.Extensions) + entryOverhead)}
 }
 
-// entryOverhead is about what an entry takes beside its data.
+// entryOverhead is the approximate size of an entry without its data.
 const entryOverhead = 64
 
-// markRunning tells that from here on Raft's own goroutines call.
+// markRunning records that Raft has started. From then on, damage ends the calling goroutine instead of returning an error.
 func (l *raftLog) markRunning() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.running = true
 }
 
-// stopWaiting lets go who waits for space.
+// stopWaiting ends the goroutines that wait for disk space.
 func (l *raftLog) stopWaiting() { l.once.Do(func() { close(l.closing) }) }
 
-// writeError returns why the log cannot be written now, nil when it can.
+// writeError returns why the log cannot be written now, or nil.
 func (l *raftLog) writeError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,7 +130,7 @@ func (l *raftLog) Close() error {
 	return catchPanic(l.store.Close)
 }
 
-// catchPanic calls fn, whose panics are errors: those about damage, and those of reading where the file ends too early.
+// catchPanic calls fn, and turns a panic into errDamaged. That includes memory faults from reading a truncated, memory-mapped file.
 func catchPanic(fn func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -143,14 +143,14 @@ func catchPanic(fn func() error) (err error) {
 
 var errDamaged = errors.New("the Raft log is damaged")
 
-// isFull reports whether an error passes once there is space. What lies below tells some of these errors as text.
+// isFull reports whether err is caused by a lack of disk space. bbolt passes some of these errors on only as text.
 func isFull(err error) bool {
 	return err != nil && slices.ContainsFunc([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG}, func(full error) bool {
 		return errors.Is(err, full) || strings.Contains(err.Error(), full.Error())
 	})
 }
 
-// read calls fn. Damage ends the node.
+// read calls fn, and treats every error but "not found" as damage.
 func (l *raftLog) read(fn func() error) error {
 	err := catchPanic(fn)
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || err.Error() == keyNotFound {
@@ -162,7 +162,7 @@ func (l *raftLog) read(fn func() error) error {
 // keyNotFound is the error of the store and of Raft for a key that was never set; both compare texts.
 const keyNotFound = "not found"
 
-// write calls fn. When there is no space it returns the error, and the next one may succeed.
+// write calls fn, and treats every error but a full disk as damage.
 func (l *raftLog) write(fn func() error) error {
 	err := catchPanic(fn)
 	if err == nil || isFull(err) {
@@ -172,7 +172,7 @@ func (l *raftLog) write(fn func() error) error {
 	return l.failDamaged(err)
 }
 
-// writeOrWait calls fn until there is space for it. Raft would panic at an error.
+// writeOrWait is write, but once Raft runs it retries until the disk has space. Raft would panic at an error.
 func (l *raftLog) writeOrWait(fn func() error) error {
 	for {
 		err := l.write(fn)
@@ -193,7 +193,7 @@ func (l *raftLog) isRunning() bool {
 	return l.running
 }
 
-// noteFull tells once that the disk is full, and once that it is not any more.
+// noteFull records a write's result, and logs when the disk becomes full or has space again.
 func (l *raftLog) noteFull(err error) {
 	l.mu.Lock()
 	was := l.full
@@ -207,8 +207,8 @@ func (l *raftLog) noteFull(err error) {
 	}
 }
 
-// failDamaged tells that the log is of no use any more. A goroutine of Raft ends here: it would panic otherwise, or go on with an entry less
-// than the others have.
+// failDamaged marks the log as damaged, and returns a DiskError. Once Raft runs, it stops the node and exits the calling
+// goroutine instead: Raft would panic, or continue without an entry that the other members have.
 func (l *raftLog) failDamaged(err error) error {
 	err = diskError(l.path, err)
 	l.mu.Lock()
@@ -264,10 +264,11 @@ func (l *raftLog) StoreLogs(es []*raft.Log) error {
 	return nil
 }
 
-// IsMonotonic implements raft.MonotonicLogStore: there are no gaps, so that one that is found is damage.
+// IsMonotonic implements raft.MonotonicLogStore. Raft then leaves no holes between indexes, so a missing entry means damage.
 func (l *raftLog) IsMonotonic() bool { return true }
 
-// dropStaleEntries removes what is older than a snapshot that came since, when Raft died before it could.
+// dropStaleEntries empties the log if appending at next would leave a hole. That happens if the process died between
+// installing a snapshot and deleting the older entries.
 func (l *raftLog) dropStaleEntries(next uint64) error {
 	l.mu.Lock()
 	n := len(l.sizes)
@@ -313,14 +314,14 @@ func (l *raftLog) GetUint64(key []byte) (v uint64, err error) {
 	return v, err
 }
 
-// withChecksum adds a checksum to an entry. The entry itself is Raft's, which goes on using it.
+// withChecksum returns a copy of e with a checksum after its data. Raft still uses e itself.
 func withChecksum(e *raft.Log) *raft.Log {
 	s := *e
 	s.Data = binary.BigEndian.AppendUint32(append(make([]byte, 0, len(e.Data)+4), e.Data...), checksum(e))
 	return &s
 }
 
-// stripChecksum checks and removes it.
+// stripChecksum verifies an entry's index and checksum, and removes the checksum.
 func stripChecksum(index uint64, e *raft.Log) error {
 	n := len(e.Data) - 4
 	if n < 0 {

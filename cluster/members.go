@@ -12,20 +12,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// MemberStatus is a member as the leader sees it, or as a node without a leader remembers it.
+// MemberStatus is a member with its health and load. Only the leader knows Heard, Alive and BytesPerSecond.
 type MemberStatus struct {
 	Member
 	Leader bool
 	Voter  bool
-	// Heard is how long ago the leader last heard of it; negative when it has not, or when nobody leads.
+	// Heard is the age of the member's last report. It is negative if there is none, or if this node is not the leader.
 	Heard          time.Duration
 	Alive          bool
 	Lanes          int
 	BytesPerSecond float64
-	Conflict       []string // settings in which its file differs from what is in force
+	Conflict       []string // the keys in which the member's file differs from the active configuration
 }
 
-// Status returns the members in order of their ids. Only what the leader returns tells who is alive.
+// Status returns the members, sorted by id. On a follower, no member is marked as alive.
 func (n *Node) Status(now time.Time) []MemberStatus {
 	v, _ := n.fsm.View()
 	leads := n.checkLeader() == nil
@@ -65,7 +65,7 @@ func (v *View) laneCounts() map[string]int {
 	return out
 }
 
-// Unassigned returns how many lanes could be copied and belong to no living member, as far as this node knows.
+// Unassigned counts the offered lanes without a live owner. A follower assumes that all members are alive.
 func (n *Node) Unassigned(now time.Time) (lanes int) {
 	v, _ := n.fsm.View()
 	alive := make(map[string]bool)
@@ -98,7 +98,7 @@ func (n *Node) voters() (ids []string) {
 	return ids
 }
 
-// Say changes what the others know of this member; they hear of it as soon as there is a leader.
+// Say updates this node's own Member entry. The change is replicated in the background, as soon as there is a leader.
 func (n *Node) Say(change func(*Member)) {
 	n.mu.Lock()
 	change(&n.o.Member)
@@ -109,7 +109,7 @@ func (n *Node) Say(change func(*Member)) {
 	}
 }
 
-// self is what the others are to know of this member.
+// self returns the entry that this node should have in View.Members.
 func (n *Node) self() Member {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -119,13 +119,13 @@ func (n *Node) self() Member {
 // Client returns an HTTP client whose requests go to another member's Options.Serving, whatever host they name.
 func (n *Node) Client(id string) *http.Client { return n.rpc.client(id) }
 
-// RefusedError says why the cluster does not do what an operator wants, and what to do first.
+// RefusedError rejects an operator's request. Why has the reason and any remedy.
 type RefusedError struct{ Why string }
 
 // Error implements error.
 func (e *RefusedError) Error() string { return e.Why }
 
-// Remove takes a member out of the cluster for good, whoever leads. It is refused for one that is alive.
+// Remove has the leader remove a member from the voters and the view. It fails if the member is alive.
 func (n *Node) Remove(ctx context.Context, id string) error {
 	err := n.removeAsLeader(id)
 	nl := (*notLeaderError)(nil)
@@ -135,7 +135,7 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	return err
 }
 
-// removeRequest is the member that is to be taken out.
+// removeRequest asks the leader to remove a member.
 type removeRequest struct {
 	ID string `json:"id"`
 }
@@ -156,7 +156,7 @@ func (n *Node) removeAsLeader(id string) error {
 		return fmt.Errorf("remove node %s: %w", id, err)
 	}
 	if v, _ := n.fsm.View(); v.Members[id].ID == "" {
-		return nil // it has never started
+		return nil // a peer that has never started is not in the view
 	}
 	return n.applyAsLeader(context.Background(), Command{Remove: id})
 }

@@ -35,7 +35,7 @@ func (r *ring) sameAgain(was *View) {
 	}
 }
 
-// All nodes come back with other addresses, which stand in their files: they find a leader by themselves.
+// All nodes restart with new addresses in cluster.peers, and elect a leader.
 func TestMembers_AllAddressesChange(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)
@@ -64,7 +64,7 @@ func TestMembers_AllAddressesChange(t *testing.T) {
 	})
 }
 
-// Names stay and point elsewhere: one node that moves disturbs nobody, and all that move find each other.
+// Host names stay but resolve to new addresses. One node that moves does not disturb the others, and all reconnect if all move.
 func TestMembers_NamesPointElsewhere(t *testing.T) {
 	t.Parallel()
 	r := newCalmRing(t)
@@ -89,7 +89,8 @@ func TestMembers_NamesPointElsewhere(t *testing.T) {
 	r.sameAgain(was)
 }
 
-// The last of three elects nobody, counts no terms, refuses to agree on anything, and still shows what it knows.
+// Without a quorum, the last node elects no leader, does not keep raising the Raft term, and commits nothing. It still serves
+// its view.
 func TestMembers_LastOfThree(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)
@@ -118,8 +119,7 @@ func TestMembers_LastOfThree(t *testing.T) {
 	r.leader()
 }
 
-// A node that was taken out while it was away comes back with its data: it disturbs nobody, and is let in again, since cluster.peers has
-// it.
+// A node that was removed while it was down returns with its data. It causes no election, and rejoins because cluster.peers lists it.
 func TestMembers_RemovedComesBack(t *testing.T) {
 	t.Parallel()
 	r := newCalmRing(t)
@@ -150,7 +150,7 @@ func TestMembers_RemovedComesBack(t *testing.T) {
 	}
 }
 
-// A node that was taken out for good, also of the others' cluster.peers, says that it is not let in, and disturbs nobody.
+// A removed node that the others' cluster.peers no longer lists is rejected, and causes no election.
 func TestMembers_RemovedForGood(t *testing.T) {
 	t.Parallel()
 	r := newCalmRing(t)
@@ -187,8 +187,7 @@ func TestMembers_RemovedForGood(t *testing.T) {
 	}
 }
 
-// Empty nodes that want to found a cluster stand beside one that is there, and are more than that has: they never found another one, also
-// while it is restarted.
+// Empty nodes never bootstrap a second cluster, even if they outnumber the existing one and that one restarts.
 func TestMembers_NeverTwoClusters(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 7)
@@ -281,7 +280,7 @@ func TestMembers_TermDoesNotJump(t *testing.T) {
 	r.leader()
 }
 
-// Founding a cluster leaves no second transport behind, which would take connections that nobody answers.
+// Bootstrapping leaves no second transport, which would accept connections and never serve them.
 func TestNode_HasOneTransport(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -354,7 +353,7 @@ func TestLead_ReturnsBeforeLeadershipIsPassedOn(t *testing.T) {
 		leader := r.leader()
 		r.await("its functions run", func() (bool, string) { got := d.where(); return slices.Equal(got, []string{leader}), fmt.Sprint(got) })
 		if i%2 == 0 { // as a process does that hands its lanes over first
-			_ = r.nodes[leader].PassOn(t.Context()) // where nobody takes it, it is passed on at the end
+			_ = r.nodes[leader].PassOn(t.Context()) // if no node takes over now, the shutdown transfers leadership
 		}
 		r.end(leader)
 		r.start(leader)
@@ -392,7 +391,7 @@ func TestLead_FollowsTheLeader(t *testing.T) {
 	})
 }
 
-// A leader of whom nobody takes leadership does its work again, whatever made it try.
+// After a failed leadership transfer, the leader tasks restart, whatever caused the transfer.
 func TestLead_GoesOnWhenNobodyTakesOver(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -415,7 +414,7 @@ func TestLead_GoesOnWhenNobodyTakesOver(t *testing.T) {
 	r.await("lanes are given out", func() (bool, string) { got := r.owners("n1"); return got["n1"] == 3, fmt.Sprint(got) })
 }
 
-// The silence of the leader before counts for the reign that follows it, and for no later one.
+// The last contact with the previous leader counts only for the leadership that directly follows.
 func TestLead_WhoFollowsItselfTakesNobodyForLost(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
@@ -449,7 +448,7 @@ func TestLead_FailedFunctionPassesLeadershipOn(t *testing.T) {
 	var failed atomic.Pointer[string] // the first that led
 	r.prepare = func(id string, n *Node) {
 		n.Lead(func(ctx context.Context) error {
-			if failed.CompareAndSwap(nil, &id) || *failed.Load() == id { // again, where nobody took over in time
+			if failed.CompareAndSwap(nil, &id) || *failed.Load() == id { // fails again if no node took over in time
 				return errors.New("cannot do it")
 			}
 			<-ctx.Done()

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// The figures of a member.
+// The metrics of a node.
 var (
 	descLeaderKnown = desc("lockstep_raft_leader_known", "Whether this node knows who leads the cluster.")
 	descIsLeader    = desc("lockstep_raft_is_leader", "Whether this node leads the cluster.")
@@ -24,7 +24,7 @@ func desc(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, nil, nil)
 }
 
-// Collector returns the node's figures.
+// Collector returns the node's metrics.
 func (n *Node) Collector() prometheus.Collector { return collector{n} }
 
 type collector struct{ n *Node }
@@ -36,7 +36,7 @@ func (c collector) Describe(out chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector. What is not known has no series.
+// Collect implements prometheus.Collector. It omits Raft's values while they are unknown.
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64) { out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v) }
 	v, _ := c.n.View()
@@ -71,7 +71,7 @@ func boolGauge(b bool) float64 {
 	return 0
 }
 
-// conflicts counts settings in which a member's file differs from what is in force.
+// conflicts counts the distinct keys in which any member's file differs from the active configuration.
 func (v *View) conflicts() int {
 	keys := make(map[string]bool)
 	for _, m := range v.Members {

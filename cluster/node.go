@@ -16,30 +16,30 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Options are what a node of a cluster needs.
+// Options configure a Node.
 type Options struct {
-	Member  Member            // ID, API, Version and Config of this node; Raft is what others reach it by
-	Dir     string            // a folder that this process holds, see Open
+	Member  Member            // this node; Start sets Raft from Peers
+	Dir     string            // a directory that this process has locked; see Open
 	Listen  string            // host:port
 	Peers   map[string]string // by id, this node included: host:port of its cluster.listen
-	TLS     *TLS              // nil, and no Secrets: connections between members are plain
+	TLS     *TLS              // if nil and without Secrets, connections between members are plaintext
 	Timing  Timing
 	Logger  *slog.Logger
-	Serving http.Handler // what other members ask this one beyond the cluster's own calls; optional
+	Serving http.Handler // handles the requests that other members send with Node.Client; optional
 
 	// Secrets replaces TLS: two members connect if they have a secret in common. It is called for each connection.
 	Secrets func() ([]string, error)
 }
 
-// Timing is how fast members notice each other's silence. Zero values mean defaults.
+// Timing holds the cluster's timeouts and intervals. A zero value means the default that its comment gives.
 type Timing struct {
-	Election time.Duration // without a leader's word for so long, the others elect another one; 800 ms
-	Lease    time.Duration // without a worker's word for so long, its lanes are given to others; 2 s
-	Report   time.Duration // how often a worker tells of itself; 300 ms
-	Look     time.Duration // how often a leader plans; 200 ms
+	Election time.Duration // followers start an election after this long without contact from the leader; 800 ms
+	Lease    time.Duration // a member's lanes are reassigned after this long without its report; 2 s
+	Report   time.Duration // the interval between a member's reports; 300 ms
+	Look     time.Duration // the poll interval of the planner, the leader watch and log compaction; 200 ms
 	// Ready bounds how long a move waits for the lane's next owner to be ready; 10 s.
 	Ready time.Duration
-	// Compare is how often a leader compares the members' views with its own; 1 min.
+	// Compare is how often the leader compares the members' views, and each node verifies its newest snapshot; 1 min.
 	Compare time.Duration
 }
 
@@ -64,33 +64,33 @@ type Node struct {
 	disk  *disk
 	rpc   *rpcClients
 
-	boot           string        // drawn at the start of this process: tells a restarted one from the one before
-	commandSlot    chan struct{} // holds an element while a command is under way
-	request        uint64        // the number of the newest command; for who holds doing
-	reports        *reportTable  // what workers told the leader
-	tasks          leaderTasks   // what runs while this node leads
+	boot           string        // a random id of this process, by which the cluster detects a restart
+	commandSlot    chan struct{} // holds an element while Do sends a command
+	request        uint64        // the sequence number of the latest command; guarded by commandSlot
+	reports        *reportTable  // the reports that this node has received as the leader
+	tasks          leaderTasks
 	divergence     divergence
-	sawCluster     atomic.Bool // a peer has told this process of a cluster, or refused to talk with it
-	restorePending atomic.Bool // a backup waits for being loaded, see RestoreFile
+	sawCluster     atomic.Bool // a peer has named a cluster, or rejected this node's handshake
+	restorePending atomic.Bool // a backup is waiting to be loaded; see RestoreFile
 	stopping       sync.Once
 	stopped        chan struct{} // closed when Raft is shut down
 
-	mu            sync.Mutex // guards the fields below
+	mu            sync.Mutex // guards lastLeader, ownReport and changes to o.Member
 	lastLeader    leaderContact
-	ownReport     Report // what this worker tells of itself
+	ownReport     Report
 	reportChanged chan struct{}
-	memberChanged chan struct{} // holds an element when the others are to know something new of this member
+	memberChanged chan struct{} // wakes keepRegistered
 	leader        atomic.Pointer[Leader]
-	raftStarted   atomic.Bool // Raft runs
+	raftStarted   atomic.Bool // the field raft may be read
 }
 
-// Leader is who leads, as this node knows it.
+// Leader is the Raft leader and the Raft term, as this node knows them.
 type Leader struct {
 	ID   string
 	Term uint64
 }
 
-// Start opens the data folder and the port, and takes up what the cluster agreed on before. It asks no other member.
+// Start opens and verifies the data directory, and listens on the peer port. No other member is contacted before Run.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	o.Timing = o.Timing.withDefaults()
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
@@ -122,7 +122,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// addressOf says where another member is: as the configuration says, or else as the member itself said.
+// addressOf returns a member's peer address from cluster.peers, or else the one that the member has published.
 func (n *Node) addressOf(id string) (string, error) {
 	if a := n.o.Peers[id]; a != "" {
 		return a, nil
@@ -144,14 +144,14 @@ func (n *Node) isMember(id string) bool {
 	return err == nil
 }
 
-// View returns what the members agreed on, and a channel that is closed when that changes.
+// View returns this node's current view, and a channel that is closed when it is replaced.
 func (n *Node) View() (*View, <-chan struct{}) { return n.fsm.View() }
 
 // ID returns this node's name.
 func (n *Node) ID() string { return n.o.Member.ID }
 
-// Run takes part in the cluster until ctx ends. It joins or founds the cluster, gives up leadership before it ends, and
-// returns nil then. An error says that this node cannot take part, and what to do.
+// Run joins or bootstraps the cluster, and runs Raft until ctx ends. It then gives up leadership and returns nil. An error
+// says why this node cannot take part, and gives the remedy.
 func (n *Node) Run(ctx context.Context) error {
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
@@ -163,6 +163,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(err, ignoreCanceled(g.Wait()), n.close())
 }
 
+// runRaft starts Raft, and runs the node's background loops until ctx ends or one of them fails.
 func (n *Node) runRaft(ctx context.Context) error {
 	if err := n.joinOrBootstrap(ctx); err != nil || ctx.Err() != nil {
 		return ignoreCanceled(err)
@@ -191,7 +192,7 @@ func ignoreCanceled(err error) error {
 	return err
 }
 
-// shutDown passes leadership on and ends Raft.
+// shutDown transfers leadership, if this node has it, and stops Raft.
 func (n *Node) shutDown() {
 	if n.raft.State() == raft.Leader && n.disk.log.writeError() == nil {
 		if err := n.transferLeadership(); err != nil {

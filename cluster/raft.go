@@ -19,28 +19,28 @@ func (n *Node) raftConfig() *raft.Config {
 	c.LocalID = raft.ServerID(n.o.Member.ID)
 	c.HeartbeatTimeout, c.ElectionTimeout = n.o.Timing.Election, n.o.Timing.Election
 	c.LeaderLeaseTimeout = n.o.Timing.Election // the longest that Raft allows: a slow disk is no reason to step down
-	c.CommitTimeout = 10 * time.Millisecond    // until the others hear what was agreed on: a lane that moves stands still meanwhile, twice
+	c.CommitTimeout = 10 * time.Millisecond    // until followers learn of a commit; a moving lane stalls for this long twice
 	c.SnapshotThreshold = math.MaxUint64       // see compact
 	c.Logger = newHCLog(n.log)
-	c.ShutdownOnRemove = false // a node that was removed says so and goes on asking to be let in
+	c.ShutdownOnRemove = false // a removed node keeps running; see rejoinIfRemoved
 	return c
 }
 
-// transport returns what Raft talks to the other members through. There is one in a process: each takes connections from the port, and
-// one that Raft does not use would leave them lying.
+// transport returns the node's only Raft transport. Every transport accepts connections from the peer port, so a second one
+// would take some and never serve them.
 func (n *Node) transport() raft.Transport {
 	if n.trans == nil {
 		n.trans = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: serverIDs{}, Stream: raftLayer{n.wire.raft, n.wire}, MaxPool: 3, Timeout: raftTimeout, Logger: newHCLog(n.log),
-			// No pipeline. After an answer that refuses, Raft v1.7.3 reads no more answers but may send on, and then waits for ever: that
-			// member gets heartbeats and no entries, and this one cannot end.
+			// No pipelining. After a rejected append, Raft v1.7.3 stops reading responses but may keep sending, and then blocks for ever:
+			// the follower gets heartbeats but no entries, and this node cannot shut down.
 			MaxRPCsInFlight: 1,
 		})
 	}
 	return n.trans
 }
 
-// startRaft begins to take part in votes.
+// startRaft starts Raft from the stored snapshot and log.
 func (n *Node) startRaft() error {
 	err := catchPanic(func() (err error) {
 		n.raft, err = raft.NewRaft(n.raftConfig(), n.fsm, n.disk.log, n.disk.log, n.disk.snapshots, n.transport())
@@ -75,8 +75,8 @@ func (n *Node) await(f raft.Future) error {
 	}
 }
 
-// notLeaderError says that a command has to go to another member.
-type notLeaderError struct{ leader string } // "" is not known
+// notLeaderError means that a request needs the leader, and this node is not the leader.
+type notLeaderError struct{ leader string } // leader is "" if unknown
 
 func (e *notLeaderError) Error() string {
 	if e.leader == "" {
@@ -85,9 +85,9 @@ func (e *notLeaderError) Error() string {
 	return "this node does not lead; " + e.leader + " does"
 }
 
-// checkLeader returns nil when this node leads, as far as it knows.
+// checkLeader returns nil if this node believes that it leads, and otherwise a notLeaderError.
 func (n *Node) checkLeader() error {
-	if !n.raftStarted.Load() { // before that nobody but startRaft may look at n.raft
+	if !n.raftStarted.Load() { // until then, only startRaft may access n.raft
 		return &notLeaderError{}
 	}
 	if n.raft.State() != raft.Leader {
@@ -97,8 +97,8 @@ func (n *Node) checkLeader() error {
 	return nil
 }
 
-// applyAsLeader puts a command into the log: the leader does. It returns once most members have it and this one has carried it
-// out.
+// applyAsLeader appends a command to the Raft log, and returns once a quorum has stored it and this node has applied it. A
+// duplicate counts as a success.
 func (n *Node) applyAsLeader(_ context.Context, c Command) error {
 	if err := n.checkLeader(); err != nil {
 		return err
@@ -120,7 +120,8 @@ func (n *Node) applyAsLeader(_ context.Context, c Command) error {
 	return nil
 }
 
-// isRetriable reports whether a command may succeed when it is sent again, to whoever leads then. A leader that cannot write gives leadership up.
+// isRetriable reports whether a command may succeed if it is resent to the next leader. That includes a full disk, since a
+// leader that cannot write steps down.
 func isRetriable(err error) bool {
 	lost := []error{raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress, raft.ErrAbortedByRestore, raft.ErrRaftShutdown}
 	return slices.ContainsFunc(lost, func(e error) bool { return errors.Is(err, e) }) || isFull(err)

@@ -12,42 +12,42 @@ import (
 	"lockstep/internal/model"
 )
 
-// Report is what a worker tells the leader of itself. While it is told, its lanes are its own.
+// Report is a member's heartbeat to the leader. Each one renews the member's lease on its lanes; see Timing.Lease.
 type Report struct {
 	Member string `json:"member"`
 	Boot   string `json:"boot"`
-	// Rates are what the worker's lanes moved lately, in bytes per second; lanes that stand still are left out.
+	// Rates holds the recent throughput of the member's lanes. Idle lanes are omitted.
 	Rates []Rate `json:"rates,omitempty"`
-	// Ready are lanes that the worker is to get and can take over at once.
+	// Ready lists the lanes that are moving to this member, and that it can take over at once.
 	Ready []LaneEpoch `json:"ready,omitempty"`
-	// Released are lanes that the worker was to let go, and has.
+	// Released lists the lanes that the member was asked to release, and has stopped.
 	Released []LaneEpoch `json:"released,omitempty"`
 }
 
-// Set says anew which lanes of a link the worker is ready for, and which it has let go.
+// Set replaces a link's lanes in Ready and Released.
 func (r *Report) Set(link string, ready, released []LaneEpoch) {
 	r.Ready, r.Released = replaceLink(r.Ready, link, ready), replaceLink(r.Released, link, released)
 }
 
-// Forget drops what was told of a link.
+// Forget removes all lanes of a link from the report.
 func (r *Report) Forget(link string) {
 	r.Set(link, nil, nil)
 	r.Rates = slices.DeleteFunc(slices.Clone(r.Rates), func(x Rate) bool { return x.Link == link })
 }
 
-// replaceLink returns a new slice, since who tells the old one may be at it.
+// replaceLink replaces a link's lanes in a copy of refs, since reportLoop may be sending the original.
 func replaceLink(refs []LaneEpoch, link string, updated []LaneEpoch) []LaneEpoch {
 	kept := slices.DeleteFunc(slices.Clone(refs), func(l LaneEpoch) bool { return l.Link == link })
 	return append(kept, updated...)
 }
 
-// Rate is what one lane moves.
+// Rate is one lane's throughput.
 type Rate struct {
 	model.Lane
 	BytesPerSecond float64 `json:"b"`
 }
 
-// Report changes what this node tells the leader, and tells it at once.
+// Report updates this node's report, and has it sent without waiting for the next interval.
 func (n *Node) Report(change func(*Report)) {
 	n.mu.Lock()
 	change(&n.ownReport)
@@ -58,7 +58,7 @@ func (n *Node) Report(change func(*Report)) {
 	}
 }
 
-// reportLoop tells the leader of this worker until ctx ends.
+// reportLoop sends this node's report periodically and after each change, until ctx ends.
 func (n *Node) reportLoop(ctx context.Context) error {
 	for ctx.Err() == nil {
 		n.mu.Lock()
@@ -71,7 +71,7 @@ func (n *Node) reportLoop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// sendReport gives a report to the leader. One that gets lost is told anew soon.
+// sendReport delivers a report to the leader, which may be this node. It does not retry, since the next report follows soon.
 func (n *Node) sendReport(ctx context.Context, r Report) {
 	err := n.receiveReport(r)
 	nl := (*notLeaderError)(nil)
@@ -84,7 +84,7 @@ func (n *Node) sendReport(ctx context.Context, r Report) {
 	}
 }
 
-// receiveReport notes a worker's report: the leader does.
+// receiveReport records a member's report on the leader.
 func (n *Node) receiveReport(r Report) error {
 	if err := n.checkLeader(); err != nil {
 		return err
@@ -93,14 +93,14 @@ func (n *Node) receiveReport(r Report) error {
 	return nil
 }
 
-// reportTable are what a leader was told.
+// reportTable holds each member's latest report to this node.
 type reportTable struct {
 	mu       sync.Mutex // guards the fields below
 	byMember map[string]receivedReport
-	changed  chan struct{} // holds an element when there is something new to plan for
+	changed  chan struct{} // wakes the planner when a report has ready or released lanes
 }
 
-// receivedReport is a report and when it came, by the monotonic clock.
+// receivedReport is a report with its arrival time, by the monotonic clock.
 type receivedReport struct {
 	Report
 	at time.Time
@@ -128,7 +128,7 @@ func (r *reportTable) latest() map[string]receivedReport {
 	return maps.Clone(r.byMember)
 }
 
-// reset begins anew: a new leader was told nothing yet.
+// reset drops the reports of this node's earlier leadership.
 func (r *reportTable) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

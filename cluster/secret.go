@@ -33,7 +33,7 @@ type secretTLS struct {
 	keys map[string]secretKey // of the secrets that were read last
 }
 
-// secretKey is what is derived from one secret.
+// secretKey is the key pair and certificate derived from one secret.
 type secretKey struct {
 	protocol string // names the key in ALPN
 	public   ed25519.PublicKey

@@ -14,8 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A restore replaces everything: what the others forgot before their snapshot is not there afterwards, and nobody took it for an outside
-// event.
+// A restore replaces the entire view: state that was deleted before the snapshot does not survive it.
 func TestFSM_RestoreReplaces(t *testing.T) {
 	t.Parallel()
 	ahead, behind := newFSM(), newFSM()
@@ -144,7 +143,7 @@ func TestNode_OlderVersionEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 3 {
-		// Two of three end: whoever leads carries the entry out. The third is left alone, and may not know that it is agreed on.
+		// Two of three nodes stop, since each leader applies the entry. The third has no quorum, and may not know that the entry is committed.
 		for left := 3; left > 1; left-- {
 			r.await("a node ends", func() (bool, string) { return r.ended() != "", fmt.Sprint(left) })
 			id := r.ended()
@@ -161,7 +160,7 @@ func TestNode_OlderVersionEnds(t *testing.T) {
 	}
 }
 
-// ended returns a node that has ended by itself, "" when none has.
+// ended returns a node that has stopped without being asked to, or "".
 func (r *ring) ended() string {
 	for id, n := range r.nodes {
 		select {
@@ -173,7 +172,7 @@ func (r *ring) ended() string {
 	return ""
 }
 
-// A restart carries the log out again, from the last snapshot on: nobody outside sees anything that was so in between.
+// A restart replays the log from the last snapshot. The intermediate views have no external effect.
 func TestNode_ReplayHasNoEffectOutside(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)

@@ -9,34 +9,33 @@ import (
 	"lockstep/internal/model"
 )
 
-// View is what the members agreed on, as of one entry of the Raft log. It is never changed: whoever holds one may read it
-// as long as it likes.
+// View is the cluster's replicated state as of one entry of the Raft log. It is immutable, so it may be kept and read without a lock.
 type View struct {
-	Cluster string // the lockstep cluster's identity; "" before the first entry
-	Index   uint64 // of the newest entry that changed anything
+	Cluster string // the Lockstep cluster's id; "" until the first leader sets it
+	Index   uint64 // the Raft index of the latest entry that changed the view
 	Members map[string]Member
-	// Topics are the link's topics with their lanes, by link and source topic.
+	// Topics holds the lanes of all links, by link and source topic.
 	Topics map[TopicKey]*Topic
-	// Stopped are links that a failover ended, with who did it.
+	// Stopped maps stopped links to who stopped them. The leader does not assign their unowned lanes.
 	Stopped map[string]string
-	// Config are hashes of the settings in force, by key: see Member.Config.
+	// Config is the active configuration, in the form of Member.Config. It is nil until a leader activates one.
 	Config map[string]string
 }
 
-// Member is a process of the cluster.
+// Member is one node's entry in the view.
 type Member struct {
 	ID       string `json:"id"`
 	Raft     string `json:"raft"` // host:port of cluster.listen
 	API      string `json:"api,omitempty"`
 	Version  string `json:"version,omitempty"`
-	Draining bool   `json:"draining,omitempty"` // an operator wants it to get no lanes; those that it has move away
-	Leaving  bool   `json:"leaving,omitempty"`  // its process is about to end: as draining, until it starts again
-	// Config are hashes of the settings that it works with, by key; File are those of its file, which differ while it waits for the
-	// others to have the same file. Settings of one node alone and secrets are left out.
+	Draining bool   `json:"draining,omitempty"` // set by an operator: the member's lanes move away, and it gets no new ones
+	Leaving  bool   `json:"leaving,omitempty"`  // the process is stopping: like Draining, until the member restarts
+	// Config holds hashes, by key, of the configuration that the member runs with, and File those of its configuration file. They
+	// differ while the member waits for the others to get the same file. Per-node keys and secrets are excluded.
 	Config map[string]string `json:"config,omitempty"`
 	File   map[string]string `json:"file,omitempty"`
-	// Boot is the member's process, and Request the number of its newest command. One that is sent again after its answer
-	// was lost has that number or an older one, and does nothing.
+	// Boot is the id of the member's process, and Request the sequence number of its latest applied command. A command that is
+	// resent after a lost response has no higher number, and is ignored.
 	Boot    string `json:"boot,omitempty"`
 	Request uint64 `json:"request,omitempty"`
 }
@@ -46,47 +45,47 @@ type TopicKey struct {
 	Link, Topic string
 }
 
-// Topic is one topic of a link and who has its lanes.
+// Topic is one topic of a link, with the assignments of its lanes.
 type Topic struct {
 	Identity model.Identity  `json:"identity"`
-	Limits   json.RawMessage `json:"limits,omitempty"` // what the target topic accepts, in the form of who offers lanes
-	Lanes    []Lane          `json:"lanes"`            // by partition; no gaps
-	Target   string          `json:"target,omitempty"` // id of the cluster that Identity is true of; "" where nobody said
+	Limits   json.RawMessage `json:"limits,omitempty"` // the mirror's limits on batches; opaque to this package
+	Lanes    []Lane          `json:"lanes"`            // indexed by partition
+	Target   string          `json:"target,omitempty"` // the id of the target cluster that Identity refers to; "" if unknown
 }
 
 // Outdated reports whether the topic was offered for another target than the cluster with this id.
 func (t *Topic) Outdated(target string) bool { return t.Target != "" && t.Target != target }
 
-// Lane says who has a lane.
+// Lane is the assignment of one lane.
 type Lane struct {
-	// Offered says that it can be copied. A topic has lanes before it that nobody offered yet.
+	// Offered is true if the lane should have an owner. Other lanes only fill Topic.Lanes up to a higher partition.
 	Offered bool `json:"f,omitempty"`
-	// Owner has the lane, Next is to get it; "" is nobody. While Release is set, Owner is to let it go.
+	// Owner copies the lane, and Next gets it after a planned move; "" means none. Release asks Owner to stop the lane.
 	Owner   string `json:"o,omitempty"`
 	Next    string `json:"n,omitempty"`
 	Release bool   `json:"r,omitempty"`
-	// Epoch is the index of the entry that gave the lane to its owner: it grows with each owner, also when the lane was
-	// forgotten in between. A worker that knows an older one does not open the lane any more.
+	// Epoch is the Raft index of the entry that assigned the lane to Owner. It grows with each assignment, even if the lane was
+	// withdrawn in between. A worker with an older epoch no longer opens the lane.
 	Epoch uint64 `json:"e,omitempty"`
-	Born  bool   `json:"b,omitempty"` // it is copied from its first record, whatever the link's start is
-	// Gone is why there is nothing to copy any more, in the words of who offers lanes; "" while there is. Its owner shows it.
+	Born  bool   `json:"b,omitempty"` // the partition is newer than the link, so it is copied from its first record, whatever the link's start is
+	// Gone is the reason why the lane has nothing more to copy, or "". It is opaque to this package; Owner shows it in the lane's status.
 	Gone string `json:"g,omitempty"`
-	Why  Why    `json:"w,omitempty"` // why it moved last
+	Why  Why    `json:"w,omitempty"` // the reason for the latest move
 }
 
-// Why says why a lane moved.
+// Why is the reason for a lane's move.
 type Why string
 
-// The reasons.
+// The reasons for a move.
 const (
-	WhyNew     Why = "new"     // nobody had it
-	WhyLost    Why = "lost"    // its owner was not heard of any more
-	WhyDrain   Why = "drain"   // its owner is being drained
-	WhyBalance Why = "balance" // its owner had more to do than others
-	WhyStopped Why = "stopped" // its owner ended cleanly
+	WhyNew     Why = "new"     // the lane had no owner
+	WhyLost    Why = "lost"    // the owner's lease expired, or the owner was removed
+	WhyDrain   Why = "drain"   // the owner is draining, leaving, or has a conflicting configuration
+	WhyBalance Why = "balance" // the owner had more load than other members
+	WhyStopped Why = "stopped" // the owner stopped cleanly
 )
 
-// Lane returns one lane.
+// Lane returns a lane's assignment, and whether the view has the lane.
 func (v *View) Lane(l model.Lane) (Lane, bool) {
 	t := v.Topics[TopicKey{l.Link, l.Topic}]
 	if t == nil || int(l.Partition) >= len(t.Lanes) {
@@ -95,7 +94,7 @@ func (v *View) Lane(l model.Lane) (Lane, bool) {
 	return t.Lanes[l.Partition], true
 }
 
-// Each calls fn with every lane, by link, topic and partition.
+// Each calls fn with every lane, sorted by link, topic and partition.
 func (v *View) Each(fn func(model.Lane, *Topic, Lane)) {
 	for _, k := range v.topicKeys() {
 		t := v.Topics[k]

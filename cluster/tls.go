@@ -13,15 +13,14 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// TLS are the files that members prove themselves with to each other. They are read again for every connection, so that
-// new ones need no restart.
+// TLS names the files for mutual TLS between members. They are read for every connection, so a rotation needs no restart.
 type TLS struct {
 	CAFile, CertFile, KeyFile string
 }
 
 // credentials configure the TLS of each connection between members.
 type credentials interface {
-	key() string // of the configuration
+	key() string // the configuration key, for messages
 	check(id string) error
 	server() (*tls.Config, error)
 	client(id string) (*tls.Config, error)
@@ -103,7 +102,7 @@ type memberTLS struct{ files TLS }
 
 func (t *memberTLS) key() string { return "cluster.tls" }
 
-// check reads the files, and that the certificate is one for this member.
+// check loads the files, and verifies that the certificate is valid for this member.
 func (t *memberTLS) check(id string) error {
 	cert, roots, err := t.load()
 	if err != nil {

@@ -80,7 +80,7 @@ func (a *authority) issue(files TLS, names ...string) {
 	writeFile(a.t, files.CertFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}))
 }
 
-// anonymous greets without a certificate; the error is nil when there is any answer.
+// anonymous sends a greeting without a certificate. The error is nil if there is any response.
 func (a *authority) anonymous(address string) (net.Conn, error) {
 	roots := x509.NewCertPool()
 	roots.AddCert(a.cert)
@@ -115,7 +115,7 @@ func tlsFiles(t *testing.T) TLS {
 	return TLS{CAFile: filepath.Join(dir, "ca.pem"), CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem")}
 }
 
-// credentials are files of an authority that name somebody.
+// credentials returns TLS files with a certificate of this authority for the given names.
 func (a *authority) credentials(names ...string) TLS {
 	a.t.Helper()
 	files := tlsFiles(a.t)
@@ -147,7 +147,7 @@ func (r *ring) stranger(as, cluster string, files *TLS) *rpcClients {
 	return newRPCClients(w)
 }
 
-// shutOut fails if somebody can join, read or write through any member.
+// shutOut fails the test if the client can join, read or write through any member.
 func (r *ring) shutOut(who string, c *rpcClients) {
 	r.t.Helper()
 	defer c.close()
@@ -179,7 +179,7 @@ func (r *ring) shutOut(who string, c *rpcClients) {
 	}
 }
 
-// Whoever does not prove that it is a member cannot join, read or write.
+// A client that does not authenticate as a member cannot join, read or write.
 func TestTLS_StrangersAreShutOut(t *testing.T) {
 	t.Parallel()
 	ours, theirs := newAuthority(t, "ours"), newAuthority(t, "theirs")
@@ -235,7 +235,7 @@ func TestTLS_WithoutCertificate(t *testing.T) {
 	}
 }
 
-// A node with TLS does not talk with one without, in either direction; both say so, and each half goes on.
+// Nodes with and without TLS reject each other in both directions. Both report it, and keep running.
 func TestTLS_AgainstPlain(t *testing.T) {
 	t.Parallel()
 	ours := newAuthority(t, "ours")
@@ -312,7 +312,7 @@ func TestTLS_FilesRotate(t *testing.T) {
 	work := func(step string, n int) {
 		t.Helper()
 		for i, via := range r.ids() {
-			r.nodes[via].rpc.close() // connections that are there would go on
+			r.nodes[via].rpc.close() // open connections would not read the new files
 			if _, err := r.stopLink(via, 10*n+i); err != nil {
 				t.Errorf("%s, through %s: %v", step, via, err)
 			}

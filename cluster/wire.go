@@ -19,7 +19,7 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// purpose is what a connection between two members is for.
+// purpose selects the protocol of a connection between two members.
 type purpose string
 
 const (
@@ -27,8 +27,8 @@ const (
 	forRPC  purpose = "rpc"
 )
 
-// greeting begins every connection: who calls, whom it means, and which cluster it belongs to, "" while it does not
-// know any. A member whose address another one got, or one of another cluster, is found out by it.
+// greeting is the client's first line on every connection, after any TLS handshake. With it the server detects an address that
+// now leads to another node, and a client of another cluster. Cluster is "" while the client has none.
 type greeting struct {
 	V       int     `json:"v"`
 	Purpose purpose `json:"purpose"`
@@ -37,27 +37,28 @@ type greeting struct {
 	Cluster string  `json:"cluster,omitempty"`
 }
 
-// greetingResponse answers it.
+// greetingResponse accepts the connection, unless Refused gives a reason.
 type greetingResponse struct {
 	Refused string `json:"refused,omitempty"`
 }
 
 const (
 	wireVersion = 1
-	// maxGreeting bounds what a stranger can make us read.
+	// maxGreeting limits the bytes that are read from an unknown client.
 	maxGreeting = 4 << 10
-	// handshakeTimeout bounds the handshake of a connection.
+	// handshakeTimeout covers the TLS handshake and the greeting.
 	handshakeTimeout = 5 * time.Second
 	// tlsHandshake is the first byte that a TLS client sends.
 	tlsHandshake = 0x16
 )
 
-// wire is the one port of a member. Others connect to it for Raft and for calls.
+// wire is a member's peer port, which Raft and RPCs share. It authenticates each incoming connection and passes it to the
+// listener for its purpose. It also dials other members.
 type wire struct {
 	id       string
-	address  func(id string) (string, error) // of another member
-	cluster  func() string                   // this member's, "" while it has none
-	isMember func(id string) bool            // whether somebody may connect
+	address  func(id string) (string, error) // resolves another member's id
+	cluster  func() string                   // returns this member's cluster id, or ""
+	isMember func(id string) bool            // reports whether a node may connect
 	tls      credentials                     // nil: connections are plain
 	log      *slog.Logger
 
@@ -67,11 +68,11 @@ type wire struct {
 	rpc      *queuedListener
 	tasks    sync.WaitGroup
 
-	dialCtx     context.Context // ends when no member is to be called any more
+	dialCtx     context.Context // cancelled by stopDialing, to end Raft's attempts to connect
 	stopDialing context.CancelFunc
 }
 
-// open begins to listen. run serves.
+// open binds the port. Connections are accepted only by run.
 func (w *wire) open(ctx context.Context, listen string) error {
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", listen)
@@ -83,7 +84,7 @@ func (w *wire) open(ctx context.Context, listen string) error {
 	return nil
 }
 
-// run takes connections until ctx ends. The port is free when it returns.
+// run accepts connections until ctx ends. The port is free when it returns.
 func (w *wire) run(ctx context.Context) {
 	defer w.tasks.Wait()
 	w.tasks.Go(func() {
@@ -107,7 +108,7 @@ func (w *wire) run(ctx context.Context) {
 	}
 }
 
-// serve greets a caller and passes the connection on.
+// serve runs the handshake of an incoming connection, and passes it to the Raft or RPC listener.
 func (w *wire) serve(ctx context.Context, conn net.Conn) {
 	greeted, g, err := w.acceptGreeting(ctx, conn)
 	if err != nil {
@@ -125,7 +126,7 @@ func (w *wire) serve(ctx context.Context, conn net.Conn) {
 	to.push(ctx, greeted)
 }
 
-// acceptGreeting reads a caller's greeting and answers it.
+// acceptGreeting runs the server's side of the handshake: TLS if configured, then the greeting.
 func (w *wire) acceptGreeting(ctx context.Context, conn net.Conn) (net.Conn, greeting, error) {
 	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	var cert *x509.Certificate
@@ -155,7 +156,7 @@ func (w *wire) acceptGreeting(ctx context.Context, conn net.Conn) (net.Conn, gre
 	return &greetedConn{Conn: conn, in: in}, g, conn.SetDeadline(time.Time{})
 }
 
-// refusalReason says why a caller may not come in, "" when it may. cert is its certificate, nil without TLS.
+// refusalReason returns why a client is rejected, or "" to accept it. cert is the client's certificate, or nil without TLS.
 func (w *wire) refusalReason(g greeting, cert *x509.Certificate) string {
 	ours := w.cluster()
 	var invalid error
@@ -195,7 +196,7 @@ func (w *wire) dial(ctx context.Context, id, address string, p purpose) (net.Con
 	return greeted, nil
 }
 
-// sendGreeting greets the member that was called.
+// sendGreeting runs the client's side of the handshake.
 func (w *wire) sendGreeting(ctx context.Context, conn net.Conn, id string, p purpose) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	_ = conn.SetDeadline(deadline)
@@ -220,7 +221,7 @@ func (w *wire) sendGreeting(ctx context.Context, conn net.Conn, id string, p pur
 	return &greetedConn{Conn: conn, in: in}, conn.SetDeadline(time.Time{})
 }
 
-// refusedError is another member's refusal to talk with us.
+// refusedError means that a peer is reachable, but rejected the handshake.
 type refusedError struct{ why string }
 
 func (e *refusedError) Error() string { return "refused: " + e.why }
@@ -242,7 +243,7 @@ func writeLine(w io.Writer, v any) error {
 	return err
 }
 
-// greetedConn goes on behind the greeting.
+// greetedConn reads through the handshake's buffer, which may already hold later bytes.
 type greetedConn struct {
 	net.Conn
 	in *bufio.Reader
@@ -250,7 +251,7 @@ type greetedConn struct {
 
 func (c *greetedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
 
-// queuedListener hands out connections that somebody else took.
+// queuedListener is a net.Listener for connections that wire has already accepted.
 type queuedListener struct {
 	addr   net.Addr
 	conns  chan net.Conn
@@ -291,14 +292,14 @@ func (l *queuedListener) Close() error {
 // Addr implements net.Listener.
 func (l *queuedListener) Addr() net.Addr { return l.addr }
 
-// raftLayer is the wire as Raft's transport sees it.
+// raftLayer adapts wire to raft.StreamLayer.
 type raftLayer struct {
 	*queuedListener
 	w *wire
 }
 
-// Dial implements raft.StreamLayer. What it is given is a member's id, see serverIDs. A member that cannot be reached is tried for as long
-// as Raft allows: after each failure Raft waits twice as long, and one that comes back would hear nothing for seconds.
+// Dial implements raft.StreamLayer. The address is a member's id; see serverIDs. Dial retries an unreachable member for the
+// whole timeout, because Raft doubles its backoff after each failure, and a restarted member would get nothing for seconds.
 func (l raftLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -318,7 +319,8 @@ func (l raftLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn,
 // redialEvery is the pause between two attempts to reach a member.
 const redialEvery = 100 * time.Millisecond
 
-// serverIDs has Raft dial ids: where a member is stands in the configuration, which may change, and not in Raft's log.
+// serverIDs makes Raft use member ids as addresses. The real addresses then come from cluster.peers, which may change, and not
+// from Raft's list of voters.
 type serverIDs struct{}
 
 // ServerAddr implements raft.ServerAddressProvider.

@@ -1,4 +1,7 @@
-// Package assign plans which member of a cluster has which lane. It is pure: values in, moves with reasons out.
+// Package assign decides which lanes move to which member of a cluster. It has no state and does no I/O. Start at Plan.
+//
+// A lane's cost is its throughput plus a constant, and a member's load is the cost of its lanes. An orphan is a lane without a
+// live owner.
 package assign
 
 import (
@@ -9,25 +12,25 @@ import (
 	"lockstep/internal/model"
 )
 
-// Member is a process that may have lanes.
+// Member is a node that may own lanes.
 type Member struct {
 	ID       string
-	Alive    bool // it was heard of lately
-	Draining bool // it is to have no lanes
+	Alive    bool // the member's lease has not expired
+	Draining bool // the member should have no lanes
 }
 
-// Lane is a lane as it is now.
+// Lane is a lane's current assignment and throughput.
 type Lane struct {
 	model.Lane
-	Owner, Next    string  // "" is nobody
-	BytesPerSecond float64 // measured; 0 where it is not known
+	Owner, Next    string  // Next is the destination of a move in progress; "" means none
+	BytesPerSecond float64 // measured; 0 if unknown
 }
 
 // Move gives a lane to another member.
 type Move struct {
 	Lane     model.Lane
 	From, To string
-	// Planned moves wait until the owner has let go; the others happen at once, since there is nobody who could.
+	// Planned moves wait until the owner has released the lane. The others are immediate, since the lane has no live owner.
 	Planned bool
 	Reason  Reason
 }
@@ -35,25 +38,25 @@ type Move struct {
 // Reason says why a lane moves.
 type Reason string
 
-// The reasons.
+// The reasons for a move.
 const (
-	New     Reason = "new"     // nobody had it
-	Lost    Reason = "lost"    // its owner is not heard of any more
-	Drain   Reason = "drain"   // its owner is to have no lanes
-	Balance Reason = "balance" // its owner has more to do than others
+	New     Reason = "new"     // the lane has no owner
+	Lost    Reason = "lost"    // the owner is not alive
+	Drain   Reason = "drain"   // the owner is draining
+	Balance Reason = "balance" // the owner has more load than other members
 )
 
 const (
-	// laneCost is what a lane costs while nothing moves, in bytes per second: so many idle lanes weigh as one busy lane.
+	// laneCost is the cost of an idle lane, in bytes per second, so that idle lanes are spread too.
 	laneCost = 10_000
-	// tolerance is how far a member may be off the average before lanes move for balance: each move costs a standstill.
+	// tolerance is the fraction by which a load may differ from the average before lanes move for balance. Each move stalls a lane.
 	tolerance = 0.1
 )
 
-// Plan returns the moves that are to begin now. Lanes without a living owner are given away first, all of them; of
-// planned moves, those of draining members before those for balance, there are never more than maxMoves under way at a
-// time. A lane that is on its way already is let go its way, unless who is to get it cannot have it. Where nothing has to change, there
-// are no moves; a member's loss moves only its lanes. The order of the arguments does not matter.
+// Plan returns the moves to start now. It first assigns all orphans. It then plans moves away from draining members, and last
+// for balance, until maxMoves planned moves are in progress. A move in progress is left alone, unless its destination may no
+// longer get lanes. A balanced cluster gets no moves, and the loss of a member moves only that member's lanes. The order of
+// members and lanes does not matter.
 func Plan(members []Member, lanes []Lane, maxMoves int) []Move {
 	p := newPlanner(members)
 	var orphans []Lane
@@ -77,16 +80,16 @@ func Plan(members []Member, lanes []Lane, maxMoves int) []Move {
 	return p.moves
 }
 
-// planner is a plan in the making.
+// planner holds the state of one call of Plan.
 type planner struct {
-	alive, eligible map[string]bool // members that may have a lane for now, and that may get one
+	alive, eligible map[string]bool // live members may keep lanes for now; eligible ones may also get lanes
 	loads           map[string]*load
-	ranking         ranking // of those that can; the one with the least to do first
+	ranking         ranking // the eligible members
 	moves           []Move
 	movesLeft       int
 }
 
-// load is what a member has.
+// load is one member's lanes and total cost. A moving lane counts for its destination.
 type load struct {
 	id    string
 	cost  float64
@@ -102,7 +105,7 @@ func newPlanner(members []Member) *planner {
 		}
 	}
 	if !slices.ContainsFunc(members, func(m Member) bool { return m.Alive && !m.Draining }) {
-		// All are to be emptied. A lane is better with one of those than with nobody, and moves no more.
+		// All live members are draining. A draining owner is better than none, so treat them as if none were.
 		for id := range p.alive {
 			p.eligible[id] = true
 		}
@@ -117,7 +120,7 @@ func (p *planner) addLoad(id string, l Lane) {
 
 func cost(l Lane) float64 { return laneCost + max(0, l.BytesPerSecond) }
 
-// rank ranks the members that can have lanes.
+// rank sorts each member's lanes, heaviest first, and builds the heap of eligible members.
 func (p *planner) rank() {
 	for _, l := range p.loads {
 		slices.SortFunc(l.lanes, heavierFirst)
@@ -133,7 +136,7 @@ func heavierFirst(a, b Lane) int {
 	return cmp.Or(cmp.Compare(cost(b), cost(a)), a.Compare(b.Lane))
 }
 
-// assignOrphans gives lanes without a living owner to those with the least to do, the heaviest first.
+// assignOrphans gives each lane to the least loaded member, heaviest lane first.
 func (p *planner) assignOrphans(lanes []Lane) {
 	if len(p.ranking) == 0 {
 		return
@@ -148,7 +151,6 @@ func (p *planner) assignOrphans(lanes []Lane) {
 	}
 }
 
-// moveToLeastLoaded moves a lane to the member with the least to do.
 func (p *planner) moveToLeastLoaded(l Lane, r Reason, planned bool) {
 	to := p.ranking[0]
 	p.moves = append(p.moves, Move{Lane: l.Lane, From: l.Owner, To: to.id, Planned: planned, Reason: r})
@@ -156,7 +158,7 @@ func (p *planner) moveToLeastLoaded(l Lane, r Reason, planned bool) {
 	heap.Fix(&p.ranking, 0)
 }
 
-// drain moves lanes away from members that are to have none.
+// drain moves lanes away from draining members.
 func (p *planner) drain() {
 	if len(p.ranking) == 0 {
 		return
@@ -184,7 +186,7 @@ func (p *planner) draining() (ids []string) {
 	return ids
 }
 
-// balance moves lanes from the members with the most to do to those with the least, as long as that pays.
+// balance moves lanes from the most to the least loaded member, until both are within tolerance or no lane is light enough.
 func (p *planner) balance() {
 	if len(p.ranking) < 2 {
 		return
@@ -216,7 +218,7 @@ func (p *planner) mostLoaded() *load {
 	return slices.MaxFunc(p.ranking, func(a, b *load) int { return cmp.Or(cmp.Compare(a.cost, b.cost), cmp.Compare(b.id, a.id)) })
 }
 
-// movable returns the heaviest lane that is not on its way and does not weigh more than most; -1: none.
+// movable returns the index of the heaviest lane that is not moving and costs at most maxCost, or -1.
 func movable(from *load, maxCost float64) int {
 	i, _ := slices.BinarySearchFunc(from.lanes, maxCost, func(l Lane, maxCost float64) int {
 		if cost(l) > maxCost {
@@ -232,7 +234,7 @@ func movable(from *load, maxCost float64) int {
 	return -1
 }
 
-// ranking is a heap of members, the one with the least to do on top.
+// ranking is a heap of members, with the least loaded on top.
 type ranking []*load
 
 func (r ranking) Len() int { return len(r) }

@@ -94,8 +94,8 @@ func TestPlan_Cases(t *testing.T) {
 	}
 }
 
-// Whatever the members and lanes are: planned moves stay in their number, nobody gets a lane who cannot have it, plans come to
-// an end, and then every lane is with somebody and all have about the same to do.
+// For any members and lanes, planned moves stay within their limit, only eligible members get lanes, and planning converges.
+// Every lane then has an owner, and the loads are about equal.
 func TestPlan_Settles(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

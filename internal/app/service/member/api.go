@@ -83,7 +83,7 @@ func (m *Member) ClusterOrder(ctx context.Context, o api.ClusterOrder) ([]model.
 	return []model.OrderStep{step}, nil
 }
 
-// planMember says what an order for a member does, or why it is refused.
+// planMember describes the effect of draining, undraining or removing the member s, and whether that is refused.
 func planMember(o api.ClusterOrder, s cluster.MemberStatus, all []cluster.MemberStatus) (model.OrderStep, error) {
 	step := model.OrderStep{Subject: o.Member, State: "alive", CanUndo: o.Kind != api.ClusterRemove}
 	if !s.Alive {
@@ -109,7 +109,7 @@ func planMember(o api.ClusterOrder, s cluster.MemberStatus, all []cluster.Member
 	return step, nil
 }
 
-// waitDrained waits until a member has no lanes any more.
+// waitDrained waits until a member owns no lanes.
 func (m *Member) waitDrained(ctx context.Context, id string) error {
 	for {
 		v, changed := m.node.View()

@@ -70,7 +70,7 @@ func TestAPIMember_State(t *testing.T) {
 	}
 }
 
-// A lane of which its node has not told yet says so.
+// The placeholder status of an unreported lane names the lane's owner.
 func TestUnheard_SaysWhoHasTheLane(t *testing.T) {
 	t.Parallel()
 	top := &cluster.Topic{Identity: model.Identity{DstTopic: "copy"}}

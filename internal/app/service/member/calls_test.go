@@ -10,7 +10,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// What nodes tell each other of lanes loses nothing on the way.
+// A lane's status survives the JSON encoding between nodes.
 func TestLaneStatus_TravelsWhole(t *testing.T) {
 	t.Parallel()
 	want := []model.LaneStatus{{Lane: model.Lane{Link: "dr", Topic: "orders", Partition: 3}, DstTopic: "copy", State: model.StateStopped, Reason: model.ReasonGap,

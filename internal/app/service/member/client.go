@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// callMember asks another node about a link; in nil is a question.
+// callMember sends a request about a link to another node's ServeCalls. It is a GET if in is nil, and otherwise a POST.
 func callMember[Out any](ctx context.Context, m *Member, id, link, endpoint string, in any) (out Out, err error) {
 	method, body := http.MethodGet, io.Reader(http.NoBody)
 	if in != nil {
@@ -31,7 +31,7 @@ func callMember[Out any](ctx context.Context, m *Member, id, link, endpoint stri
 	if err != nil {
 		return out, fmt.Errorf("ask node %s: %w", id, errors.Unwrap(err))
 	}
-	defer resp.Body.Close() // nothing is to be saved
+	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 4<<10))
 		return out, fmt.Errorf("node %s: %s", id, strings.TrimSpace(string(text)))

@@ -1,3 +1,8 @@
-// Package member is a node's part in a cluster of several: it spreads lanes over the nodes, runs leader-only tasks on the leader,
-// and carries calls between the nodes. It knows a link only as a Link.
+// Package member connects the service's links to a cluster of several nodes. It owns this node's cluster.Node, runs the
+// leader-only tasks, and routes API requests and operators' commands ("orders") to the right node. It knows a link only as a Link.
+//
+// The leader offers a link's lanes to the cluster, which assigns each to an owner in its replicated state, the view. On every
+// node, one worker for each link starts and stops lanes to match the view.
+//
+// Read member.go first, then placement.go for the leader's side and worker.go for the owner's.
 package member

@@ -20,13 +20,13 @@ type laneCache struct {
 	fetch    func(ctx context.Context, member, link string) ([]model.LaneStatus, error)
 	ownLanes func(link string) []model.LaneStatus
 
-	mu     sync.Mutex // guards told and unreported
+	mu     sync.Mutex // guards polled, which is keyed by link and then node, and unreported
 	polled map[string]map[string]polledLanes
-	// unreported is, by link, since when the owners of lanes have not reported on them.
+	// unreported holds, by link, the time since which each lane has had no status from its owner.
 	unreported map[string]map[model.Lane]time.Time
 }
 
-// polledLanes is what a node told of a link's lanes, and when.
+// polledLanes is one node's latest response about a link's lanes.
 type polledLanes struct {
 	lanes map[model.Lane]model.LaneStatus
 	at    time.Time
@@ -36,14 +36,14 @@ type polledLanes struct {
 const (
 	pollInterval = 500 * time.Millisecond
 	pollTimeout  = 3 * time.Second
-	// staleAfter is after how long without an answer a node's figures are not shown as present ones.
+	// staleAfter is the age from which a node's response is no longer shown.
 	staleAfter = 5 * time.Second
 )
 
 // run keeps the cache fresh until ctx ends.
 func (r *laneCache) run(ctx context.Context, links func() []string) {
 	r.mu.Lock()
-	clear(r.unreported) // no node reports to one that does not lead
+	clear(r.unreported) // this node did not poll while it was a follower
 	r.mu.Unlock()
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -54,7 +54,7 @@ func (r *laneCache) run(ctx context.Context, links func() []string) {
 	}
 }
 
-// refresh asks all other nodes, and reports whether all that live have answered.
+// refresh polls the other live nodes, and reports whether all of them responded.
 func (r *laneCache) refresh(ctx context.Context, link string) (complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
@@ -90,7 +90,8 @@ func (r *laneCache) refresh(ctx context.Context, link string) (complete bool) {
 	return !failed
 }
 
-// pollAll returns the lanes that any node has now, whoever is to have them, and whether all nodes were heard.
+// pollAll polls now, and returns the lanes that each node has, whether or not they are assigned to it. complete reports
+// whether all live nodes responded.
 func (r *laneCache) pollAll(ctx context.Context, link string) (lanes []model.LaneStatus, complete bool) {
 	started := time.Now()
 	complete = r.refresh(ctx, link)
@@ -98,14 +99,14 @@ func (r *laneCache) pollAll(ctx context.Context, link string) (lanes []model.Lan
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, a := range r.polled[link] {
-		if !a.at.Before(started) { // the last words of a dead node would be waited for in vain
+		if !a.at.Before(started) { // a dead node's last response would show its lanes as running for ever
 			lanes = slices.AppendSeq(lanes, maps.Values(a.lanes))
 		}
 	}
 	return lanes, complete
 }
 
-// copied returns the totals of the nodes whose figures are not stale.
+// copied returns the totals of the nodes whose response is not stale.
 func (r *laneCache) copied(link string, now time.Time) map[string]model.Copied {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,7 +119,7 @@ func (r *laneCache) copied(link string, now time.Time) map[string]model.Copied {
 	return out
 }
 
-// lanes returns a link's lanes in order, each as its owner told. One whose owner has not told of it is waiting.
+// lanes returns the statuses of a link's lanes in order, each from its owner. A lane without a current status is shown as waiting.
 func (r *laneCache) lanes(link string, now time.Time) []model.LaneStatus {
 	return r.merge(link, r.ownLanes(link), now)
 }
@@ -169,7 +170,7 @@ func (r *laneCache) merge(link string, local []model.LaneStatus, now time.Time) 
 	return out
 }
 
-// unreportedStatus is a lane whose owner has not told of it.
+// unreportedStatus is the placeholder for a lane without a current status from its owner. Its offsets are -1, for unknown.
 func unreportedStatus(id model.Lane, t *cluster.Topic, l cluster.Lane) model.LaneStatus {
 	s := model.LaneStatus{Lane: id, DstTopic: t.Identity.DstTopic, State: model.StateWaiting, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}
 	if l.Owner == "" {

@@ -8,9 +8,9 @@ import (
 // leadership runs the tasks that only one node of a cluster runs: the sync of topics, groups, configs and ACLs. It is active on the
 // leader, as long as that node uses the cluster's active configuration.
 type leadership struct {
-	mu        sync.Mutex // guards the fields below
-	leaderCtx context.Context
-	changed   chan struct{} // closed when term changes
+	mu        sync.Mutex      // guards the fields below
+	leaderCtx context.Context // nil unless this node is the active leader
+	changed   chan struct{}   // closed when leaderCtx changes
 	tasks     sync.WaitGroup
 }
 
@@ -39,7 +39,7 @@ func (l *leadership) active() bool {
 	return l.leaderCtx != nil
 }
 
-// whileLeader calls fn each time this node becomes the leader, until ctx ends; fn's context ends with the leadership. It returns fn's error.
+// whileLeader calls fn each time this node becomes the leader, until ctx ends or fn fails. The context of fn ends with the leadership.
 func (l *leadership) whileLeader(ctx context.Context, fn func(context.Context) error) error {
 	for ctx.Err() == nil {
 		leaderCtx, changed := l.beginTask()
@@ -61,7 +61,8 @@ func (l *leadership) whileLeader(ctx context.Context, fn func(context.Context) e
 	return nil
 }
 
-// beginTask returns the present term, which has to be left; nil when there is none.
+// beginTask registers a task and returns the leadership's context, which the caller must pass to runTask. If this node is not
+// the active leader, the context is nil and nothing is registered.
 func (l *leadership) beginTask() (leaderCtx context.Context, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -71,6 +72,7 @@ func (l *leadership) beginTask() (leaderCtx context.Context, changed <-chan stru
 	return l.leaderCtx, l.changed
 }
 
+// runTask runs the task that beginTask has registered. The context of fn ends with ctx or leaderCtx.
 func (l *leadership) runTask(ctx, leaderCtx context.Context, fn func(context.Context) error) error {
 	defer l.tasks.Done()
 	ctx, cancel := context.WithCancel(ctx)

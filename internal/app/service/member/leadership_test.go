@@ -17,8 +17,7 @@ func await(t *testing.T, what string, c <-chan struct{}) {
 	}
 }
 
-// What only the leader does has returned before leadership is given up, begins again with the next term, and ends with the
-// link.
+// Leader-only tasks return before leadership is given up, restart with the next leadership, and stop with the link.
 func TestLeadership_TasksHaveReturnedWhenItEnds(t *testing.T) {
 	t.Parallel()
 	o := newLeadership()

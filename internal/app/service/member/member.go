@@ -28,26 +28,26 @@ type Member struct {
 	leadership *leadership
 	cache      *laneCache
 	log        *slog.Logger
-	peerMux    atomic.Pointer[http.ServeMux]     // what other members ask this one
-	digest     atomic.Pointer[map[string]string] // of the settings that this node works by
+	peerMux    atomic.Pointer[http.ServeMux]     // handles other nodes' requests; nil until ServeCalls
+	digest     atomic.Pointer[map[string]string] // hashes of the configuration that this node runs with
 	unsecured  bool                              // see config.Members.Unsecured
 	leaving    atomic.Bool
-	stopped    chan struct{} // closed when the node has ended; then err is set
+	stopped    chan struct{} // closed when node.Run has returned and err is set
 	err        error
 	stop       context.CancelFunc
 }
 
-// Options are what a member needs of the service.
+// Options configure a Member.
 type Options struct {
 	Config   *config.Config
 	Digest   map[string]string // of Config; see config.Config.Digest
 	Version  string
 	Log      *slog.Logger
 	Registry prometheus.Registerer
-	OwnLanes func(link string) []model.LaneStatus // the lanes that this node copies, or did
+	OwnLanes func(link string) []model.LaneStatus // returns the lanes that this node copies or has copied
 }
 
-// Start opens the port and the data of this node's part in the cluster, and takes part from then on.
+// Start opens the peer port and the Raft data, and runs the node in the background until End.
 func Start(ctx context.Context, opts Options) (*Member, error) {
 	c := opts.Config.Members
 	m := &Member{unsecured: c.Unsecured(), leadership: newLeadership(), log: opts.Log, stopped: make(chan struct{})}
@@ -78,7 +78,7 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 		return callMember[[]model.LaneStatus](ctx, m, member, link, "lanes", nil)
 	}}
 	var nodeCtx context.Context
-	nodeCtx, m.stop = context.WithCancel(context.WithoutCancel(ctx)) // links end before it does
+	nodeCtx, m.stop = context.WithCancel(context.WithoutCancel(ctx)) // the node must outlive the links
 	go func() {
 		defer close(m.stopped)
 		m.err = m.node.Run(nodeCtx)
@@ -86,17 +86,17 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 	return m, nil
 }
 
-// Run calls work, and stops it when ctx has ended and the lanes are handed over. Then the node leaves the cluster. links and inForce
-// return the names of the running links and the active configuration.
+// Run calls work, and cancels it when ctx has ended and the lanes are handed over. It then stops the node. Cancelling hard
+// cuts the handover short. links and inForce return the names of the running links and the active configuration.
 func (m *Member) Run(ctx, hard context.Context, links func() []string, inForce func() *config.Config, work func(context.Context) error) error {
-	// What ends the links is not ctx: lanes are handed over first.
+	// The links outlive ctx, because their lanes are handed over first.
 	workCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	go func() {
 		select {
 		case <-ctx.Done():
 			m.handOver(hard)
-		case <-m.stopped: // the cluster's data or log is unusable: end cleanly, and say why
+		case <-m.stopped: // the Raft data is unusable: stop cleanly, and End returns the cause
 		case <-workCtx.Done():
 		}
 		stop()
@@ -118,7 +118,7 @@ func (m *Member) WhileLeader(ctx context.Context, fn func(context.Context)) {
 // retryInterval is the wait before a command to the cluster is repeated.
 const retryInterval = 2 * time.Second
 
-// Identity waits until the cluster has one: under it all nodes own their links together.
+// Identity waits for the cluster's id and returns it. All nodes claim their links under that one id.
 func (m *Member) Identity(ctx context.Context) (string, error) {
 	for {
 		v, changed := m.node.View()
@@ -135,7 +135,7 @@ func (m *Member) Identity(ctx context.Context) (string, error) {
 	}
 }
 
-// stopError is why the node cannot take part in the cluster any more.
+// stopError returns why the node has stopped. m.stopped must be closed.
 func (m *Member) stopError() error {
 	if m.err == nil {
 		return errors.New("this node has stopped taking part in the cluster")
@@ -143,11 +143,11 @@ func (m *Member) stopError() error {
 	return fmt.Errorf("join the cluster: %w", m.err)
 }
 
-// conflictTimeout is how long a leader waits to work by the settings in force before another node is to lead.
+// conflictTimeout is how long a leader may run without the active configuration before it transfers leadership.
 const conflictTimeout = 3 * time.Second
 
-// lead lets leader-only tasks run while this node leads and works by the settings in force. One whose file differs passes
-// leadership on.
+// lead runs on the Raft leader. It enables the leader-only tasks while this node has the active configuration, and otherwise
+// transfers leadership after conflictTimeout.
 func (m *Member) lead(ctx context.Context) error {
 	conflictTimer := time.NewTimer(conflictTimeout)
 	defer conflictTimer.Stop()
@@ -171,6 +171,7 @@ func (m *Member) lead(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// holdLeadership enables the leader-only tasks until ctx ends or this node no longer agrees with the active configuration.
 func (m *Member) holdLeadership(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -190,7 +191,7 @@ func (m *Member) holdLeadership(ctx context.Context) {
 	m.leadership.hold(ctx)
 }
 
-// Propose tells the others what this node's file says, and reports whether that is in force.
+// Propose publishes the digest of this node's configuration file, and reports whether that configuration is the active one.
 func (m *Member) Propose(digest map[string]string) bool {
 	v, _ := m.node.View()
 	if self := v.Members[m.node.ID()]; !maps.Equal(self.File, digest) {
@@ -199,43 +200,44 @@ func (m *Member) Propose(digest map[string]string) bool {
 	return maps.Equal(v.Config, digest)
 }
 
-// SetConfig tells the others which settings this node works by.
+// SetConfig publishes the digest of the configuration that this node now runs with.
 func (m *Member) SetConfig(digest map[string]string) {
 	m.digest.Store(&digest)
 	m.node.Say(func(me *cluster.Member) { me.Config, me.File = digest, digest })
 }
 
-// hasActiveLinkConfig reports whether this node works by the cluster's settings of a link. It may be assigned lanes before it does, and must not
-// copy them under its own rules or mask key.
+// hasActiveLinkConfig reports whether this node runs with the cluster's active configuration of a link. The node may be
+// assigned lanes before it does, and must not copy them under its own rules or mask key.
 func (m *Member) hasActiveLinkConfig(v *cluster.View, link string) bool {
 	differing := v.Conflict(cluster.Member{File: *m.digest.Load()})
 	return !slices.ContainsFunc(differing, func(key string) bool { return strings.HasPrefix(key, "links["+link+"]") })
 }
 
-// withdrawRemovedLinks takes lanes away, until ctx ends, whose link the settings in force do not have: nobody would ever hand them over.
+// withdrawRemovedLinks withdraws the lanes of links that are not in the active configuration, until ctx ends. Such a link has
+// no worker that would ever hand them over.
 func (m *Member) withdrawRemovedLinks(ctx context.Context, activeConfig func() *config.Config) {
 	for pause.For(ctx, retryInterval) {
-		v, _ := m.node.View() // first: a link is configured before its lanes are offered
+		v, _ := m.node.View() // read before the configuration: a link is configured before its lanes are offered
 		cfg := activeConfig()
 		for k := range v.Topics {
 			if _, ok := cfg.Link(k.Link); !ok {
-				_ = m.node.Do(ctx, cluster.Command{Withdraw: &cluster.Withdraw{Link: k.Link}}) // the next look finds what is left
+				_ = m.node.Do(ctx, cluster.Command{Withdraw: &cluster.Withdraw{Link: k.Link}}) // the next round retries
 				break
 			}
 		}
 	}
 }
 
-// The times of a node's end. Links end within leaveTime afterwards.
+// The timeouts of a node's shutdown. After the handover, the links get the service's leaveTime to stop.
 const (
-	moveTime       = 15 * time.Second // for lanes to move to other nodes
-	moveStall      = 3 * time.Second  // without a lane that moves, nobody takes them
-	leaderStopTime = 3 * time.Second  // for what a leader does to end: meanwhile nobody replaces a worker that dies
-	lastWord       = 2 * time.Second  // for a word to the others
+	moveTime       = 15 * time.Second // for the whole handover
+	moveStall      = 3 * time.Second  // the handover is abandoned if no lane moves for this long
+	leaderStopTime = 3 * time.Second  // for leader-only tasks to return; meanwhile a dead node's lanes are not reassigned
+	lastWord       = 2 * time.Second  // for each command that announces the shutdown
 )
 
-// handOver has other nodes take over this one's lanes before it ends, each with a standstill as short as that of any
-// planned move. It returns when none are left, when nobody takes them, when the time is over or hard ends.
+// handOver transfers leadership, and has this node's lanes taken over in planned moves. It returns when no lane is left, when
+// the moves stall, after moveTime, or when hard ends.
 func (m *Member) handOver(hard context.Context) {
 	m.leaving.Store(true)
 	if m.alone() {
@@ -267,7 +269,7 @@ func (m *Member) handOver(hard context.Context) {
 	}
 }
 
-// alone reports whether no other member could take lanes over.
+// alone reports whether every other member is draining or leaving, so that none could take lanes over.
 func (m *Member) alone() bool {
 	v, _ := m.node.View()
 	for id, o := range v.Members {
@@ -278,7 +280,7 @@ func (m *Member) alone() bool {
 	return true
 }
 
-// countLanes counts the lanes that a node has.
+// countLanes counts the lanes that a node owns.
 func countLanes(v *cluster.View, id string) (n int) {
 	v.Each(func(_ model.Lane, _ *cluster.Topic, l cluster.Lane) {
 		if l.Owner == id {
@@ -288,7 +290,8 @@ func countLanes(v *cluster.View, id string) (n int) {
 	return n
 }
 
-// End tells the others that nothing runs here any more, and takes part no longer.
+// End stops the node and returns its error. If clean, it first announces that its lanes have stopped, so that they are
+// reassigned at once.
 func (m *Member) End(hard context.Context, clean bool) error {
 	if clean {
 		ctx, cancel := context.WithTimeout(hard, lastWord)
@@ -302,7 +305,7 @@ func (m *Member) End(hard context.Context, clean bool) error {
 	return m.err
 }
 
-// Ready returns what keeps the node from its part in the cluster.
+// Ready returns nil if the node has joined the cluster and agrees with the active configuration, and otherwise the reason.
 func (m *Member) Ready() error {
 	if err := m.Joined(); err != nil {
 		return err

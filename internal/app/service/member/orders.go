@@ -14,8 +14,8 @@ import (
 	"lockstep/internal/model"
 )
 
-// Order carries an order about lanes out on the nodes that have them. What is durable in the state topic, a pause or that a
-// replaced source is accepted, this node does for all.
+// Order runs an operator's command on the nodes that own its lanes. Pausing, resuming and accepting a replaced source are
+// stored in the state topic, so this node runs them for all.
 func (c *Placement) Order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	switch {
 	case o.Kind == model.OrderPause, o.Kind == model.OrderResume:
@@ -44,7 +44,7 @@ func (c *Placement) Order(ctx context.Context, o model.Order) ([]model.OrderStep
 	}
 	wg.Wait()
 	if !o.DryRun {
-		c.member.cache.refresh(ctx, c.link.Name) // whoever looks next sees what was done
+		c.member.cache.refresh(ctx, c.link.Name) // so that the next status shows the result
 	}
 	slices.SortFunc(steps, func(a, b model.OrderStep) int { return cmp.Compare(a.Subject, b.Subject) })
 	if len(errs) == len(parts) || len(errs) > 0 && len(steps) == 0 {
@@ -56,7 +56,7 @@ func (c *Placement) Order(ctx context.Context, o model.Order) ([]model.OrderStep
 	return steps, nil
 }
 
-// splitByOwner splits an order among the nodes that have its lanes.
+// splitByOwner returns each node's part of an order, by node id.
 func (c *Placement) splitByOwner(o model.Order) (map[string]model.Order, error) {
 	v, _ := c.member.node.View()
 	parts := make(map[string]model.Order)
@@ -109,7 +109,7 @@ func (c *Placement) orderOnNode(ctx context.Context, id string, o model.Order) (
 	return callMember[[]model.OrderStep](ctx, c.member, id, c.link.Name, "order", o)
 }
 
-// orderPause stores a pause, or its end, and waits until the lanes of all nodes follow.
+// orderPause stores a pause or a resume. After a pause, it waits until the lanes of the other nodes have stopped.
 func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	counted := c.pendingOnOthers(o)
 	maps.Copy(counted, o.Elsewhere)
@@ -134,7 +134,7 @@ func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.Orde
 	return steps, nil
 }
 
-// pendingOnOthers counts, by topic, the lanes of other nodes that pausing ends, or resuming opens.
+// pendingOnOthers counts, by topic, the lanes of other nodes that a pause has yet to stop, or a resume to open.
 func (c *Placement) pendingOnOthers(o model.Order) map[string]int {
 	out := make(map[string]int)
 	for _, s := range c.member.cache.lanes(c.link.Name, time.Now()) {
@@ -149,7 +149,7 @@ func (c *Placement) pendingOnOthers(o model.Order) map[string]int {
 	return out
 }
 
-// Remake has a target topic made again, whoever leads.
+// Remake has the leader recreate a topic's mirror. A failure is only logged.
 func (c *Placement) Remake(ctx context.Context, topic string) {
 	leader := c.member.node.Leader().ID
 	if leader == c.member.node.ID() {
@@ -178,7 +178,7 @@ func (m *Member) syncConfigs(ctx context.Context, l Link, topic string) error {
 	return m.leadership.runTask(ctx, leaderCtx, func(ctx context.Context) error { return cmp.Or(l.SyncConfigs(ctx, topic), ctx.Err()) })
 }
 
-// Flush has every node store how far its lanes came.
+// Flush has every live node store its lanes' cursors now.
 func (c *Placement) Flush(ctx context.Context) {
 	c.link.Manager.Flush(ctx)
 	var flushing sync.WaitGroup

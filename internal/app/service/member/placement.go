@@ -20,7 +20,7 @@ import (
 	"lockstep/topicsync"
 )
 
-// Link is what the cluster needs of one link on this node.
+// Link holds the parts of a running link that this package uses.
 type Link struct {
 	Name    string
 	Log     *slog.Logger
@@ -38,17 +38,17 @@ type Placement struct {
 	link           Link
 	target         string          // the target's cluster id
 	existed        bool            // the link existed before this process
-	startedEarlier bool            // the link existed before this node became the leader: topics that appear now are younger than it
+	startedEarlier bool            // the link existed before this node became the leader, so unknown partitions are newer than the link
 	ages           replicator.Ages // of the records in the lanes of all nodes, since this node became the leader
 }
 
 // Place returns the placement of a link in the cluster.
 func (m *Member) Place(l Link) *Placement {
-	l.Manager.KeepClaim() // the claim is the cluster's
+	l.Manager.KeepClaim() // all nodes share the claim, so one that stops must not release it
 	return &Placement{member: m, link: l}
 }
 
-// Begin notes the target's cluster id, and whether the link existed before this process.
+// Begin records the target's cluster id, and whether the link existed before this process. It is called before Run.
 func (c *Placement) Begin(target string, existed bool) { c.target, c.existed = target, existed }
 
 // Run copies the lanes that are assigned to this node until ctx ends, and calls lead each time this node becomes the leader.
@@ -76,7 +76,7 @@ func (c *Placement) WithOthers(own []model.LaneStatus) []model.LaneStatus {
 	return c.member.cache.merge(c.link.Name, own, time.Now())
 }
 
-// CopiedByOthers returns what the other nodes have copied of the link, without those that have not reported lately.
+// CopiedByOthers returns the link's totals on each other node, except nodes whose last response is stale.
 func (c *Placement) CopiedByOthers(now time.Time) map[string]model.Copied {
 	return c.member.cache.copied(c.link.Name, now)
 }
@@ -96,8 +96,8 @@ func (c *Placement) Age(id model.Lane, src int64) (age time.Duration, atLeast bo
 // lanesPerOffer bounds the lanes in one command.
 const lanesPerOffer = 400
 
-// Offer tells the cluster of lanes that can be copied. What it knows already is left out: a new leader finds everything
-// anew.
+// Offer announces lanes that are ready to be copied, so that the cluster assigns them. It skips those that the view has
+// unchanged, since a new leader's topic sync finds all lanes again.
 func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 	v, _ := c.member.node.View()
 	c.Gone(ctx, lanesLostWithMirror(v, ready, c.target), model.ReasonTargetLost)
@@ -127,7 +127,7 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 			continue
 		}
 		born := r.BornAfterStart || c.startedEarlier && !r.Chosen
-		if known { // where it begins was settled when it was found first
+		if known { // the first offer has decided where the lane starts
 			born = lane.Born
 		}
 		if last := len(part) - 1; last < 0 || part[last].Topic != r.Lane.Topic {
@@ -144,8 +144,9 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 	return flush()
 }
 
-// lanesLostWithMirror returns the lanes that are not ready of topics whose target topic is another one now, as one with fewer partitions has
-// them. The cluster knows one identity for all lanes of a topic: they would count as ready.
+// lanesLostWithMirror returns the offered lanes that are missing from ready although their mirror was recreated, for example
+// with fewer partitions. The view has one identity for all lanes of a topic, so they would otherwise count as ready for the
+// new mirror.
 func lanesLostWithMirror(v *cluster.View, ready []topicsync.Ready, target string) (lanes []model.Lane) {
 	mirrorIDs, isReady := make(map[cluster.TopicKey]model.TopicID), make(map[model.Lane]bool)
 	for _, r := range ready {
@@ -161,7 +162,7 @@ func lanesLostWithMirror(v *cluster.View, ready []topicsync.Ready, target string
 	return lanes
 }
 
-// Gone tells the cluster that lanes have nothing to copy any more.
+// Gone records in the view why lanes have nothing more to copy, so that their owners stop them.
 func (c *Placement) Gone(ctx context.Context, lanes []model.Lane, why model.Reason) {
 	v, _ := c.member.node.View()
 	byTopic := make(map[string][]int32)
@@ -196,7 +197,7 @@ func (c *Placement) Assigned(match func(topic string) bool) (lanes []model.Lane)
 	return lanes
 }
 
-// Leave takes topics away from all nodes, and waits until none copies them any more.
+// Leave withdraws topics from the cluster, and waits until no live node copies them or ctx ends.
 func (c *Placement) Leave(ctx context.Context, topics []string) {
 	if err := c.withdraw(ctx, topics); err != nil {
 		c.link.Log.Warn("cannot withdraw topics from the cluster yet; their lanes stop later", "topics", topics, "error", err)
@@ -219,7 +220,8 @@ func (c *Placement) withdraw(ctx context.Context, topics []string) error {
 	return c.member.node.Do(ctx, cluster.Command{Withdraw: &cluster.Withdraw{Link: c.link.Name, Topics: topics}})
 }
 
-// Retire gives up all lanes of a link that nobody copies any more: whoever is drained would wait for them for ever.
+// Retire withdraws all lanes of a link that has stopped copying, whenever this node leads, until ctx ends. Otherwise a drain
+// would wait for ever for those lanes to move.
 func (c *Placement) Retire(ctx context.Context) {
 	c.member.WhileLeader(ctx, func(ctx context.Context) {
 		for c.withdraw(ctx, nil) != nil && pause.For(ctx, retryInterval) {
@@ -227,7 +229,7 @@ func (c *Placement) Retire(ctx context.Context) {
 	})
 }
 
-// Tidy takes topics away that another leader offered and this configuration does not select, or for another target.
+// Tidy withdraws the topics that the link no longer selects, or that were offered for another target cluster.
 func (c *Placement) Tidy(ctx context.Context) {
 	v, _ := c.member.node.View()
 	var topics []string
@@ -248,19 +250,19 @@ func (c *Placement) Tidy(ctx context.Context) {
 	}
 }
 
-// becomeLeader prepares a time in which this node leads.
+// becomeLeader resets the placement's state at the start of a leadership.
 func (c *Placement) becomeLeader() {
 	v, _ := c.member.node.View()
 	c.startedEarlier = c.existed
 	for k, t := range v.Topics {
 		c.startedEarlier = c.startedEarlier || k.Link == c.link.Name && !t.Outdated(c.target)
 	}
-	c.ages.See(nil, time.Now()) // what came while another node led would look new
+	c.ages.See(nil, time.Now()) // records that arrived under another leader would look new
 }
 
-// broadcastRewound tells the other nodes, until ctx ends, of a source that was restored from an older copy. Their own lanes may have
-// lost nothing, and yet the link stops as a whole, and the leader is who is told to accept it. It tells again and again, for nodes
-// that were away.
+// broadcastRewound notifies the other nodes, until ctx ends, while the source is known to be restored from an older copy.
+// Their own lanes may have lost nothing, but the whole link must stop, and the operator's accept goes to the leader. The
+// notice is repeated for nodes that were down.
 func (c *Placement) broadcastRewound(ctx context.Context) {
 	for ctx.Err() == nil {
 		r, changed := c.link.Manager.Replaced()
@@ -271,7 +273,7 @@ func (c *Placement) broadcastRewound(ctx context.Context) {
 	}
 }
 
-// broadcast calls all other members side by side, and does not wait long for any.
+// broadcast sends a request to all other members in parallel, and waits at most pollTimeout.
 func (c *Placement) broadcast(ctx context.Context, endpoint string, in any) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
@@ -279,7 +281,7 @@ func (c *Placement) broadcast(ctx context.Context, endpoint string, in any) {
 	v, _ := c.member.node.View()
 	for id := range v.Members {
 		if id != c.member.node.ID() {
-			wg.Go(func() { _, _ = callMember[struct{}](ctx, c.member, id, c.link.Name, endpoint, in) }) // who is away shows among the members
+			wg.Go(func() { _, _ = callMember[struct{}](ctx, c.member, id, c.link.Name, endpoint, in) }) // cluster members shows unreachable nodes
 		}
 	}
 	wg.Wait()

@@ -13,11 +13,11 @@ import (
 	"lockstep/internal/base/pause"
 )
 
-// forwardedHeader is the header of a request that another node passed on: it is not passed on again.
+// forwardedHeader names the node that forwarded an API request.
 const forwardedHeader = "Lockstep-Passed-On-By"
 
-// ToLeader has requests answered by the node that leads, which knows of all lanes, topics and groups. Without a leader
-// questions are answered with what this node knows, failovers run here, and other changes are refused.
+// ToLeader forwards API requests to the leader, which knows all lanes, topics and groups. Without a leader, own serves reads
+// and failovers, and other changes are rejected.
 func (m *Member) ToLeader(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		leader := m.node.Leader().ID
@@ -41,8 +41,8 @@ func needsLeader(r *http.Request) bool {
 	return r.Method != http.MethodGet && !strings.HasSuffix(r.URL.Path, "/translate") && !strings.HasSuffix(r.URL.Path, "/failover")
 }
 
-// handleForwardError is what becomes of a request that the leader does not take. A question waits a moment for another leader, and is
-// answered with what this node knows otherwise; whether an order was carried out is not known.
+// handleForwardError responds to a request that the leader did not respond to. A GET waits briefly for a new leader, and falls
+// back to own. Any other request fails, because it may already have taken effect.
 func (m *Member) handleForwardError(w http.ResponseWriter, r *http.Request, leader string, own http.Handler, err error) {
 	if r.Method != http.MethodGet {
 		api.WriteError(w, &api.Error{Status: http.StatusBadGateway, Code: api.CodeNotReady,
@@ -57,7 +57,7 @@ func (m *Member) handleForwardError(w http.ResponseWriter, r *http.Request, lead
 	}
 }
 
-// waitForNewLeader waits until another node leads, and returns it; "" when none does in time.
+// waitForNewLeader waits for a leader other than the given one, and returns its id, or "" at the timeout.
 func (m *Member) waitForNewLeader(ctx context.Context, leader string) string {
 	ctx, cancel := context.WithTimeout(ctx, newLeaderTimeout)
 	defer cancel()
@@ -69,22 +69,23 @@ func (m *Member) waitForNewLeader(ctx context.Context, leader string) string {
 	return ""
 }
 
-// newLeaderTimeout bounds how long a question waits for another leader.
+// newLeaderTimeout limits how long a GET waits for a new leader.
 const newLeaderTimeout = 4 * time.Second
 
+// forward proxies a request to the leader's peer port, and calls failed if there is no response.
 func (m *Member) forward(w http.ResponseWriter, r *http.Request, leader string, failed func(error)) {
-	conn := http.NewResponseController(w) // an order may take long; who carries it out bounds it
+	conn := http.NewResponseController(w) // a command may take long; the leader limits its duration
 	_, _ = conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: "127.0.0.1"})
-			p.Out.Host = "127.0.0.1" // the API answers its own machine only, and this came over the members' port
+			p.Out.Host = "127.0.0.1" // the API may accept only a loopback Host, and this request arrives over the peer port
 			p.Out.Header.Set(forwardedHeader, m.node.ID())
 			api.ForwardCaller(p.Out)
 		},
 		Transport:     m.node.Client(leader).Transport,
 		FlushInterval: -1,
-		ErrorHandler:  func(_ http.ResponseWriter, _ *http.Request, err error) { failed(err) }, // before anything of an answer was sent
+		ErrorHandler:  func(_ http.ResponseWriter, _ *http.Request, err error) { failed(err) }, // called before any of the response is sent
 	}
 	proxy.ServeHTTP(w, r)
 }

@@ -11,11 +11,10 @@ import (
 	"lockstep/replicator"
 )
 
-// Nodes ask each other over the cluster's port, below this path. Everything else that comes in there is a request to the
-// API which another node passed on.
+// memberPath is the prefix of requests about a link on the peer port. Other paths that reach this package are forwarded API requests.
 const memberPath = "/node/v1/links/{link}/"
 
-// ServeCalls starts to answer other nodes: calls about the links that find returns, and forwarded API requests.
+// ServeCalls starts to serve other nodes: requests about the links that find returns, and forwarded API requests.
 func (m *Member) ServeCalls(apiHandler http.Handler, find func(name string) (Link, error)) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+memberPath+"lanes", linkHandler(find, func(_ context.Context, l Link, _ struct{}) ([]model.LaneStatus, error) {
@@ -43,7 +42,7 @@ func (m *Member) ServeCalls(apiHandler http.Handler, find func(name string) (Lin
 	m.peerMux.Store(mux)
 }
 
-// linkHandler answers a call about a link.
+// linkHandler serves fn as a JSON endpoint for the link in the request's path.
 func linkHandler[In, Out any](find func(string) (Link, error), fn func(context.Context, Link, In) (Out, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var in In
@@ -62,11 +61,11 @@ func linkHandler[In, Out any](find func(string) (Link, error), fn func(context.C
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(out) // who asked has gone
+		_ = json.NewEncoder(w).Encode(out) // the client has disconnected
 	}
 }
 
-// servePeer answers what other members ask beyond the cluster's own calls.
+// servePeer is the node's cluster.Options.Serving. It responds with 503 until ServeCalls was called.
 func (m *Member) servePeer(w http.ResponseWriter, r *http.Request) {
 	h := m.peerMux.Load()
 	if h == nil {

@@ -14,29 +14,31 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// worker has a link's manager copy the lanes that the cluster gave to this node. It goes by what the view says now, however
-// that came about.
+// worker has a link's manager copy the lanes that are assigned to this node. It acts on the current view alone, so it may skip views.
+//
+// In a planned move, the next owner's worker prepares the lane and reports it as ready. The leader then sets Release, and the
+// owner's worker stops the lane and reports it as released.
 type worker struct {
 	member  *Member
 	node    *cluster.Node
 	link    string
-	target  string // cluster id
+	target  string // the target's cluster id
 	manager *replicator.Manager
 
-	assigned        map[model.Lane]laneSpec // what the manager was told last
-	releasing       map[cluster.LaneEpoch]bool
-	expected        map[cluster.LaneEpoch]func() // lanes that are to come, and how the manager is told that they need no more care
-	ready, released []cluster.LaneEpoch          // as the leader was told
-	sampledBytes    map[model.Lane]int64         // bytes that lanes had copied when rates were taken last
+	assigned        map[model.Lane]laneSpec      // as last passed to the manager
+	releasing       map[cluster.LaneEpoch]bool   // lanes whose stop for a planned move has begun
+	expected        map[cluster.LaneEpoch]func() // incoming lanes, each with the function that ends its preparation
+	ready, released []cluster.LaneEpoch          // as last reported to the leader
+	sampledBytes    map[model.Lane]int64         // each lane's copied bytes at sampledAt
 	sampledAt       time.Time
 
 	mu       sync.Mutex                 // guards the two fields below
-	departed map[cluster.LaneEpoch]bool // lanes that were let go, and have left
-	prepared map[cluster.LaneEpoch]bool // lanes that are to come, and can go on here at once
-	wake     chan struct{}              // holds an element when one of them is new
+	departed map[cluster.LaneEpoch]bool // lanes that the manager has stopped after release
+	prepared map[cluster.LaneEpoch]bool // incoming lanes that can start here at once
+	wake     chan struct{}              // signals an addition to departed or prepared
 }
 
-// laneSpec is what the manager knows of a lane.
+// laneSpec is the part of a lane's assignment whose changes are passed to the manager.
 type laneSpec struct {
 	identity model.Identity
 	limits   string
@@ -45,8 +47,8 @@ type laneSpec struct {
 	gone     string
 }
 
-// specOf is what the manager is to know. Of a lane that is gone it is nothing but that: to hear it again, when others of its topic
-// are back, would call off the order for which it waits.
+// specOf returns a lane's spec. That of a gone lane omits the topic's identity and limits, which change when the topic's other
+// lanes return: a second Manager.Gone would cancel an operator's pending command for the lane.
 func specOf(t *cluster.Topic, l cluster.Lane) laneSpec {
 	if l.Gone != "" {
 		return laneSpec{epoch: l.Epoch, gone: l.Gone}
@@ -62,7 +64,8 @@ func newWorker(member *Member, link, target string, m *replicator.Manager) *work
 		prepared: make(map[cluster.LaneEpoch]bool), wake: make(chan struct{}, 1)}
 }
 
-// run works until ctx ends. It asks no broker: one that hangs would hold up every lane that moves. Its lanes end with the manager.
+// run reconciles after each change until ctx ends, and leaves stopping the lanes to the manager. It sends no request to a
+// broker, since a hanging one would delay every move.
 func (w *worker) run(ctx context.Context) {
 	rate := time.NewTicker(rateEvery)
 	defer rate.Stop()
@@ -80,7 +83,8 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// reconcile gives the manager what is new, takes away what went to others, and tells the leader what it waits for.
+// reconcile passes new and changed lanes to the manager, stops those that this node must give up, and reports ready and
+// released lanes to the leader.
 func (w *worker) reconcile(v *cluster.View) {
 	self, configActive := w.node.ID(), w.member.hasActiveLinkConfig(v, w.link)
 	owned := make(map[model.Lane]bool)
@@ -152,7 +156,7 @@ func (w *worker) reconcile(v *cluster.View) {
 	}
 }
 
-// eachLane calls fn with the link's lanes. Those of an earlier target wait until the leader has offered them anew.
+// eachLane calls fn with the link's lanes. It skips those of an earlier target cluster until the leader has offered them again.
 func (w *worker) eachLane(v *cluster.View, fn func(model.Lane, *cluster.Topic, cluster.Lane)) {
 	v.Each(func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
 		if id.Link == w.link && !t.Outdated(w.target) {
@@ -161,7 +165,7 @@ func (w *worker) eachLane(v *cluster.View, fn func(model.Lane, *cluster.Topic, c
 	})
 }
 
-// release ends lanes cleanly. Those that the leader waits for are told to it, each as it has left.
+// release starts a clean stop of lanes. Each is added to departed when it has stopped.
 func (w *worker) release(v *cluster.View, lanes []model.Lane) {
 	if len(lanes) == 0 {
 		return
@@ -175,7 +179,7 @@ func (w *worker) release(v *cluster.View, lanes []model.Lane) {
 	w.manager.Depart(lanes, func(id model.Lane) { w.markAndWake(w.departed, cluster.LaneEpoch{Lane: id, Epoch: epochs[id]}) })
 }
 
-// markAndWake adds a lane to what the manager has told, and has it looked at.
+// markAndWake adds a lane to departed or prepared, and wakes run. The manager's callbacks use it.
 func (w *worker) markAndWake(set map[cluster.LaneEpoch]bool, ref cluster.LaneEpoch) {
 	w.mu.Lock()
 	set[ref] = true
@@ -192,7 +196,7 @@ func (w *worker) hasDeparted(ref cluster.LaneEpoch) bool {
 	return w.departed[ref]
 }
 
-// expect has the manager prepare for a lane that is to come, and reports whether it is ready for it.
+// expect has the manager prepare for an incoming lane, and reports whether the preparation is complete.
 func (w *worker) expect(ref cluster.LaneEpoch, ident model.Identity) (ready bool) {
 	if w.expected[ref] == nil {
 		w.expected[ref] = w.manager.Expect(ref.Lane, ident, func() { w.markAndWake(w.prepared, ref) })
@@ -202,7 +206,7 @@ func (w *worker) expect(ref cluster.LaneEpoch, ident model.Identity) (ready bool
 	return w.prepared[ref]
 }
 
-// expectOnly ends what was prepared for lanes that have come, or went elsewhere.
+// expectOnly ends the preparation of lanes that are no longer incoming, because they arrived or their move was cancelled.
 func (w *worker) expectOnly(incoming map[cluster.LaneEpoch]bool) {
 	for ref, end := range w.expected {
 		if !incoming[ref] {
@@ -215,7 +219,7 @@ func (w *worker) expectOnly(incoming map[cluster.LaneEpoch]bool) {
 	maps.DeleteFunc(w.prepared, func(ref cluster.LaneEpoch, _ bool) bool { return !incoming[ref] })
 }
 
-// pruneReleases drops what was said of epochs that are over.
+// pruneReleases removes from departed and releasing the assignments that this node no longer has.
 func (w *worker) pruneReleases(v *cluster.View) {
 	over := func(ref cluster.LaneEpoch, _ bool) bool {
 		l, ok := v.Lane(ref.Lane)
@@ -227,7 +231,7 @@ func (w *worker) pruneReleases(v *cluster.View) {
 	maps.DeleteFunc(w.releasing, over)
 }
 
-// reportRates tells the leader what the lanes moved lately.
+// reportRates reports each lane's throughput since the last call to the leader.
 func (w *worker) reportRates(now time.Time) {
 	elapsed := now.Sub(w.sampledAt).Seconds()
 	first := w.sampledAt.IsZero()
@@ -246,10 +250,10 @@ func (w *worker) reportRates(now time.Time) {
 	})
 }
 
-// decodeLimits reads what the leader told of a target topic.
+// decodeLimits decodes a mirror's limits, as Placement.Offer has encoded them.
 func decodeLimits(b json.RawMessage) (l batch.Limits) {
 	if json.Unmarshal(b, &l) != nil {
-		return batch.Limits{} // another version wrote it: a batch that is refused has the limits read again
+		return batch.Limits{} // another version's format; the limits are read again if the target rejects a batch
 	}
 	return l
 }
