@@ -37,7 +37,8 @@ func (d *draft) apply(c Command) error {
 	switch {
 	case c.Found != nil:
 		if d.view.Cluster == "" {
-			d.view.Cluster, d.changed = c.Found.Cluster, true
+			d.view.Cluster = c.Found.Cluster
+			d.changed = true
 		}
 	case c.Join != nil:
 		d.join(*c.Join, c)
@@ -56,7 +57,8 @@ func (d *draft) apply(c Command) error {
 	case c.Left != "":
 		return d.markExited(c.Left)
 	case c.Config != nil:
-		d.view.Config, d.changed = c.Config, true
+		d.view.Config = c.Config
+		d.changed = true
 	case c.Stop != nil:
 		d.stop(c.Stop.Link, c.Stop.By)
 	default:
@@ -184,7 +186,8 @@ func (t *Topic) ensureLane(p int32) *Lane {
 func (d *draft) markGone(g Gone) {
 	for _, p := range g.Partitions {
 		if l := d.editTopic(TopicKey{g.Link, g.Topic}).ensureLane(p); l != nil {
-			l.Offered, l.Gone = true, g.Why
+			l.Offered = true
+			l.Gone = g.Why
 		}
 	}
 }

@@ -156,7 +156,9 @@ func (v *View) withoutOwners() *View {
 	for _, k := range v.topicKeys() {
 		lanes := d.editTopic(k).Lanes
 		for i := range lanes {
-			lanes[i].Owner, lanes[i].Next, lanes[i].Release = "", "", false
+			lanes[i].Owner = ""
+			lanes[i].Next = ""
+			lanes[i].Release = false
 		}
 	}
 	return d.finish(v)

@@ -139,7 +139,8 @@ func (w *boltWalk) visitPage(id uint64, kinds uint16) ([]byte, error) {
 	}
 	w.seen[id] = true
 	p := w.file[id*w.pageSize:]
-	flags, overflow := native.Uint16(p[8:]), uint64(native.Uint32(p[12:]))
+	flags := native.Uint16(p[8:])
+	overflow := uint64(native.Uint32(p[12:]))
 	if native.Uint64(p) != id || flags&kinds == 0 || flags&^kinds != 0 || overflow >= w.end-id {
 		return nil, fmt.Errorf("%w: page %d has an invalid header", errDamaged, id)
 	}
@@ -199,7 +200,8 @@ func (w *boltWalk) checkLeaf(p []byte) error {
 	for i := range n {
 		e := p[boltHead+i*boltElement:]
 		key := uint64(native.Uint32(e[4:]))
-		value, end := key+uint64(native.Uint32(e[8:])), key+uint64(native.Uint32(e[8:]))+uint64(native.Uint32(e[12:]))
+		value := key + uint64(native.Uint32(e[8:]))
+		end := value + uint64(native.Uint32(e[12:]))
 		if end > uint64(len(e)) || key == value {
 			return fmt.Errorf("%w: element %d of a page", errDamaged, i)
 		}

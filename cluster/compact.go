@@ -25,7 +25,8 @@ func (n *Node) compact(ctx context.Context) error {
 	for pause.For(ctx, n.o.Timing.Look) {
 		damage := error(nil)
 		if time.Since(checked) > n.o.Timing.Compare {
-			checked, damage = time.Now(), n.disk.checkSnapshot()
+			checked = time.Now()
+			damage = n.disk.checkSnapshot()
 		}
 		changed := n.raft.AppliedIndex() > applied
 		switch {

@@ -48,8 +48,9 @@ func (v *View) nextConfig(alive []string, self string) map[string]string {
 		return nil
 	}
 	want := files[0]
-	if !slices.ContainsFunc(files, func(f map[string]string) bool { return !maps.Equal(f, want) }) {
-		keepActive = false // all files are equal
+	allEqual := !slices.ContainsFunc(files, func(f map[string]string) bool { return !maps.Equal(f, want) })
+	if allEqual {
+		keepActive = false
 	} else if !keepActive {
 		want = mostCommon(files, v.Members[self].File)
 	}

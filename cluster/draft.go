@@ -32,7 +32,8 @@ func (d *draft) finish(base *View) *View {
 
 func (d *draft) setMember(m Member) {
 	if !d.membersCloned {
-		d.view.Members, d.membersCloned = cloned(d.view.Members), true
+		d.view.Members = cloned(d.view.Members)
+		d.membersCloned = true
 	}
 	d.view.Members[m.ID] = m
 	d.changed = true
@@ -40,7 +41,8 @@ func (d *draft) setMember(m Member) {
 
 func (d *draft) removeMember(id string) {
 	if !d.membersCloned {
-		d.view.Members, d.membersCloned = cloned(d.view.Members), true
+		d.view.Members = cloned(d.view.Members)
+		d.membersCloned = true
 	}
 	delete(d.view.Members, id)
 	d.changed = true
@@ -48,7 +50,8 @@ func (d *draft) removeMember(id string) {
 
 func (d *draft) stop(link, by string) {
 	if !d.stoppedCloned {
-		d.view.Stopped, d.stoppedCloned = cloned(d.view.Stopped), true
+		d.view.Stopped = cloned(d.view.Stopped)
+		d.stoppedCloned = true
 	}
 	if by == "" {
 		delete(d.view.Stopped, link)
@@ -67,7 +70,8 @@ func (d *draft) editTopic(k TopicKey) *Topic {
 			*t = *was
 			t.Lanes = slices.Clone(was.Lanes)
 		}
-		d.view.Topics[k], d.editable[k] = t, true
+		d.view.Topics[k] = t
+		d.editable[k] = true
 	}
 	d.changed = true
 	return d.view.Topics[k]
@@ -85,7 +89,8 @@ func (d *draft) removeTopic(k TopicKey) {
 
 func (d *draft) cloneTopics() {
 	if !d.topicsCloned {
-		d.view.Topics, d.topicsCloned = cloned(d.view.Topics), true
+		d.view.Topics = cloned(d.view.Topics)
+		d.topicsCloned = true
 	}
 }
 

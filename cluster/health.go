@@ -109,11 +109,12 @@ func (n *Node) compareWith(ctx context.Context, id string, mine viewRef) {
 		return
 	}
 	same := theirs.Hash == mine.Hash
-	switch was := n.divergence.record(id, mine.Index, same); {
+	hadDiverged := n.divergence.record(id, mine.Index, same)
+	switch {
 	case !same:
 		n.log.Error("DIVERGED: a member's view of the cluster differs from the leader's; stop it, move its data directory away and start it again",
 			"member", id, "index", mine.Index, "leader_hash", mine.Hash, "member_hash", theirs.Hash)
-	case was:
+	case hadDiverged:
 		n.log.Info("a member's view of the cluster matches the leader's again", "member", id, "index", mine.Index)
 	}
 }

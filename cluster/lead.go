@@ -318,7 +318,8 @@ func (n *Node) recordLeaderContact(id string) {
 func (n *Node) takePreviousLeader() (previous leaderContact) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	previous, n.lastLeader = n.lastLeader, leaderContact{}
+	previous = n.lastLeader
+	n.lastLeader = leaderContact{}
 	return previous
 }
 
@@ -346,7 +347,9 @@ func (n *Node) keepRegistered(ctx context.Context) error {
 	for ctx.Err() == nil {
 		v, changed := n.fsm.View()
 		was, ok := v.Members[n.ID()]
-		if m := n.self(); v.Cluster != "" && (!ok || was.Boot != n.boot || !m.sameAs(was)) {
+		m := n.self()
+		registered := ok && was.Boot == n.boot && m.sameAs(was)
+		if v.Cluster != "" && !registered {
 			if err := n.Do(ctx, Command{Join: &m}); err != nil && ctx.Err() == nil {
 				n.log.Info("cannot register this node with the cluster yet", "error", err)
 			}

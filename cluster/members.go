@@ -29,7 +29,8 @@ type MemberStatus struct {
 func (n *Node) Status(now time.Time) []MemberStatus {
 	v, _ := n.fsm.View()
 	leads := n.checkLeader() == nil
-	reports, lanes := n.reports.latest(), v.laneCounts()
+	reports := n.reports.latest()
+	lanes := v.laneCounts()
 	voters := n.voters()
 	var out []MemberStatus
 	for _, id := range v.sortedMembers() {

@@ -99,7 +99,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	o.Member.Raft = o.Peers[o.Member.ID]
 	n := &Node{o: o, log: o.Logger.With("node", o.Member.ID), fsm: newFSM(), boot: uuid.NewString(), commandSlot: make(chan struct{}, 1), reportChanged: make(chan struct{}, 1), memberChanged: make(chan struct{}, 1), reports: newReportTable()}
-	n.tasks.suspensions, n.stopped = make(chan suspension), make(chan struct{})
+	n.tasks.suspensions = make(chan suspension)
+	n.stopped = make(chan struct{})
 	n.wire = &wire{id: o.Member.ID, address: n.addressOf, cluster: n.clusterID, isMember: n.isMember, log: n.log}
 	var err error
 	n.wire.tls, err = newCredentials(o)

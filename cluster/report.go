@@ -26,7 +26,8 @@ type Report struct {
 
 // Set replaces a link's lanes in Ready and Released.
 func (r *Report) Set(link string, ready, released []LaneEpoch) {
-	r.Ready, r.Released = replaceLink(r.Ready, link, ready), replaceLink(r.Released, link, released)
+	r.Ready = replaceLink(r.Ready, link, ready)
+	r.Released = replaceLink(r.Released, link, released)
 }
 
 // Forget removes all lanes of a link from the report.

@@ -73,7 +73,8 @@ func (t *secretTLS) load() (keys []secretKey, protocols []string, err error) {
 			}
 		}
 		current[secret] = k
-		keys, protocols = append(keys, k), append(protocols, k.protocol)
+		keys = append(keys, k)
+		protocols = append(protocols, k.protocol)
 	}
 	t.keys = current
 	return keys, protocols, nil

@@ -80,7 +80,9 @@ func (w *wire) open(ctx context.Context, listen string) error {
 		return fmt.Errorf("listen for other members: cluster.listen: %w", err)
 	}
 	w.dialCtx, w.stopDialing = context.WithCancel(context.WithoutCancel(ctx))
-	w.ln, w.raft, w.rpc = ln, newQueuedListener(ln.Addr()), newQueuedListener(ln.Addr())
+	w.ln = ln
+	w.raft = newQueuedListener(ln.Addr())
+	w.rpc = newQueuedListener(ln.Addr())
 	return nil
 }
 
@@ -135,7 +137,8 @@ func (w *wire) acceptGreeting(ctx context.Context, conn net.Conn) (net.Conn, gre
 		if err != nil {
 			return nil, greeting{}, err
 		}
-		conn, cert = secure, secure.ConnectionState().PeerCertificates[0]
+		conn = secure
+		cert = secure.ConnectionState().PeerCertificates[0]
 	}
 	in := bufio.NewReaderSize(conn, maxGreeting)
 	if first, err := in.Peek(1); err == nil && first[0] == tlsHandshake {
@@ -310,7 +313,10 @@ func (l raftLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn,
 			return nil, err
 		}
 		conn, err := l.w.dial(ctx, string(id), address, forRaft)
-		if re := (*refusedError)(nil); err == nil || errors.As(err, &re) || !pause.For(ctx, redialEvery) {
+		if re := (*refusedError)(nil); err == nil || errors.As(err, &re) {
+			return conn, err
+		}
+		if !pause.For(ctx, redialEvery) {
 			return conn, err
 		}
 	}

@@ -100,7 +100,8 @@ func newPlanner(members []Member) *planner {
 	p := &planner{alive: map[string]bool{}, eligible: map[string]bool{}, loads: map[string]*load{}}
 	for _, m := range members {
 		if m.Alive {
-			p.alive[m.ID], p.eligible[m.ID] = true, !m.Draining
+			p.alive[m.ID] = true
+			p.eligible[m.ID] = !m.Draining
 			p.loads[m.ID] = &load{id: m.ID}
 		}
 	}

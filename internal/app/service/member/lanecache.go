@@ -132,7 +132,8 @@ func (r *laneCache) merge(link string, local []model.LaneStatus, now time.Time) 
 		own[local[i].Lane] = &local[i]
 	}
 	r.mu.Lock()
-	polled, unreportedSince := maps.Clone(r.polled[link]), r.unreported[link]
+	polled := maps.Clone(r.polled[link])
+	unreportedSince := r.unreported[link]
 	r.mu.Unlock()
 	unreported := make(map[model.Lane]time.Time)
 	n := len(local)
@@ -157,7 +158,8 @@ func (r *laneCache) merge(link string, local []model.LaneStatus, now time.Time) 
 			s.Since = cmp.Or(unreportedSince[id], now)
 			unreported[id] = s.Since
 		}
-		s.Node, s.Moved = l.Owner, string(l.Why)
+		s.Node = l.Owner
+		s.Moved = string(l.Why)
 		out = append(out, s)
 	})
 	r.mu.Lock()

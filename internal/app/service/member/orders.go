@@ -125,7 +125,8 @@ func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.Orde
 	for backoff := (pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}); len(c.pendingOnOthers(o)) > 0; {
 		if !backoff.Wait(ctx) {
 			for i := range steps {
-				steps[i].Done, steps[i].Error = false, "some lanes on other nodes have not stopped yet: they are still stopping"
+				steps[i].Done = false
+				steps[i].Error = "some lanes on other nodes have not stopped yet: they are still stopping"
 			}
 			return steps, nil
 		}

@@ -148,9 +148,11 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 // with fewer partitions. The view has one identity for all lanes of a topic, so they would otherwise count as ready for the
 // new mirror.
 func lanesLostWithMirror(v *cluster.View, ready []topicsync.Ready, target string) (lanes []model.Lane) {
-	mirrorIDs, isReady := make(map[cluster.TopicKey]model.TopicID), make(map[model.Lane]bool)
+	mirrorIDs := make(map[cluster.TopicKey]model.TopicID)
+	isReady := make(map[model.Lane]bool)
 	for _, r := range ready {
-		mirrorIDs[cluster.TopicKey{Link: r.Lane.Link, Topic: r.Lane.Topic}], isReady[r.Lane] = r.Identity.Dst, true
+		mirrorIDs[cluster.TopicKey{Link: r.Lane.Link, Topic: r.Lane.Topic}] = r.Identity.Dst
+		isReady[r.Lane] = true
 	}
 	v.Each(func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
 		dst, was := mirrorIDs[cluster.TopicKey{Link: id.Link, Topic: id.Topic}], t.Identity.Dst
@@ -205,9 +207,8 @@ func (c *Placement) Leave(ctx context.Context, topics []string) {
 	}
 	for backoff := (pause.Backoff{First: 50 * time.Millisecond, Max: time.Second}); ; {
 		lanes, complete := c.member.cache.pollAll(ctx, c.link.Name)
-		if complete && !slices.ContainsFunc(lanes, func(s model.LaneStatus) bool {
-			return slices.Contains(topics, s.Topic) && s.State != model.StateClosed
-		}) {
+		stillOpen := func(s model.LaneStatus) bool { return slices.Contains(topics, s.Topic) && s.State != model.StateClosed }
+		if complete && !slices.ContainsFunc(lanes, stillOpen) {
 			return
 		}
 		if !backoff.Wait(ctx) {
@@ -224,7 +225,10 @@ func (c *Placement) withdraw(ctx context.Context, topics []string) error {
 // would wait for ever for those lanes to move.
 func (c *Placement) Retire(ctx context.Context) {
 	c.member.WhileLeader(ctx, func(ctx context.Context) {
-		for c.withdraw(ctx, nil) != nil && pause.For(ctx, retryInterval) {
+		for c.withdraw(ctx, nil) != nil {
+			if !pause.For(ctx, retryInterval) {
+				return
+			}
 		}
 	})
 }

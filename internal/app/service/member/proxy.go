@@ -75,7 +75,8 @@ const newLeaderTimeout = 4 * time.Second
 // forward proxies a request to the leader's peer port, and calls failed if there is no response.
 func (m *Member) forward(w http.ResponseWriter, r *http.Request, leader string, failed func(error)) {
 	conn := http.NewResponseController(w) // a command may take long; the leader limits its duration
-	_, _ = conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})
+	_ = conn.SetReadDeadline(time.Time{})
+	_ = conn.SetWriteDeadline(time.Time{})
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: "127.0.0.1"})

@@ -86,7 +86,8 @@ func (w *worker) run(ctx context.Context) {
 // reconcile passes new and changed lanes to the manager, stops those that this node must give up, and reports ready and
 // released lanes to the leader.
 func (w *worker) reconcile(v *cluster.View) {
-	self, configActive := w.node.ID(), w.member.hasActiveLinkConfig(v, w.link)
+	self := w.node.ID()
+	configActive := w.member.hasActiveLinkConfig(v, w.link)
 	owned := make(map[model.Lane]bool)
 	var offers []replicator.Assignment
 	var toRelease, deletedEarlier []model.Lane
