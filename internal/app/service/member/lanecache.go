@@ -33,6 +33,8 @@ type polledLanes struct {
 	total model.Copied
 }
 
+func (p polledLanes) isFresh(now time.Time) bool { return now.Sub(p.at) < staleAfter }
+
 const (
 	pollInterval = 500 * time.Millisecond
 	pollTimeout  = 3 * time.Second
@@ -112,7 +114,7 @@ func (r *laneCache) copied(link string, now time.Time) map[string]model.Copied {
 	defer r.mu.Unlock()
 	out := make(map[string]model.Copied)
 	for id, a := range r.polled[link] {
-		if now.Sub(a.at) < staleAfter {
+		if a.isFresh(now) {
 			out[id] = a.total
 		}
 	}
@@ -149,7 +151,7 @@ func (r *laneCache) merge(link string, local []model.LaneStatus, now time.Time) 
 		ok := false
 		if l.Owner != r.node.ID() {
 			s, ok = polled[l.Owner].lanes[id]
-			ok = ok && now.Sub(polled[l.Owner].at) < staleAfter
+			ok = ok && polled[l.Owner].isFresh(now)
 		} else if mine := own[id]; mine != nil {
 			s, ok = *mine, true
 		}

@@ -206,10 +206,10 @@ func (m *Member) SetConfig(digest map[string]string) {
 	m.node.Say(func(me *cluster.Member) { me.Config, me.File = digest, digest })
 }
 
-// hasActiveLinkConfig reports whether this node runs with the cluster's active configuration of a link. The node may be
-// assigned lanes before it does, and must not copy them under its own rules or mask key.
-func (m *Member) hasActiveLinkConfig(v *cluster.View, link string) bool {
-	differing := v.Conflict(cluster.Member{File: *m.digest.Load()})
+// hasActiveLinkConfig reports whether a node that runs with digest has the cluster's active configuration of a link. The node
+// may be assigned lanes before it does, and must not copy them under its own rules or mask key.
+func hasActiveLinkConfig(v *cluster.View, digest map[string]string, link string) bool {
+	differing := v.Conflict(cluster.Member{File: digest})
 	return !slices.ContainsFunc(differing, func(key string) bool { return strings.HasPrefix(key, "links["+link+"]") })
 }
 
@@ -321,13 +321,18 @@ func (m *Member) Ready() error {
 // rolling restart ends the conflict only by continuing.
 func (m *Member) Joined() error {
 	v, _ := m.node.View()
-	_, known := v.Members[m.node.ID()]
+	return checkJoined(v, m.node.ID(), m.node.Leader().ID, m.leaving.Load())
+}
+
+// checkJoined returns why the node self has not joined, or nil. leader is "" if none is known.
+func checkJoined(v *cluster.View, self, leader string, leaving bool) error {
+	_, known := v.Members[self]
 	switch {
-	case m.leaving.Load():
+	case leaving:
 		return errors.New("the node is stopping")
 	case v.Cluster == "":
 		return errors.New("the node has not found its cluster yet: it needs a majority of cluster.peers")
-	case m.node.Leader().ID == "":
+	case leader == "":
 		return errors.New("the cluster has no leader: lanes continue on their nodes, and none can move")
 	case !known:
 		return errors.New("the node is not a member yet")

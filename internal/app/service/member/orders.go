@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/cluster"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 )
@@ -58,10 +59,18 @@ func (c *Placement) Order(ctx context.Context, o model.Order) ([]model.OrderStep
 
 // splitByOwner returns each node's part of an order, by node id.
 func (c *Placement) splitByOwner(o model.Order) (map[string]model.Order, error) {
-	v, _ := c.member.node.View()
+	if len(o.Lanes) > 0 {
+		v, _ := c.member.node.View()
+		return splitLaneOrder(o, c.link.Name, v)
+	}
+	return splitTopicOrder(o, c.link.Name, c.member.cache.lanes(c.link.Name, time.Now()))
+}
+
+// splitLaneOrder gives each node the order's lanes that it owns. It fails if any of the lanes has no owner.
+func splitLaneOrder(o model.Order, link string, v *cluster.View) (map[string]model.Order, error) {
 	parts := make(map[string]model.Order)
 	for _, ref := range o.Lanes {
-		id := model.Lane{Link: c.link.Name, Topic: ref.Topic, Partition: ref.Partition}
+		id := model.Lane{Link: link, Topic: ref.Topic, Partition: ref.Partition}
 		l, ok := v.Lane(id)
 		if !ok || l.Owner == "" {
 			return nil, fmt.Errorf("no node has lane %s", id)
@@ -74,11 +83,14 @@ func (c *Placement) splitByOwner(o model.Order) (map[string]model.Order, error) 
 		part.Lanes = append(part.Lanes, ref)
 		parts[l.Owner] = part
 	}
-	if len(o.Lanes) > 0 {
-		return parts, nil
-	}
+	return parts, nil
+}
+
+// splitTopicOrder gives each node the order's topics of which it owns a lane. An order without topics goes to every owner.
+func splitTopicOrder(o model.Order, link string, lanes []model.LaneStatus) (map[string]model.Order, error) {
+	parts := make(map[string]model.Order)
 	known := make(map[string]bool)
-	for _, s := range c.member.cache.lanes(c.link.Name, time.Now()) {
+	for _, s := range lanes {
 		known[s.Topic] = true
 		if s.Node != "" && (len(o.Topics) == 0 || slices.Contains(o.Topics, s.Topic)) {
 			part := o
@@ -93,7 +105,7 @@ func (c *Placement) splitByOwner(o model.Order) (map[string]model.Order, error) 
 	}
 	for _, t := range o.Topics {
 		if !known[t] {
-			return nil, fmt.Errorf("link %s has no lane of topic %s", c.link.Name, t)
+			return nil, fmt.Errorf("link %s has no lane of topic %s", link, t)
 		}
 	}
 	if len(parts) == 0 {
@@ -139,15 +151,24 @@ func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.Orde
 func (c *Placement) pendingOnOthers(o model.Order) map[string]int {
 	out := make(map[string]int)
 	for _, s := range c.member.cache.lanes(c.link.Name, time.Now()) {
-		if s.Node == c.member.node.ID() || s.Node == "" || len(o.Topics) > 0 && !slices.Contains(o.Topics, s.Topic) {
-			continue
-		}
-		paused := s.State == model.StatePaused
-		if s.State != model.StateStopped && s.State != model.StateWaiting && paused == (o.Kind == model.OrderResume) {
+		if isPendingOnOther(o, s, c.member.node.ID()) {
 			out[s.Topic]++
 		}
 	}
 	return out
+}
+
+// isPendingOnOther reports whether a node other than self has yet to apply a pause or a resume to a lane.
+func isPendingOnOther(o model.Order, s model.LaneStatus, self string) bool {
+	onOther := s.Node != self && s.Node != ""
+	selected := len(o.Topics) == 0 || slices.Contains(o.Topics, s.Topic)
+	if !onOther || !selected {
+		return false
+	}
+	if o.Kind == model.OrderResume {
+		return s.State == model.StatePaused
+	}
+	return s.State != model.StatePaused && s.State != model.StateStopped && s.State != model.StateWaiting
 }
 
 // Remake has the leader recreate a topic's mirror. A failure is only logged.

@@ -120,15 +120,9 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 		if err != nil {
 			return err
 		}
-		was := v.Topics[cluster.TopicKey{Link: r.Lane.Link, Topic: r.Lane.Topic}]
-		lane, known := v.Lane(r.Lane)
-		known = known && lane.Offered && was.Identity == r.Identity && !was.Outdated(c.target)
-		if known && lane.Gone == "" && bytes.Equal(was.Limits, limits) {
+		needed, born := decideOffer(v, r, limits, c.target, c.startedEarlier)
+		if !needed {
 			continue
-		}
-		born := r.BornAfterStart || c.startedEarlier && !r.Chosen
-		if known { // the first offer has decided where the lane starts
-			born = lane.Born
 		}
 		if last := len(part) - 1; last < 0 || part[last].Topic != r.Lane.Topic {
 			part = append(part, cluster.OfferedTopic{Topic: r.Lane.Topic, Identity: r.Identity, Limits: limits})
@@ -142,6 +136,19 @@ func (c *Placement) Offer(ctx context.Context, ready []topicsync.Ready) error {
 		}
 	}
 	return flush()
+}
+
+// decideOffer reports whether a ready lane must be offered, and with which value of cluster.Lane.Born. limits is the encoded
+// form of r.Limits. For target and startedEarlier, see Placement.
+func decideOffer(v *cluster.View, r topicsync.Ready, limits []byte, target string, startedEarlier bool) (needed, born bool) {
+	topic := v.Topics[cluster.TopicKey{Link: r.Lane.Link, Topic: r.Lane.Topic}]
+	lane, ok := v.Lane(r.Lane)
+	known := ok && lane.Offered && topic.Identity == r.Identity && !topic.Outdated(target)
+	if !known {
+		return true, r.BornAfterStart || startedEarlier && !r.Chosen
+	}
+	changed := lane.Gone != "" || !bytes.Equal(topic.Limits, limits)
+	return changed, lane.Born // the first offer has decided where the lane starts
 }
 
 // lanesLostWithMirror returns the offered lanes that are missing from ready although their mirror was recreated, for example

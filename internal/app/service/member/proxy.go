@@ -21,18 +21,39 @@ const forwardedHeader = "Lockstep-Passed-On-By"
 func (m *Member) ToLeader(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		leader := m.node.Leader().ID
-		switch {
-		case !strings.HasPrefix(r.URL.Path, "/api/"), strings.HasPrefix(r.URL.Path, "/api/v1/config"), leader == m.node.ID():
+		switch decideRoute(r, m.node.ID(), leader) {
+		case routeLocal:
 			own.ServeHTTP(w, r)
-		case leader == "" && needsLeader(r):
+		case routeReject:
 			api.WriteError(w, &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeNotReady, Message: "the cluster has no leader now",
 				Hint: "lockstep cluster members shows the nodes; a majority of them must be up"})
-		case leader == "":
-			own.ServeHTTP(w, r)
-		default:
+		case routeLeader:
 			m.forward(w, r, leader, func(err error) { m.handleForwardError(w, r, leader, own, err) })
 		}
 	})
+}
+
+// route says where an API request is served.
+type route int
+
+const (
+	routeLocal route = iota
+	routeLeader
+	routeReject // the request needs a leader, and there is none
+)
+
+// decideRoute routes a request that the node self has received. leader is "" if none is known.
+func decideRoute(r *http.Request, self, leader string) route {
+	perNode := !strings.HasPrefix(r.URL.Path, "/api/") || strings.HasPrefix(r.URL.Path, "/api/v1/config")
+	switch {
+	case perNode, leader == self:
+		return routeLocal
+	case leader != "":
+		return routeLeader
+	case needsLeader(r):
+		return routeReject
+	}
+	return routeLocal
 }
 
 // needsLeader reports whether a request cannot be served without a quorum. A failover needs only the state topic, and the

@@ -56,6 +56,30 @@ func specOf(t *cluster.Topic, l cluster.Lane) laneSpec {
 	return laneSpec{identity: t.Identity, limits: string(t.Limits), epoch: l.Epoch, born: l.Born}
 }
 
+// laneUpdate selects the method of the manager that a lane of this node is passed to.
+type laneUpdate int
+
+const (
+	updateNone laneUpdate = iota
+	updateOffer
+	updateGone
+	updateDeletedEarlier
+)
+
+// decideUpdate compares a lane's spec with the last one passed to the manager; had is false if there was none. Nothing is
+// passed while this node lacks the link's active configuration.
+func decideUpdate(spec, last laneSpec, had, configActive bool) laneUpdate {
+	switch {
+	case spec == last || !configActive:
+		return updateNone
+	case !had && spec.gone == string(model.ReasonSourceDeleted):
+		return updateDeletedEarlier
+	case spec.gone != "":
+		return updateGone
+	}
+	return updateOffer
+}
+
 const rateEvery = 5 * time.Second
 
 func newWorker(member *Member, link, target string, m *replicator.Manager) *worker {
@@ -87,7 +111,7 @@ func (w *worker) run(ctx context.Context) {
 // released lanes to the leader.
 func (w *worker) reconcile(v *cluster.View) {
 	self := w.node.ID()
-	configActive := w.member.hasActiveLinkConfig(v, w.link)
+	configActive := hasActiveLinkConfig(v, *w.member.digest.Load(), w.link)
 	owned := make(map[model.Lane]bool)
 	var offers []replicator.Assignment
 	var toRelease, deletedEarlier []model.Lane
@@ -114,19 +138,17 @@ func (w *worker) reconcile(v *cluster.View) {
 			owned[id] = true
 			spec := specOf(t, l)
 			was, had := w.assigned[id]
-			if was == spec || !configActive {
-				break
+			switch decideUpdate(spec, was, had, configActive) {
+			case updateNone:
+				return
+			case updateDeletedEarlier:
+				deletedEarlier = append(deletedEarlier, id)
+			case updateGone:
+				gone[model.Reason(l.Gone)] = append(gone[model.Reason(l.Gone)], id)
+			case updateOffer:
+				offers = append(offers, replicator.Assignment{Lane: id, Identity: t.Identity, Limits: decodeLimits(t.Limits), Born: l.Born, Epoch: l.Epoch})
 			}
 			w.assigned[id] = spec
-			if !had && l.Gone == string(model.ReasonSourceDeleted) {
-				deletedEarlier = append(deletedEarlier, id)
-				break
-			}
-			if l.Gone != "" {
-				gone[model.Reason(l.Gone)] = append(gone[model.Reason(l.Gone)], id)
-				break
-			}
-			offers = append(offers, replicator.Assignment{Lane: id, Identity: t.Identity, Limits: decodeLimits(t.Limits), Born: l.Born, Epoch: l.Epoch})
 		case l.Next == self:
 			incoming[ref] = true
 			if w.expect(ref, t.Identity) && !l.Release {
