@@ -22,8 +22,8 @@ const (
 	appliedTimeout, appliedPoll = 5 * time.Second, 20 * time.Millisecond
 )
 
-// brokers is what a pass knows of the target's brokers.
-type brokers struct {
+// targetBrokers is what a pass knows of the target's brokers.
+type targetBrokers struct {
 	ids     []int32
 	address string // of one of them, for commands that are printed
 	// defaults are the recordConfigs of a topic that sets none. A key is missing unless every broker reports the same value.
@@ -31,26 +31,26 @@ type brokers struct {
 }
 
 // describeBrokers never fails: without a default, a config is set explicitly.
-func describeBrokers(ctx context.Context, c *kafka.Cluster) brokers {
+func describeBrokers(ctx context.Context, c *kafka.Cluster) targetBrokers {
 	ctx, cancel := context.WithTimeout(ctx, brokersTimeout)
 	defer cancel()
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{} // nil would request all
 	meta, err := req.RequestWith(ctx, c.Admin())
 	if err != nil || len(meta.Brokers) == 0 {
-		return brokers{address: "HOST:PORT"}
+		return targetBrokers{address: "HOST:PORT"}
 	}
 	first := slices.MinFunc(meta.Brokers, func(a, b kmsg.MetadataResponseBroker) int { return int(a.NodeID - b.NodeID) })
-	out := brokers{address: net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port)))}
-	each := make([]values, len(meta.Brokers))
+	out := targetBrokers{address: net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port)))}
+	perBroker := make([]values, len(meta.Brokers))
 	var wg sync.WaitGroup
 	for n, b := range meta.Brokers {
 		out.ids = append(out.ids, b.NodeID)
-		wg.Go(func() { each[n] = topicDefaults(ctx, c, b.NodeID) })
+		wg.Go(func() { perBroker[n] = topicDefaults(ctx, c, b.NodeID) })
 	}
 	wg.Wait()
-	out.defaults = each[0]
-	for _, other := range each[1:] {
+	out.defaults = perBroker[0]
+	for _, other := range perBroker[1:] {
 		maps.DeleteFunc(out.defaults, func(key, value string) bool { return !same(&value, valueOf(other, key)) })
 	}
 	return out
@@ -63,9 +63,9 @@ func topicDefaults(ctx context.Context, c *kafka.Cluster, broker int32) values {
 	if err != nil {
 		return nil
 	}
-	has, out := settingsOf(described, true).Effective, make(values)
+	brokerConfigs, out := settingsOf(described, true).Effective, make(values)
 	for key, name := range recordConfigs {
-		if value, ok := has[name]; ok {
+		if value, ok := brokerConfigs[name]; ok {
 			out[key] = value
 		}
 	}
@@ -73,7 +73,7 @@ func topicDefaults(ctx context.Context, c *kafka.Cluster, broker int32) values {
 		name string
 		is   time.Duration
 	}{{minutes, time.Minute}, {hours, time.Hour}} {
-		if n, err := strconv.ParseInt(has[unit.name], 10, 64); err == nil && !out.has(KeyRetention) {
+		if n, err := strconv.ParseInt(brokerConfigs[unit.name], 10, 64); err == nil && !out.has(KeyRetention) {
 			out[KeyRetention] = strconv.FormatInt(max(n*unit.is.Milliseconds(), -1), 10)
 		}
 	}
@@ -92,7 +92,7 @@ func awaitApplied(ctx context.Context, c *kafka.Cluster, ids []int32, changes ma
 	for _, id := range ids {
 		wg.Go(func() {
 			for topics := range slices.Chunk(slices.Sorted(maps.Keys(changes)), topicsPerDescribe) {
-				for !applied(ctx, c, id, topics, changes) && pause.For(ctx, appliedPoll) {
+				for !brokerHasApplied(ctx, c, id, topics, changes) && pause.For(ctx, appliedPoll) {
 				}
 			}
 		})
@@ -100,16 +100,16 @@ func awaitApplied(ctx context.Context, c *kafka.Cluster, ids []int32, changes ma
 	wg.Wait()
 }
 
-// applied reports whether a broker shows the changes of some topics, as far as it reports those configs at all.
-func applied(ctx context.Context, c *kafka.Cluster, broker int32, topics []string, changes map[string][]change) bool {
+// brokerHasApplied reports whether a broker shows the changes of some topics, as far as it reports those configs at all.
+func brokerHasApplied(ctx context.Context, c *kafka.Cluster, broker int32, topics []string, changes map[string][]change) bool {
 	described, err := readOnce(ctx, c, broker, topics, nil)
 	if err != nil {
 		return false
 	}
 	for _, d := range described {
-		has := settingsOf(d, true)
+		current := settingsOf(d, true)
 		if d.Err != nil || slices.ContainsFunc(changes[d.Name], func(ch change) bool {
-			return values(has.Effective).has(ch.key) && !equivalent(ch.key, ch.value, valueOf(has.Explicit, ch.key))
+			return values(current.Effective).has(ch.key) && !equivalent(ch.key, ch.value, valueOf(current.Explicit, ch.key))
 		}) {
 			return false
 		}

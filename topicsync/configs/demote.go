@@ -12,7 +12,7 @@ import (
 // Demote makes promoted topics mirrors again. It also takes back the configs that other clients have changed since the promotion.
 func (p *Part) Demote(ctx context.Context, s drift.Scope) drift.Outcome {
 	s.Order = &drift.Order{}
-	for topics := range slices.Chunk(s.Topics, chunk) {
+	for topics := range slices.Chunk(s.Topics, topicsPerCompare) {
 		target := Read(ctx, p.o.Target, xslices.Map(topics, func(t drift.Topic) string { return t.Dst }), nil, true)
 		records := make(map[string]Record)
 		for _, t := range topics {
@@ -35,14 +35,14 @@ func (p *Part) Demote(ctx context.Context, s drift.Scope) drift.Outcome {
 // reclaim returns the record of a promoted topic in which the configs that were changed since count as written by Lockstep.
 func (r Record) reclaim(explicit map[string]string) Record {
 	written := make(map[string]Base)
-	for _, key := range keys(explicit, r.Written, r.Others) {
-		theirs := valueOf(explicit, key)
+	for _, key := range sortedKeys(explicit, r.Written, r.Others) {
+		current := valueOf(explicit, key)
 		base, ours := r.Written[key]
-		switch unchanged := same(theirs, cmp.Or(valueOf(r.Others, key), base.Value)); {
+		switch unchanged := same(current, cmp.Or(valueOf(r.Others, key), base.Value)); {
 		case unchanged && ours:
 			written[key] = base
-		case !unchanged && theirs != nil:
-			written[key] = Base{Value: theirs}
+		case !unchanged && current != nil:
+			written[key] = Base{Value: current}
 		}
 	}
 	r.Written = written

@@ -14,22 +14,22 @@ type Setting struct {
 
 // Write sets and removes settings as they are, and returns what became of each. It is for operators: no link remembers them.
 func Write(ctx context.Context, c *kafka.Cluster, ss []Setting) []error {
-	at := make(map[string]*altering)
-	var as []*altering
-	where := make([]int, len(ss)) // of each setting among its topic's changes
+	byTopic := make(map[string]*topicAlter)
+	var alters []*topicAlter
+	changeIndex := make([]int, len(ss)) // of each setting among its topic's changes
 	for i, s := range ss {
-		a := at[s.Topic]
+		a := byTopic[s.Topic]
 		if a == nil {
-			a = &altering{topic: s.Topic}
-			at[s.Topic], as = a, append(as, a)
+			a = &topicAlter{topic: s.Topic}
+			byTopic[s.Topic], alters = a, append(alters, a)
 		}
-		where[i] = len(a.changes)
+		changeIndex[i] = len(a.changes)
 		a.changes = append(a.changes, change{key: s.Key, value: s.Value})
 	}
-	apply(ctx, alterer{c: c}, as)
+	apply(ctx, alterer{cluster: c}, alters)
 	errs := make([]error, len(ss))
 	for i, s := range ss {
-		errs[i] = at[s.Topic].errs[where[i]]
+		errs[i] = byTopic[s.Topic].errs[changeIndex[i]]
 	}
 	return errs
 }

@@ -12,16 +12,16 @@ import (
 // effect returns what it means for applications that the target has another value of a config than the source, and whether the
 // target removes records that the source keeps. source and target are effective configs.
 func effect(key string, source, target values) (text string, destroys bool) {
-	has, had := target[key], source[key]
-	lower := less(has, had)
+	dstValue, srcValue := target[key], source[key]
+	lower := lowerLimit(dstValue, srcValue)
 	switch {
 	case !target.has(key):
-		return fmt.Sprintf("the target does not apply %s=%s", key, had), false
+		return fmt.Sprintf("the target does not apply %s=%s", key, srcValue), false
 	case key == KeyCleanup:
 		return cleanupEffect(source, target)
 	case slices.Contains(retentionKeys, key) && source.applies(key) && target.applies(key):
-		return retentionEffect(key, lower) + fmt.Sprintf(" (%s, on the source %s)", has, had), lower
-	case key == KeyTimestampType && has == logAppendTime:
+		return retentionEffect(key, lower) + fmt.Sprintf(" (%s, on the source %s)", dstValue, srcValue), lower
+	case key == KeyTimestampType && dstValue == logAppendTime:
 		return "the target replaces the timestamps of records with its own time", false
 	case key == KeyTimestampType:
 		return "new records keep their producer's timestamp instead of getting the broker's time", false
@@ -30,15 +30,15 @@ func effect(key string, source, target values) (text string, destroys bool) {
 	case isBound(key):
 		return "the target accepts timestamps that the source rejects", false
 	case key == keyMaxMessage && lower:
-		return fmt.Sprintf("the target rejects batches over %s bytes, which the source accepts up to %s", has, had), false
+		return fmt.Sprintf("the target rejects batches over %s bytes, which the source accepts up to %s", dstValue, srcValue), false
 	case key == KeyMaxDecompressed && lower:
-		return fmt.Sprintf("the target rejects compressed records of over %s bytes, which the source accepts up to %s", has, had), false
+		return fmt.Sprintf("the target rejects compressed records of over %s bytes, which the source accepts up to %s", dstValue, srcValue), false
 	case key == KeyMinISR && lower:
-		return fmt.Sprintf("writes with acks=all are acknowledged by %s replicas instead of %s", has, had), false
+		return fmt.Sprintf("writes with acks=all are acknowledged by %s replicas instead of %s", dstValue, srcValue), false
 	case key == KeyMinISR:
-		return fmt.Sprintf("writes with acks=all fail with fewer than %s in-sync replicas instead of %s", has, had), false
+		return fmt.Sprintf("writes with acks=all fail with fewer than %s in-sync replicas instead of %s", dstValue, srcValue), false
 	}
-	return fmt.Sprintf("the topic has %s=%s instead of %s", key, quoteEmpty(has), quoteEmpty(had)), false
+	return fmt.Sprintf("the topic has %s=%s instead of %s", key, quoteEmpty(dstValue), quoteEmpty(srcValue)), false
 }
 
 func cleanupEffect(source, target values) (text string, destroys bool) {
@@ -75,7 +75,7 @@ func quoteEmpty(value string) string {
 }
 
 // setCommand returns the command that gives the target topic a value.
-func (s subject) setCommand(key, value string) model.Advice {
+func (s topicState) setCommand(key, value string) model.Advice {
 	pair := key + "=" + value
 	if strings.Contains(value, ",") {
 		pair = key + "=[" + value + "]"
@@ -86,10 +86,10 @@ func (s subject) setCommand(key, value string) model.Advice {
 	return s.alterCommand("--add-config " + pair)
 }
 
-func (s subject) alterCommand(change string) model.Advice {
-	return model.Command{Line: fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --alter --entity-type topics --entity-name %s %s", s.server, s.Dst, change)}.In("", "")
+func (s topicState) alterCommand(change string) model.Advice {
+	return model.Command{Line: fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --alter --entity-type topics --entity-name %s %s", s.bootstrapServer, s.Dst, change)}.In("", "")
 }
 
-func (s subject) item(key string) drift.Item {
+func (s topicState) item(key string) drift.Item {
 	return drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key}
 }

@@ -71,7 +71,7 @@ func (v values) compacts() bool { return slices.Contains(policies(v[KeyCleanup])
 
 // expires reports whether the topic deletes records by age or size.
 func (v values) expires() bool {
-	return v.deletes() && (less(v[KeyRetention], Forever) || less(v[KeyRetentionBytes], Forever))
+	return v.deletes() && (lowerLimit(v[KeyRetention], Forever) || lowerLimit(v[KeyRetentionBytes], Forever))
 }
 
 // applies reports whether the topic's cleanup policy makes use of one of the retentionKeys.
@@ -106,7 +106,7 @@ func (v values) forTarget(target values) values {
 	case !hasNew:
 		delete(out, KeyBeforeMax)
 		delete(out, KeyAfterMax)
-		if out[keyDifferenceMax] = before; before == "" || less(before, after) {
+		if out[keyDifferenceMax] = before; before == "" || lowerLimit(before, after) {
 			out[keyDifferenceMax] = after
 		}
 	case !hasOld, !v.has(KeyBeforeMax):
@@ -153,14 +153,14 @@ func equivalent(key string, a, b *string) bool {
 	return false
 }
 
-// less reports whether limit a is lower than limit b. A negative limit is none. It is false when one is not a number.
-func less(a, b string) bool {
-	x, errA := limit(a)
-	y, errB := limit(b)
+// lowerLimit reports whether limit a is lower than limit b. A negative limit is none. It is false when one is not a number.
+func lowerLimit(a, b string) bool {
+	x, errA := parseLimit(a)
+	y, errB := parseLimit(b)
 	return errA == nil && errB == nil && x < y
 }
 
-func limit(value string) (int64, error) {
+func parseLimit(value string) (int64, error) {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if n < 0 {
 		n = math.MaxInt64

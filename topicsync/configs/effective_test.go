@@ -187,14 +187,14 @@ func TestValues_ForTarget(t *testing.T) {
 // Only what the upstream link wrote, or holds back, is replaced by its source's value.
 func TestObserved_Origin(t *testing.T) {
 	t.Parallel()
-	b := observed{explicit: with(map[string]string{KeyRetentionBytes: "1000"}), inherited: map[string]string{keyMaxMessage: "9", "segment.ms": week}}
-	up := made(Creation{Settings: with(nil), Source: map[string]string{KeyTimestampType: logAppendTime}})
+	b := sourceConfigs{explicit: with(map[string]string{KeyRetentionBytes: "1000"}), inherited: map[string]string{keyMaxMessage: "9", "segment.ms": week}}
+	up := createdRecord(Creation{Settings: with(nil), Source: map[string]string{KeyTimestampType: logAppendTime}})
 	up.Inherited = map[string]string{KeyRetention: day, KeyRetentionBytes: Forever, KeyCleanup: "delete", KeyBeforeMax: unbounded, KeyAfterMax: hour, keyMaxMessage: "5", "segment.ms": day}
-	want := observed{
+	want := sourceConfigs{
 		explicit:  map[string]string{KeyTimestampType: logAppendTime, KeyRetentionBytes: "1000"},
 		inherited: map[string]string{KeyRetention: day, KeyCleanup: "delete", KeyBeforeMax: unbounded, KeyAfterMax: hour, keyMaxMessage: "5", "segment.ms": week},
 	}
-	if diff := cmp.Diff(want, b.origin(up), cmp.AllowUnexported(observed{})); diff != "" {
+	if diff := cmp.Diff(want, b.withOriginValues(up), cmp.AllowUnexported(sourceConfigs{})); diff != "" {
 		t.Error(diff)
 	}
 }

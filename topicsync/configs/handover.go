@@ -13,35 +13,35 @@ import (
 // HandOver gives the reverse link the topic configs that this link had synced; see drift.Handover. A topic whose configs may not
 // be read is an Unavailable item.
 func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) (items []drift.Item, _ error) {
-	forth, forthErr := h.Forth.Configs.Filter()
-	back, backErr := h.Back.Configs.Filter()
-	if err := cmp.Or(forthErr, backErr); err != nil || !h.Forth.Configs.Sync && !h.Back.Configs.Sync {
+	forwardSyncs, forwardErr := h.Forth.Configs.Filter()
+	reverseSyncs, reverseErr := h.Back.Configs.Filter()
+	if err := cmp.Or(forwardErr, reverseErr); err != nil || !h.Forth.Configs.Sync && !h.Back.Configs.Sync {
 		return nil, err
 	}
-	for topics := range slices.Chunk(h.Topics, chunk) {
+	for topics := range slices.Chunk(h.Topics, topicsPerCompare) {
 		var src, dst []string
 		for _, t := range topics {
 			src, dst = append(src, t.Src), append(dst, t.Dst)
 		}
-		live, old := Read(ctx, p.o.Target, src, nil, true), Read(ctx, p.o.Source, dst, nil, true)
+		newSource, oldSource := Read(ctx, p.o.Target, src, nil, true), Read(ctx, p.o.Source, dst, nil, true)
 		records := make(map[string]Record)
 		for _, t := range topics {
-			m := merge{Topic: t, old: old[t.Dst], live: live[t.Src], forth: forth, back: back, force: h.Back.Configs.Force}
-			if err := cmp.Or(m.old.Err, m.live.Err); drift.Denied(err) {
+			m := topicHandover{Topic: t, oldSource: oldSource[t.Dst], newSource: newSource[t.Src], forwardSyncs: forwardSyncs, reverseSyncs: reverseSyncs, force: h.Back.Configs.Force}
+			if err := cmp.Or(m.oldSource.Err, m.newSource.Err); drift.Denied(err) {
 				items = append(items, drift.Item{Kind: drift.Config, Topic: t.Src, DstTopic: t.Dst, State: drift.Unavailable})
 				continue
 			} else if err != nil {
 				return nil, fmt.Errorf("topic %s: %w", t.Dst, err)
 			}
-			m.base, _ = p.o.Journal.Of(t.Dst)
-			if m.base.Source == nil {
+			m.forwardRecord, _ = p.o.Journal.Of(t.Dst)
+			if m.forwardRecord.Source == nil {
 				continue
 			}
 			var r Record
 			if to != nil {
-				r = to.recordOf(t.Src, t.Dst, t.DstID, m.old.Explicit)
+				r = to.recordOf(t.Src, t.Dst, t.DstID, m.oldSource.Explicit)
 			}
-			records[t.Src] = m.inherit(r)
+			records[t.Src] = m.reverseRecord(r)
 			items = append(items, m.changes(records[t.Src])...)
 		}
 		if h.DryRun {
@@ -54,76 +54,76 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) (ite
 	return items, nil
 }
 
-// merge is one topic of a handover.
-type merge struct {
+// topicHandover is one topic of a handover.
+type topicHandover struct {
 	drift.Topic
-	base        Record // of the link that failed over
-	old, live   Settings
-	forth, back func(key string) bool // whether that link syncs a config
-	force       bool                  // the reverse link's configs.force
+	forwardRecord              Record // of the link that failed over
+	oldSource, newSource       Settings
+	forwardSyncs, reverseSyncs func(key string) bool // whether that link syncs a config
+	force                      bool                  // the reverse link's configs.force
 }
 
-// promoted returns the explicit value that the new source had after its promotion.
-func (m merge) promoted(key string) *string {
-	return cmp.Or(valueOf(m.base.Others, key), m.base.Written[key].Value)
+// promotedValue returns the explicit value that the new source had after its promotion.
+func (m topicHandover) promotedValue(key string) *string {
+	return cmp.Or(valueOf(m.forwardRecord.Others, key), m.forwardRecord.Written[key].Value)
 }
 
-// synced reports whether the promotion left a config as the old source had it.
-func (m merge) synced(key string) bool {
-	if !m.forth(key) {
+// syncedAtFailover reports whether the promotion left a config as the old source had it.
+func (m topicHandover) syncedAtFailover(key string) bool {
+	if !m.forwardSyncs(key) {
 		return false
 	}
-	if m.promoted(key) == nil {
-		return !values(m.base.Source).has(key)
+	if m.promotedValue(key) == nil {
+		return !values(m.forwardRecord.Source).has(key)
 	}
-	return equivalent(key, m.promoted(key), m.was(key))
+	return equivalent(key, m.promotedValue(key), m.valueAtFailover(key))
 }
 
-// was returns the old source's effective value at the failover.
-func (m merge) was(key string) *string {
-	return cmp.Or(valueOf(m.base.Source, key), valueOf(m.base.Inherited, key))
+// valueAtFailover returns the old source's effective value at the failover.
+func (m topicHandover) valueAtFailover(key string) *string {
+	return cmp.Or(valueOf(m.forwardRecord.Source, key), valueOf(m.forwardRecord.Inherited, key))
 }
 
-// inherit returns the reverse link's record with the synced values as its own. A value that was changed on the old source since
+// reverseRecord returns the reverse link's record with the synced values as its own. A value that was changed on the old source since
 // then differs from the record, and so is kept.
-func (m merge) inherit(r Record) Record {
+func (m topicHandover) reverseRecord(rec Record) Record {
 	written := make(map[string]Base)
-	for _, key := range keys(m.old.Explicit, m.base.Source, r.Written) {
-		old, was := valueOf(m.old.Explicit, key), valueOf(m.base.Source, key)
-		b, stored := r.Written[key]
+	for _, key := range sortedKeys(m.oldSource.Explicit, m.forwardRecord.Source, rec.Written) {
+		old, atFailover := valueOf(m.oldSource.Explicit, key), valueOf(m.forwardRecord.Source, key)
+		b, stored := rec.Written[key]
 		switch {
-		case (Mirror{Promoted: true}).never(key) != "":
-		case stored && (b.is(old) || !m.forth(key)):
+		case (Mirror{Promoted: true}).whyNotSynced(key) != "":
+		case stored && (b.matches(old) || !m.forwardSyncs(key)):
 			written[key] = b
-		case m.forth(key) && equivalent(key, old, valueOf(m.live.Explicit, key)):
+		case m.forwardSyncs(key) && equivalent(key, old, valueOf(m.newSource.Explicit, key)):
 			written[key] = Base{Value: old}
-		case m.synced(key):
-			written[key] = Base{Value: was}
+		case m.syncedAtFailover(key):
+			written[key] = Base{Value: atFailover}
 		}
 	}
 	maps.DeleteFunc(written, func(_ string, b Base) bool { return b.Value == nil && !b.Pending })
-	r.Written, r.Source, r.Inherited = written, m.live.Explicit, nil // without Inherited, a pass precedes the first record
-	r.Returned = !slices.ContainsFunc(append([]string{KeyCleanup}, retentionKeys...), func(key string) bool {
-		old := valueOf(m.old.Effective, key)
-		return m.back(key) && !equivalent(key, old, valueOf(m.live.Effective, key)) && !(m.synced(key) && equivalent(key, old, m.was(key)))
+	rec.Written, rec.Source, rec.Inherited = written, m.newSource.Explicit, nil // without Inherited, a pass precedes the first record
+	rec.Returned = !slices.ContainsFunc(append([]string{KeyCleanup}, retentionKeys...), func(key string) bool {
+		old := valueOf(m.oldSource.Effective, key)
+		return m.reverseSyncs(key) && !equivalent(key, old, valueOf(m.newSource.Effective, key)) && !(m.syncedAtFailover(key) && equivalent(key, old, m.valueAtFailover(key)))
 	})
-	return r
+	return rec
 }
 
 // changes returns the configs that differ because one of the clusters has changed them since the failover.
-func (m merge) changes(r Record) (items []drift.Item) {
-	for _, key := range keys(m.old.Explicit, m.live.Explicit, r.Written) {
+func (m topicHandover) changes(r Record) (items []drift.Item) {
+	for _, key := range sortedKeys(m.oldSource.Explicit, m.newSource.Explicit, r.Written) {
 		i := drift.Item{Kind: drift.Config, Topic: m.Src, DstTopic: m.Dst, Name: key, State: drift.Pending,
-			Source: valueOf(m.live.Explicit, key), Target: valueOf(m.old.Explicit, key)}
-		changed := !same(i.Source, m.promoted(key))
+			Source: valueOf(m.newSource.Explicit, key), Target: valueOf(m.oldSource.Explicit, key)}
+		changed := !same(i.Source, m.promotedValue(key))
 		switch {
-		case equivalent(key, i.Source, i.Target), (Mirror{Promoted: true}).never(key) != "", !m.forth(key) && !m.back(key),
-			!changed && (!m.back(key) || same(i.Target, valueOf(m.base.Source, key))):
+		case equivalent(key, i.Source, i.Target), (Mirror{Promoted: true}).whyNotSynced(key) != "", !m.forwardSyncs(key) && !m.reverseSyncs(key),
+			!changed && (!m.reverseSyncs(key) || same(i.Target, valueOf(m.forwardRecord.Source, key))):
 			continue
-		case !m.back(key):
+		case !m.reverseSyncs(key):
 			i.State = drift.Excluded
-		case !r.Written[key].is(i.Target) && !(m.force && i.Source != nil),
-			!r.Made && !r.Returned && slices.Contains(retentionKeys, key) && less(m.live.Effective[key], m.old.Effective[key]):
+		case !r.Written[key].matches(i.Target) && !(m.force && i.Source != nil),
+			!r.Made && !r.Returned && slices.Contains(retentionKeys, key) && lowerLimit(m.newSource.Effective[key], m.oldSource.Effective[key]):
 			i.State = drift.Kept
 		}
 		items = append(items, i)
@@ -131,8 +131,8 @@ func (m merge) changes(r Record) (items []drift.Item) {
 	return items
 }
 
-// others returns Record.Others after a plan. A promotion that is repeated keeps those of the first.
-func (s subject) others(p plan) map[string]string {
+// otherClientsConfigs returns Record.Others after a plan. A promotion that is repeated keeps those of the first.
+func (s topicState) otherClientsConfigs(p plan) map[string]string {
 	if !s.mirror.Promoted {
 		return nil
 	}
@@ -140,8 +140,8 @@ func (s subject) others(p plan) map[string]string {
 		return s.record.Others
 	}
 	out := make(map[string]string)
-	for key, value := range s.theirs {
-		if !p.record.owns(key, s.theirs) && !p.record.Written[key].Pending {
+	for key, value := range s.target {
+		if !p.record.owns(key, s.target) && !p.record.Written[key].Pending {
 			out[key] = value
 		}
 	}

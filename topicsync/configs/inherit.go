@@ -9,8 +9,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// whyKeptWhole is why a mirror has unlimited retention, also after a promotion.
-const whyKeptWhole = "the source topic is only compacted and the target topic is not, so retention would delete the newest record of a key"
+// whyCannotCompact is why a mirror has unlimited retention, also after a promotion.
+const whyCannotCompact = "the source topic is only compacted and the target topic is not, so retention would delete the newest record of a key"
 
 // Why a topic that Lockstep did not create does not get the source's value. It is not removed either.
 const (
@@ -25,24 +25,24 @@ type existing struct {
 	target    values // the target topic's effective configs
 	// fallback is what the target topic has of the recordConfigs when Lockstep sets nothing. A key is missing where that is not
 	// known, or where another client has set it.
-	fallback values
-	foreign  bool // Lockstep did not create the target topic
-	occupied bool // it holds records, and this link has never copied to it
-	unsynced bool // configs.sync is false: a promotion only takes back standby values
+	fallback          values
+	foreign           bool // Lockstep did not create the target topic
+	hasForeignRecords bool // it holds records, and this link has never copied to it
+	syncDisabled      bool // configs.sync is false: a promotion only takes back standby values
 
 	srcReplicas int  // the source topic's replication factor; 0: not known
 	setsMinISR  bool // the target topic does not take min.insync.replicas from its brokers
 
-	refusals *refusals // what the target is known to reject; may be nil
-	topic    string    // on the target
+	rejections *rejectionCache // what the target is known to reject; may be nil
+	topic      string          // on the target
 }
 
 // rejection says why the target does not accept a value, "" if it is not known not to.
 func (e existing) rejection(key, value string) string {
-	if e.refusals == nil {
+	if e.rejections == nil {
 		return ""
 	}
-	return e.refusals.of(e.topic, key, &value)
+	return e.rejections.reason(e.topic, key, &value)
 }
 
 // withDefaults returns the source's explicit configs, and those of its broker defaults that the target topic has to set.
@@ -53,14 +53,14 @@ func (m Mirror) withDefaults(explicit map[string]string) map[string]string {
 	all := merged(explicit, m.inherited).forTarget(m.target)
 	out := maps.Clone(all)
 	maps.DeleteFunc(out, func(key, value string) bool {
-		_, decides := recordConfigs[key]
+		_, isRecordConfig := recordConfigs[key]
 		switch {
-		case m.unsynced && (key == KeyMinISR || isBound(key)):
+		case m.syncDisabled && (key == KeyMinISR || isBound(key)):
 			return true
 		case values(explicit).has(key):
 			return false
 		}
-		return !decides || !m.target.has(key) || !m.needs(key, value, all)
+		return !isRecordConfig || !m.target.has(key) || !m.mustSetDefault(key, value, all)
 	})
 	// Where the source's retention was never stored, the target's default could delete what the source keeps.
 	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
@@ -75,7 +75,7 @@ func (m Mirror) withDefaults(explicit map[string]string) map[string]string {
 // than its source keeps one to spare, or any broker's restart would block its writes.
 func (m Mirror) inheritMinISR(want map[string]Want) {
 	source, err := strconv.Atoi(m.inherited[KeyMinISR])
-	if _, explicit := want[KeyMinISR]; explicit || err != nil || m.unsynced || m.Exclude(KeyMinISR) {
+	if _, explicit := want[KeyMinISR]; explicit || err != nil || m.syncDisabled || m.Exclude(KeyMinISR) {
 		return
 	}
 	fallback := m.MinISR
@@ -94,17 +94,17 @@ func (m Mirror) inheritMinISR(want map[string]Want) {
 	}
 }
 
-// needs reports whether the target topic has to set a value that the source topic takes from its brokers. A standby sets all
+// mustSetDefault reports whether the target topic has to set a value that the source topic takes from its brokers. A standby sets all
 // that remove records, also where both defaults are equal: the target's default can change between two passes, and what it
 // removes is gone.
-func (m Mirror) needs(key, value string, source values) bool {
+func (m Mirror) mustSetDefault(key, value string, source values) bool {
 	switch {
 	case m.Promoted && key == KeyTimestampType && value == logAppendTime: // see restamped
 		return true
 	case m.Promoted:
 	case key == KeyCleanup, slices.Contains(retentionKeys, key) && source.applies(key):
 		return true
-	case isSizeLimit(key) && less(value, m.fallback[key]): // the source may hold batches from before its limit was lowered
+	case isSizeLimit(key) && lowerLimit(value, m.fallback[key]): // the source may hold batches from before its limit was lowered
 		return false
 	}
 	return !equivalent(key, &value, valueOf(m.fallback, key))
@@ -115,7 +115,7 @@ func (m Mirror) keepTimestamps(want map[string]Want, source values) {
 	if m.target.has(KeyTimestampType) && !m.Exclude(KeyTimestampType) {
 		w := Want{Value: createTime, State: drift.Pending}
 		if source[KeyTimestampType] == logAppendTime {
-			w.State, w.Why = drift.Staged, m.never(KeyTimestampType)
+			w.State, w.Why = drift.Staged, m.whyNotSynced(KeyTimestampType)
 		}
 		want[KeyTimestampType] = w
 	}
@@ -124,8 +124,8 @@ func (m Mirror) keepTimestamps(want map[string]Want, source values) {
 	}
 }
 
-// keepWhole gives unlimited retention to the mirror of a compacted topic if the target does not let it be compacted.
-func (m Mirror) keepWhole(want map[string]Want, source values) {
+// retainIfNotCompacted gives unlimited retention to the mirror of a compacted topic if the target does not let it be compacted.
+func (m Mirror) retainIfNotCompacted(want map[string]Want, source values) {
 	if !source.compacts() || source.deletes() || !m.target.deletes() || m.Exclude(KeyCleanup) {
 		return
 	}
@@ -133,18 +133,18 @@ func (m Mirror) keepWhole(want map[string]Want, source values) {
 	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
 		// A promotion runs in a process that has seen no rejection: it keeps what the standby has.
 		if !m.Exclude(key) && (rejected && m.rejection(key, Forever) == "" || m.Promoted && m.target[key] == Forever) {
-			want[key] = Want{Value: Forever, State: drift.Pending, Why: whyKeptWhole}
+			want[key] = Want{Value: Forever, State: drift.Pending, Why: whyCannotCompact}
 		}
 	}
 }
 
-// keepRecords takes out of want what would have a topic that Lockstep did not create remove records sooner than it does.
-func (m Mirror) keepRecords(want map[string]Want, left map[string]Left) {
-	leave := func(key, value, why string) {
+// protectExistingRecords takes out of want what would have a topic that Lockstep did not create remove records sooner than it does.
+func (m Mirror) protectExistingRecords(want map[string]Want, left map[string]Left) {
+	skip := func(key, value, why string) {
 		delete(want, key)
 		left[key] = Left{key, value, why}
 	}
-	result := func(key string) string {
+	nextValue := func(key string) string {
 		if w, ok := want[key]; ok {
 			return w.Value
 		}
@@ -153,21 +153,21 @@ func (m Mirror) keepRecords(want map[string]Want, left map[string]Left) {
 		}
 		return m.fallback[key]
 	}
-	next := values{KeyCleanup: result(KeyCleanup)}
+	next := values{KeyCleanup: nextValue(KeyCleanup)}
 	startsDeleting := next.deletes() && m.target.has(KeyCleanup) && !m.target.deletes()
 	switch {
-	case m.occupied && next.compacts() && !m.target.compacts():
-		leave(KeyCleanup, next[KeyCleanup], whyNotCompacted)
+	case m.hasForeignRecords && next.compacts() && !m.target.compacts():
+		skip(KeyCleanup, next[KeyCleanup], whyNotCompacted)
 	case startsDeleting && (m.Exclude(KeyRetention) || m.Exclude(KeyRetentionBytes)):
-		leave(KeyCleanup, next[KeyCleanup], whyNotShortened)
+		skip(KeyCleanup, next[KeyCleanup], whyNotShortened)
 	case startsDeleting: // so far its retention had no effect
 		for _, key := range []string{KeyRetention, KeyRetentionBytes} {
 			want[key] = Want{Value: Forever, State: drift.Pending, Why: whyNotShortened}
 		}
 	}
 	for _, key := range retentionKeys {
-		if value := result(key); less(value, m.target[key]) {
-			leave(key, value, whyNotShortened)
+		if value := nextValue(key); lowerLimit(value, m.target[key]) {
+			skip(key, value, whyNotShortened)
 		}
 	}
 }

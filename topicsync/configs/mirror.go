@@ -59,7 +59,7 @@ type Left struct{ Key, Value, Why string }
 func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map[string]Left) {
 	want, left = make(map[string]Want), make(map[string]Left)
 	for key, value := range m.withDefaults(source) {
-		switch why := m.never(key); {
+		switch why := m.whyNotSynced(key); {
 		case why != "":
 			left[key] = Left{key, value, why}
 		case m.Exclude(key):
@@ -69,20 +69,20 @@ func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map
 		}
 	}
 	m.inheritMinISR(want)
-	m.minISR(want)
+	m.capMinISR(want)
 	if !m.Promoted {
-		m.open(want)
+		m.liftStandbyLimits(want)
 		m.keepTimestamps(want, merged(source, m.inherited))
 	}
-	m.keepWhole(want, merged(source, m.inherited))
+	m.retainIfNotCompacted(want, merged(source, m.inherited))
 	if m.foreign {
-		m.keepRecords(want, left)
+		m.protectExistingRecords(want, left)
 	}
 	return want, left
 }
 
-// never says why a setting does not go along, "" when it does.
-func (m Mirror) never(key string) string {
+// whyNotSynced says why a setting does not go along, "" when it does.
+func (m Mirror) whyNotSynced(key string) string {
 	switch key {
 	case "leader.replication.throttled.replicas", "follower.replication.throttled.replicas":
 		return "it names brokers of the source"
@@ -100,11 +100,11 @@ func (m Mirror) never(key string) string {
 	return ""
 }
 
-// minISR never asks for more replicas in sync than there are, which would refuse every write: neither by the source's
+// capMinISR never asks for more replicas in sync than there are, which would refuse every write: neither by the source's
 // setting nor by the target brokers' default.
-func (m Mirror) minISR(want map[string]Want) {
-	asked, explicit := want[KeyMinISR]
-	n, err := strconv.Atoi(asked.Value)
+func (m Mirror) capMinISR(want map[string]Want) {
+	wanted, explicit := want[KeyMinISR]
+	n, err := strconv.Atoi(wanted.Value)
 	if !explicit {
 		n, err = m.MinISR, nil
 	}
@@ -118,8 +118,8 @@ func (m Mirror) minISR(want map[string]Want) {
 	want[KeyMinISR] = Want{Value: strconv.Itoa(m.Replicas), State: drift.Pending, Why: why}
 }
 
-// open adds what a mirror has as long as it is one.
-func (m Mirror) open(want map[string]Want) {
+// liftStandbyLimits adds what a mirror has as long as it is one.
+func (m Mirror) liftStandbyLimits(want map[string]Want) {
 	for _, key := range []string{KeyBeforeMax, KeyAfterMax} {
 		if !m.Exclude(key) && (m.target.has(key) || !m.target.has(keyDifferenceMax)) { // Kafka before 3.6 has only the old key
 			want[key] = Want{Value: unbounded, State: drift.Opened, Why: whyUnbounded}
@@ -136,8 +136,8 @@ func (m Mirror) open(want map[string]Want) {
 	}
 }
 
-// keys returns the keys of maps, sorted, each once.
-func keys[A, B, C any](a map[string]A, b map[string]B, c map[string]C) []string {
+// sortedKeys returns the keys of maps, sorted, each once.
+func sortedKeys[A, B, C any](a map[string]A, b map[string]B, c map[string]C) []string {
 	return slices.Sorted(xslices.Union(maps.Keys(a), maps.Keys(b), maps.Keys(c)))
 }
 

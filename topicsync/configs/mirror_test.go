@@ -63,7 +63,7 @@ func TestMirror_Wanted(t *testing.T) {
 			if diff := cmp.Diff(tc.want, want); diff != "" {
 				t.Errorf("wanted: -want +got:\n%s", diff)
 			}
-			if diff := cmp.Diff(tc.left, keys(left, map[string]int{}, map[string]int{})); diff != "" {
+			if diff := cmp.Diff(tc.left, sortedKeys(left, map[string]int{}, map[string]int{})); diff != "" {
 				t.Errorf("left: -want +got:\n%s", diff)
 			}
 		})

@@ -280,7 +280,7 @@ func TestPart_MayNotAlter(t *testing.T) {
 		t.Errorf("%s, %d requests, %d stores", o.Condition, n.Load()-sent, r.state.count()-puts)
 	}
 	denied.Store(false)
-	r.scope.Now = r.scope.Now.Add(barredFor + time.Second)
+	r.scope.Now = r.scope.Now.Add(blockTTL + time.Second)
 	if o := r.pass(); o.Condition != drift.OK || explicit(t, dst, "a")["segment.ms"] != "60000" {
 		t.Errorf("%s: %s", o.Condition, o.Why)
 	}

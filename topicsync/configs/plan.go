@@ -9,26 +9,26 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// subject is one topic to plan for.
-type subject struct {
+// topicState is one topic to plan for.
+type topicState struct {
 	drift.Topic
 	record         Record
-	source, theirs map[string]string // explicit settings of both sides
+	source, target map[string]string // explicit settings of both sides
 	mirror         Mirror
 	overwrite      bool // what others wrote too
-	// refused says why the target does not take a change, "" when it does as far as is known; nil when nothing is.
-	refused func(key string, value *string) string
-	// stale says that what is stored is of another topic than stands there now.
-	stale    bool
-	upstream Upstream
+	// lookupRejection says why the target does not take a change, "" when it does as far as is known; nil when nothing is.
+	lookupRejection func(key string, value *string) string
+	// recordStale says that what is stored is of another topic than stands there now.
+	recordStale bool
+	upstream    Upstream
 	// reverse says that the target is the former primary: its timestamp configs were chosen for a primary, not for a mirror.
 	reverse bool
 	// adopted says that another program kept the topic's configs in sync before: those that are in sync, or were at the last pass, become lockstep's.
-	adopted bool
-	limited string // see Record
-	server  string // a broker of the target, for commands that are printed
-	// rejecting says that a lane is about to stop for a record that the mirror rejects.
-	rejecting bool
+	adopted          bool
+	retentionLimited string // see Record
+	bootstrapServer  string // a broker of the target, for commands that are printed
+	// recordRejected says that a lane is about to stop for a record that the mirror rejects.
+	recordRejected bool
 }
 
 // change is one write to a topic of the target.
@@ -45,36 +45,36 @@ type plan struct {
 	items   []drift.Item
 }
 
-// differs reports whether the record is another one than that which is stored.
-func (p *plan) differs(s subject) bool {
-	return s.stale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) ||
-		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas || s.record.Limited != s.limited ||
+// recordChanged reports whether the record is another one than that which is stored.
+func (p *plan) recordChanged(s topicState) bool {
+	return s.recordStale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) ||
+		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas || s.record.Limited != s.retentionLimited ||
 		!maps.EqualFunc(s.record.Written, p.record.Written, Base.equal) || !maps.Equal(s.record.Others, p.record.Others)
 }
 
 // plan compares a topic. It is pure.
-func (s subject) plan() plan {
+func (s topicState) plan() plan {
 	want, left := s.mirror.Wanted(s.source)
 	p := plan{record: s.record}
 	p.record.Written, p.record.Source = maps.Clone(s.record.Written), s.source
 	p.record.Inherited = s.mirror.inherited
 	p.record.Replicas = s.mirror.srcReplicas
 	p.record.Upstream = s.upstream
-	p.record.Limited = s.limited
-	for _, key := range keys(want, s.record.Written, left) {
+	p.record.Limited = s.retentionLimited
+	for _, key := range sortedKeys(want, s.record.Written, left) {
 		w, wanted := want[key]
-		i := drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key, Source: valueOf(s.source, key), Target: valueOf(s.theirs, key)}
+		i := drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key, Source: valueOf(s.source, key), Target: valueOf(s.target, key)}
 		switch {
 		case wanted:
 			i.Wanted, i.Why = drift.Text(w.Value), w.Why
-			p.wanted(s, i, w)
+			p.addWanted(s, i, w)
 		case s.mirror.Exclude(key): // also what lockstep wrote before it was excluded stays
 			i.State, i.Why = drift.Excluded, "configs.exclude names it"
 			p.items = append(p.items, i)
 		case left[key].Why == whyNotShortened, left[key].Why == whyNotCompacted:
 			i.State, i.Side, i.Why = drift.Excluded, drift.Target, left[key].Why
 			i.Remedy, i.Advice = s.setCommand(key, left[key].Value).Fields()
-			if i.Target != nil && !s.record.owns(key, s.theirs) {
+			if i.Target != nil && !s.record.owns(key, s.target) {
 				i.State = drift.Kept
 			}
 			p.items = append(p.items, i)
@@ -82,44 +82,44 @@ func (s subject) plan() plan {
 			i.State, i.Why = drift.Excluded, left[key].Why
 			if i.Source != nil && i.Target != nil && *i.Source == *i.Target {
 				i.State = drift.InSync
-			} else if follows(key) {
+			} else if isTimestampKey(key) {
 				i.State = drift.Staged
 			}
-			p.unwanted(s, i)
+			p.addUnwanted(s, i)
 		default:
-			p.unwanted(s, i)
+			p.addUnwanted(s, i)
 		}
 	}
-	p.noteReverts(s)
-	p.record.Others = s.others(p)
+	p.recordReverts(s)
+	p.record.Others = s.otherClientsConfigs(p)
 	return p
 }
 
-// follows reports whether a setting is set right at promotion.
-func follows(key string) bool {
+// isTimestampKey reports whether a setting is set right at promotion.
+func isTimestampKey(key string) bool {
 	return key == KeyTimestampType || key == KeyBeforeMax || key == KeyAfterMax || key == keyDifferenceMax
 }
 
-// wanted plans a setting that the mirror is to have.
-func (p *plan) wanted(s subject, i drift.Item, w Want) {
+// addWanted plans a setting that the mirror is to have.
+func (p *plan) addWanted(s topicState, i drift.Item, w Want) {
 	base, ours := p.record.Written[i.Name]
 	if !ours && s.adopted && i.Target != nil && (equivalent(i.Name, i.Target, i.Wanted) || same(i.Target, valueOf(s.record.Source, i.Name))) {
 		base, ours = Base{Value: i.Target}, true
-		p.note(i.Name, &base)
+		p.setWritten(i.Name, &base)
 	}
 	i.State = w.State
 	overwrite := s.overwrite || s.overridesDeclared(i.Name)
 	// An operator's unlimited retention is not trimmed, so it differs from Lockstep's although the value is the same.
-	untrimmed := i.Name == KeyRetention && w.State == drift.Opened && equivalent(i.Name, i.Target, i.Wanted) && !(ours && base.is(i.Target))
+	untrimmed := i.Name == KeyRetention && w.State == drift.Opened && equivalent(i.Name, i.Target, i.Wanted) && !(ours && base.matches(i.Target))
 	// Kafka reports a default for a config that was removed. Redpanda accepts some, such as min.insync.replicas, and never reports them.
 	unreported := len(s.mirror.target) > 0 && !s.mirror.target.has(i.Name) && i.Target == nil
 	switch {
 	case untrimmed && overwrite:
 		i.Does = "take over " + KeyRetention + ", and delete from the mirror what the source has deleted"
-		p.write(i, i.Wanted)
+		p.addChange(i, i.Wanted)
 		return
 	case untrimmed:
-		i = kept(i, s)
+		i = keptItem(i, s)
 		i.Why = whyUntrimmed
 		i.Remedy, i.Advice = model.AdviceOf(i.Remedy, i.Advice).Prefixed("to delete those records, ").And(acceptUntrimmed(i.Name)).Fields()
 	case equivalent(i.Name, i.Target, i.Wanted):
@@ -127,27 +127,27 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 			i.State = drift.InSync
 		}
 		if ours && base.Pending && same(base.Value, i.Target) {
-			p.note(i.Name, &Base{Value: i.Target}) // it landed; what somebody set by hand stays theirs
+			p.setWritten(i.Name, &Base{Value: i.Target}) // it landed; what somebody set by hand stays theirs
 		}
-	case s.refusal(i.Name, i.Wanted) != "" && w.State == drift.Opened && i.Source == nil:
-		i.State, i.Why = drift.Excluded, s.refusal(i.Name, i.Wanted) // nobody asked for it but lockstep
-	case s.refusal(i.Name, i.Wanted) != "":
-		i = refusedItem(i, s.refusal(i.Name, i.Wanted))
+	case s.rejection(i.Name, i.Wanted) != "" && w.State == drift.Opened && i.Source == nil:
+		i.State, i.Why = drift.Excluded, s.rejection(i.Name, i.Wanted) // nobody asked for it but lockstep
+	case s.rejection(i.Name, i.Wanted) != "":
+		i = refusedItem(i, s.rejection(i.Name, i.Wanted))
 	case unreported && ours && !base.Pending && same(base.Value, i.Wanted) && !overwrite:
 		i.State = drift.Excluded
 		i.Side = drift.Target
 		i.Why = "the target accepts it, but does not report it"
 	case !overwrite && s.acceptsRevert(i.Name):
 		i.State, i.Why = drift.Excluded, whyReverted
-	case !overwrite && ours && !base.is(i.Target) && !unreported:
-		i = kept(i, s)
+	case !overwrite && ours && !base.matches(i.Target) && !unreported:
+		i = keptItem(i, s)
 	case !overwrite && !ours && i.Target != nil:
-		i = kept(i, s)
+		i = keptItem(i, s)
 	case i.Name == KeyMinISR && s.blocksWrites(w.Value):
 		i.Why = whyISRTooSmall
 	default:
 		i.Does = fmt.Sprintf("set %s to %s", i.Name, w.Value)
-		p.write(i, i.Wanted)
+		p.addChange(i, i.Wanted)
 		return
 	}
 	p.items = append(p.items, i)
@@ -159,12 +159,12 @@ const (
 )
 
 // blocksWrites reports whether a value would raise min.insync.replicas above a partition's ISR, as while new replicas catch up.
-func (s subject) blocksWrites(minISR string) bool {
-	return s.DstInSync > 0 && less(strconv.Itoa(s.DstInSync), minISR) && less(s.mirror.target[KeyMinISR], minISR)
+func (s topicState) blocksWrites(minISR string) bool {
+	return s.DstInSync > 0 && lowerLimit(strconv.Itoa(s.DstInSync), minISR) && lowerLimit(s.mirror.target[KeyMinISR], minISR)
 }
 
-// kept is an item that somebody else wrote, or took away.
-func kept(i drift.Item, s subject) drift.Item {
+// keptItem is an item that somebody else wrote, or took away.
+func keptItem(i drift.Item, s topicState) drift.Item {
 	i.State, i.Side = drift.Kept, drift.Target
 	i.Why = "another client set it on the target"
 	if i.Target == nil {
@@ -174,12 +174,12 @@ func kept(i drift.Item, s subject) drift.Item {
 	return i
 }
 
-// refusal says why the target does not take a change, "" when it is not known not to.
-func (s subject) refusal(key string, value *string) string {
-	if s.refused == nil {
+// rejection says why the target does not take a change, "" when it is not known not to.
+func (s topicState) rejection(key string, value *string) string {
+	if s.lookupRejection == nil {
 		return ""
 	}
-	return s.refused(key, value)
+	return s.lookupRejection(key, value)
 }
 
 // refusedItem is an item that the target does not take.
@@ -191,28 +191,28 @@ func refusedItem(i drift.Item, why string) drift.Item {
 	return i
 }
 
-// unwanted plans a setting that the mirror is not to have. It is removed if it is lockstep's, and only then: also an
+// addUnwanted plans a setting that the mirror is not to have. It is removed if it is lockstep's, and only then: also an
 // operator's order to overwrite removes nothing that somebody else wrote.
-func (p *plan) unwanted(s subject, i drift.Item) {
+func (p *plan) addUnwanted(s topicState, i drift.Item) {
 	base, ours := p.record.Written[i.Name]
 	switch {
 	case ours && i.Target == nil:
-		p.note(i.Name, nil)
+		p.setWritten(i.Name, nil)
 		return
-	case ours && base.is(i.Target) && s.refusal(i.Name, nil) != "":
-		i = refusedItem(i, s.refusal(i.Name, nil))
-	case ours && base.is(i.Target) && i.Name == KeyMinISR && s.blocksWrites(strconv.Itoa(s.mirror.MinISR)):
+	case ours && base.matches(i.Target) && s.rejection(i.Name, nil) != "":
+		i = refusedItem(i, s.rejection(i.Name, nil))
+	case ours && base.matches(i.Target) && i.Name == KeyMinISR && s.blocksWrites(strconv.Itoa(s.mirror.MinISR)):
 		i.State, i.Why = drift.Pending, whyISRTooSmall
-	case ours && base.is(i.Target):
+	case ours && base.matches(i.Target):
 		i.State, i.Does = drift.Pending, "remove "+i.Name
 		i.Why = "the source does not set it any more"
 		if s.mirror.Promoted {
 			i.Why = "the target's broker default applies"
 		}
-		p.write(i, nil)
+		p.addChange(i, nil)
 		return
 	case ours:
-		p.note(i.Name, nil) // somebody else's by now
+		p.setWritten(i.Name, nil) // somebody else's by now
 		i.State, i.Side = drift.Kept, drift.Target
 		i.Why = "the source does not set it any more, and another client changed what lockstep had written"
 		i.Remedy, i.Advice = s.alterCommand("--delete-config " + i.Name).Fields()
@@ -222,20 +222,20 @@ func (p *plan) unwanted(s subject, i drift.Item) {
 	}
 }
 
-// write adds a change, and the record of it that is stored before. What somebody else wrote does not become lockstep's by
+// addChange adds a change, and the record of it that is stored before. What somebody else wrote does not become lockstep's by
 // an attempt to overwrite it that never took effect.
-func (p *plan) write(i drift.Item, value *string) {
+func (p *plan) addChange(i drift.Item, value *string) {
 	p.changes = append(p.changes, change{key: i.Name, value: value, item: len(p.items)})
 	p.items = append(p.items, i)
 	b := Base{Value: value, Pending: true}
-	if was, ours := p.record.Written[i.Name]; ours && was.is(i.Target) {
+	if was, ours := p.record.Written[i.Name]; ours && was.matches(i.Target) {
 		b.Was = i.Target
 	}
-	p.note(i.Name, &b)
+	p.setWritten(i.Name, &b)
 }
 
-// note changes the record of a setting; nil forgets it.
-func (p *plan) note(key string, b *Base) {
+// setWritten changes the record of a setting; nil forgets it.
+func (p *plan) setWritten(key string, b *Base) {
 	if b == nil {
 		delete(p.record.Written, key)
 		return

@@ -55,10 +55,10 @@ func TestPlan_ThreeWays(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			never := func(k string) bool { return k != key || tc.exclude } // nothing but the key
-			s := subject{Topic: drift.Topic{Src: "a", Dst: "a"}, record: Record{Dst: "a", Written: tc.base}, source: tc.source, theirs: tc.theirs,
+			s := topicState{Topic: drift.Topic{Src: "a", Dst: "a"}, record: Record{Dst: "a", Written: tc.base}, source: tc.source, target: tc.theirs,
 				overwrite: tc.overwrite, mirror: Mirror{Link: "dr", Exclude: never}}
 			if tc.refused {
-				s.refused = func(string, *string) string { return "not here" }
+				s.lookupRejection = func(string, *string) string { return "not here" }
 			}
 			p := s.plan()
 			var state drift.State
@@ -94,9 +94,9 @@ type world struct {
 	hand           map[string]bool // keys whose value was written by somebody else
 }
 
-func (w *world) subject() subject {
-	return subject{Topic: drift.Topic{Src: "a", Dst: "b"}, record: w.record, source: w.source, theirs: w.theirs, mirror: w.mirror, overwrite: w.force,
-		refused: func(key string, _ *string) string {
+func (w *world) subject() topicState {
+	return topicState{Topic: drift.Topic{Src: "a", Dst: "b"}, record: w.record, source: w.source, target: w.theirs, mirror: w.mirror, overwrite: w.force,
+		lookupRejection: func(key string, _ *string) string {
 			if w.known[key] {
 				return "refused"
 			}
@@ -127,14 +127,14 @@ func (w *world) pass(t *rapid.T, crash int) int {
 		switch {
 		case w.refuses[c.key]:
 			w.known[c.key] = true
-			p.undo(s, c.key)
+			p.revertWritten(s, c.key)
 			continue
 		case c.value == nil:
 			delete(w.theirs, c.key)
-			p.note(c.key, nil)
+			p.setWritten(c.key, nil)
 		default:
 			w.theirs[c.key] = *c.value
-			p.note(c.key, &Base{Value: c.value})
+			p.setWritten(c.key, &Base{Value: c.value})
 		}
 		delete(w.hand, c.key)
 	}
@@ -170,7 +170,7 @@ func TestPlan_Random(t *testing.T) {
 					continue
 				}
 				w.theirs[k], w.hand[k] = v, true
-				if w.record.Written[k].is(&v) { // just what lockstep wrote, or was about to: nobody can tell them apart
+				if w.record.Written[k].matches(&v) { // just what lockstep wrote, or was about to: nobody can tell them apart
 					delete(w.hand, k)
 				}
 			}
@@ -187,7 +187,7 @@ func TestPlan_Random(t *testing.T) {
 		if n := w.pass(t, -1); n > 0 {
 			t.Fatalf("a second pass changes %d settings", n)
 		}
-		if s := w.subject(); func() bool { p := s.plan(); return p.differs(s) }() {
+		if s := w.subject(); func() bool { p := s.plan(); return p.recordChanged(s) }() {
 			t.Fatalf("a second pass stores something else than %s", stored)
 		}
 		if diff := cmp.Diff(there, w.theirs); diff != "" {

@@ -14,16 +14,16 @@ import (
 // target rejects is no failure. It may be called while a pass runs.
 func (p *Part) Prepare(ctx context.Context, s drift.Scope) map[string]error {
 	s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), p.o.Journal.prepared)
-	return p.syncNow(ctx, s, preparing)
+	return p.syncNow(ctx, s, beforeFirstRecord)
 }
 
 // Sync is Prepare for topics that are being copied: it compares them again, without waiting for the next pass. Limits on
 // timestamps and size that another client has reverted are raised again.
 func (p *Part) Sync(ctx context.Context, s drift.Scope) map[string]error {
-	return p.syncNow(ctx, s, rejecting)
+	return p.syncNow(ctx, s, afterRejectedRecord)
 }
 
-func (p *Part) syncNow(ctx context.Context, s drift.Scope, why occasion) map[string]error {
+func (p *Part) syncNow(ctx context.Context, s drift.Scope, why trigger) map[string]error {
 	if len(s.Topics) == 0 {
 		return nil
 	}
@@ -34,22 +34,22 @@ func (p *Part) syncNow(ctx context.Context, s drift.Scope, why occasion) map[str
 	if len(r.written) > 0 {
 		awaitApplied(ctx, p.o.Target, r.brokers.ids, r.written)
 	}
-	return r.missed
+	return r.topicErrs
 }
 
-// markOccupied finds the topics that hold records which this link did not copy, among those that would start to compact or lose
+// markForeignRecords finds the topics that hold records which this link did not copy, among those that would start to compact or lose
 // a timestamp config of their own.
-func (r *pass) markOccupied(ctx context.Context, subjects []subject) {
+func (r *pass) markForeignRecords(ctx context.Context, states []topicState) {
 	var parts []kafka.Part
-	of := make(map[string]*subject)
-	for n := range subjects {
-		s := &subjects[n]
+	byDst := make(map[string]*topicState)
+	for n := range states {
+		s := &states[n]
 		startsCompacting := !s.mirror.target.compacts() && merged(s.source, s.mirror.inherited).compacts()
-		overridden := slices.ContainsFunc(slices.Collect(maps.Keys(s.theirs)), s.overridesDeclared)
+		overridden := slices.ContainsFunc(slices.Collect(maps.Keys(s.target)), s.overridesDeclared)
 		if s.record.Made || !startsCompacting && !overridden || r.o.Copied != nil && r.o.Copied(s.Topic) {
 			continue
 		}
-		of[s.Dst] = s
+		byDst[s.Dst] = s
 		for p := range int32(s.DstPartitions) {
 			parts = append(parts, kafka.Part{Topic: s.Dst, ID: s.DstID, Partition: p})
 		}
@@ -60,7 +60,7 @@ func (r *pass) markOccupied(ctx context.Context, subjects []subject) {
 	starts, ends := r.o.Target.ListOffsets(ctx, parts, kafka.AtStart, false), r.o.Target.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for _, p := range parts {
 		if starts[p].Err != nil || ends[p].Err != nil || starts[p].Offset < ends[p].Offset {
-			of[p.Topic].mirror.occupied = true
+			byDst[p.Topic].mirror.hasForeignRecords = true
 		}
 	}
 }

@@ -55,9 +55,9 @@ func (b Base) equal(o Base) bool {
 	return same(b.Value, o.Value) && same(b.Was, o.Was) && b.Pending == o.Pending && b.Reverted == o.Reverted
 }
 
-// is reports whether what the target has is what lockstep wrote.
-func (b Base) is(theirs *string) bool {
-	return same(b.Value, theirs) || b.Pending && same(b.Was, theirs)
+// matches reports whether what the target has is what lockstep wrote.
+func (b Base) matches(current *string) bool {
+	return same(b.Value, current) || b.Pending && same(b.Was, current)
 }
 
 func same(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
@@ -130,12 +130,12 @@ type Creation struct {
 func (j *Journal) Created(ctx context.Context, creations []Creation) error {
 	records := make(map[string]Record, len(creations))
 	for _, c := range creations {
-		records[c.Topic] = made(c)
+		records[c.Topic] = createdRecord(c)
 	}
 	return j.put(ctx, records)
 }
 
-func made(c Creation) Record {
+func createdRecord(c Creation) Record {
 	r := Record{Dst: c.Dst, DstID: c.ID, Made: true, Source: c.Source, Written: make(map[string]Base, len(c.Settings))}
 	for key, value := range c.Settings {
 		r.Written[key] = Base{Value: &value}
@@ -146,13 +146,13 @@ func made(c Creation) Record {
 // recordOf returns what counts of a topic's record for the topic that stands on the target now, whose explicit settings
 // are theirs. A topic that was to be created when this process ended, and now has just the settings that it was to get,
 // is taken for ours.
-func (j *Journal) recordOf(topic, dst string, id model.TopicID, theirs map[string]string) Record {
+func (j *Journal) recordOf(topic, dst string, id model.TopicID, explicit map[string]string) Record {
 	r, ok := j.Of(topic)
 	switch {
 	case !ok, r.Dst != dst:
 		return Record{Dst: dst, DstID: id}
-	case r.Intent != nil && maps.Equal(r.Intent, theirs):
-		return made(Creation{Topic: topic, Dst: dst, Settings: r.Intent, Source: r.Source, ID: id})
+	case r.Intent != nil && maps.Equal(r.Intent, explicit):
+		return createdRecord(Creation{Topic: topic, Dst: dst, Settings: r.Intent, Source: r.Source, ID: id})
 	case r.DstID.Differs(id), r.Intent != nil && r.DstID.IsZero():
 		return Record{Dst: dst, DstID: id, Source: r.Source, Inherited: r.Inherited, Replicas: r.Replicas, Upstream: r.Upstream}
 	}

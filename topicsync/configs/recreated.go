@@ -12,24 +12,24 @@ import (
 
 // withoutRecreated leaves out the topics whose changed configs are those of a new topic with the same name. Without an id only the
 // records show that, and the topic's lanes may not have fetched yet. The check follows the reading of the configs, so that it covers it.
-func (r *pass) withoutRecreated(ctx context.Context, subjects []subject) []subject {
-	if r.o.Recreated == nil || r.occasion == preparing || r.scope.Promotes() {
-		return subjects
+func (r *pass) withoutRecreated(ctx context.Context, states []topicState) []topicState {
+	if r.o.Recreated == nil || r.trigger == beforeFirstRecord || r.scope.Promotes() {
+		return states
 	}
 	var changed []drift.Topic
-	for _, s := range subjects {
+	for _, s := range states {
 		if s.SrcID.IsZero() && s.record.Source != nil && !maps.Equal(s.record.Source, s.source) {
 			changed = append(changed, s.Topic)
 		}
 	}
 	if len(changed) == 0 {
-		return subjects
+		return states
 	}
 	found := r.o.Recreated(ctx, changed)
-	return slices.DeleteFunc(subjects, func(s subject) bool {
+	return slices.DeleteFunc(states, func(s topicState) bool {
 		err, ok := found[s.Src]
 		if err != nil {
-			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Src, err), nil, s.Topic)
+			r.recordFailure(fmt.Errorf("check that topic %q was not recreated: %w", s.Src, err), nil, s.Topic)
 		}
 		return ok
 	})
@@ -37,23 +37,23 @@ func (r *pass) withoutRecreated(ctx context.Context, subjects []subject) []subje
 
 // withoutReplacedMirrors leaves out the topics whose mirror was recreated after the scope was taken, and already has a record of
 // its own. Replacing that record would make Lockstep's configs another client's.
-func (r *pass) withoutReplacedMirrors(ctx context.Context, subjects []subject) []subject {
+func (r *pass) withoutReplacedMirrors(ctx context.Context, states []topicState) []topicState {
 	var names []string
 	recorded := make(map[string]model.TopicID)
-	for _, s := range subjects {
+	for _, s := range states {
 		if stored, _ := r.o.Journal.Of(s.Src); stored.Dst == s.Dst && stored.DstID.Differs(s.DstID) {
 			names, recorded[s.Dst] = append(names, s.Dst), stored.DstID
 		}
 	}
-	if len(names) == 0 || r.occasion == preparing || r.scope.Promotes() {
-		return subjects
+	if len(names) == 0 || r.trigger == beforeFirstRecord || r.scope.Promotes() {
+		return states
 	}
-	now, err := r.o.Target.Metadata(ctx, names...)
-	return slices.DeleteFunc(subjects, func(s subject) bool {
+	meta, err := r.o.Target.Metadata(ctx, names...)
+	return slices.DeleteFunc(states, func(s topicState) bool {
 		id, differs := recorded[s.Dst]
 		if differs && err != nil {
-			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Dst, err), nil, s.Topic)
+			r.recordFailure(fmt.Errorf("check that topic %q was not recreated: %w", s.Dst, err), nil, s.Topic)
 		}
-		return differs && (err != nil || now.Topics[s.Dst].ID == id)
+		return differs && (err != nil || meta.Topics[s.Dst].ID == id)
 	})
 }

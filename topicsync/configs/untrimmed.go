@@ -10,7 +10,7 @@ import (
 const whyGrows = "the mirror grows without limit, since Lockstep deletes nothing from a topic that it did not create"
 
 // withTrimRemedy says of a topic that keeps for ever what its source deletes that it does, and how an operator hands it over.
-func (s subject) withTrimRemedy(i drift.Item) drift.Item {
+func (s topicState) withTrimRemedy(i drift.Item) drift.Item {
 	target := s.mirror.target
 	if i.Why != whyNotShortened || i.Does != "" || i.Name != KeyRetention && i.Name != KeyRetentionBytes ||
 		!target.deletes() || target.expires() || !merged(s.source, s.mirror.inherited).expires() ||

@@ -16,27 +16,29 @@ type Upstream struct {
 	Remedy  string `json:"remedy,omitempty"`
 }
 
-// observed are a source topic's configs, as they are stored in its record.
-type observed struct {
+// sourceConfigs are a source topic's configs, as they are stored in its record.
+type sourceConfigs struct {
 	explicit, inherited map[string]string
 	upstream            Upstream
 }
 
-func (r Record) observed() observed { return observed{r.Source, r.Inherited, r.Upstream} }
+func (r Record) sourceConfigs() sourceConfigs {
+	return sourceConfigs{r.Source, r.Inherited, r.Upstream}
+}
 
-// openBounds and openRetention report whether a topic sets what a standby sets.
-func openBounds(explicit map[string]string) bool {
+// hasUnboundedTimestamps and hasUnlimitedRetention report whether a topic sets what a standby sets.
+func hasUnboundedTimestamps(explicit map[string]string) bool {
 	return explicit[KeyBeforeMax] == unbounded && explicit[KeyAfterMax] == unbounded || explicit[keyDifferenceMax] == unbounded
 }
 
-func openRetention(explicit map[string]string) bool {
+func hasUnlimitedRetention(explicit map[string]string) bool {
 	return explicit[KeyRetention] == Forever && explicit[KeyRetentionBytes] == Forever
 }
 
-// observe returns the configs that a topic is to be promoted with: the source topic's, or its origin's where it is a standby.
-func (r *pass) observe(ctx context.Context, t drift.Topic, source Settings, stored Record) observed {
-	o := observed{explicit: source.Explicit, inherited: source.inherited()}
-	if !openBounds(o.explicit) && !openRetention(o.explicit) {
+// resolveSource returns the configs that a topic is to be promoted with: the source topic's, or its origin's where it is a standby.
+func (r *pass) resolveSource(ctx context.Context, t drift.Topic, source Settings, stored Record) sourceConfigs {
+	o := sourceConfigs{explicit: source.Explicit, inherited: source.inherited()}
+	if !hasUnboundedTimestamps(o.explicit) && !hasUnlimitedRetention(o.explicit) {
 		return o
 	}
 	if !r.upstreamsRead {
@@ -46,22 +48,22 @@ func (r *pass) observe(ctx context.Context, t drift.Topic, source Settings, stor
 	up, stateTopic, found := r.upstreams.find(t, o.explicit)
 	switch {
 	case found:
-		o = o.origin(up)
+		o = o.withOriginValues(up)
 		o.upstream = Upstream{stateTopic, up.Upstream.Unknown, up.Upstream.Remedy}
 		if up.Inherited == nil {
 			o.upstream.Unknown = "the source topic is a mirror, and " + stateTopic + " does not hold its origin's broker defaults"
 			o.upstream.Remedy = "upgrade the Lockstep that writes " + stateTopic + ", and allow it DescribeConfigs on its source"
 		}
-		if fault := r.upstreams.faults[stateTopic]; fault.Unknown != "" {
-			o.upstream.Unknown, o.upstream.Remedy = fault.Unknown, fault.Remedy
+		if failure := r.upstreams.failures[stateTopic]; failure.Unknown != "" {
+			o.upstream.Unknown, o.upstream.Remedy = failure.Unknown, failure.Remedy
 		}
-	case r.upstreams.fault().Unknown != "" && stored.Upstream.StateTopic != "": // what was read earlier is better than standby values
-		o = stored.observed()
-		o.upstream = r.upstreams.fault()
+	case r.upstreams.firstFailure().Unknown != "" && stored.Upstream.StateTopic != "": // what was read earlier is better than standby values
+		o = stored.sourceConfigs()
+		o.upstream = r.upstreams.firstFailure()
 		o.upstream.StateTopic = stored.Upstream.StateTopic
-	case r.upstreams.fault().Unknown != "" && openBounds(o.explicit):
-		o.upstream = r.upstreams.fault()
-	case openBounds(o.explicit) && (openRetention(o.explicit) || o.explicit[KeyTimestampType] == createTime):
+	case r.upstreams.firstFailure().Unknown != "" && hasUnboundedTimestamps(o.explicit):
+		o.upstream = r.upstreams.firstFailure()
+	case hasUnboundedTimestamps(o.explicit) && (hasUnlimitedRetention(o.explicit) || o.explicit[KeyTimestampType] == createTime):
 		o.upstream.Unknown = "the source topic has the configs of a standby, and no state topic that this user can see on cluster " + r.o.Source.Name() + " lists it"
 		o.upstream.Remedy = "if another link writes it, " + drift.Grant("Read", "--resource-pattern-type prefixed --topic lockstep.")
 	}
@@ -71,16 +73,16 @@ func (r *pass) observe(ctx context.Context, t drift.Topic, source Settings, stor
 // owns reports whether the link of a record wrote the value that its target topic has.
 func (r Record) owns(key string, explicit map[string]string) bool {
 	base, ok := r.Written[key]
-	return ok && base.is(valueOf(explicit, key))
+	return ok && base.matches(valueOf(explicit, key))
 }
 
-// origin replaces what an upstream link wrote on its mirror, or holds back until promotion, by the values of that link's source.
+// withOriginValues replaces what an upstream link wrote on its mirror, or holds back until promotion, by the values of that link's source.
 // What an operator set on the mirror stays.
-func (o observed) origin(up Record) observed {
-	out := observed{explicit: maps.Clone(o.explicit), inherited: maps.Clone(o.inherited)}
-	standby := openBounds(o.explicit)
-	for _, key := range keys(up.Written, up.Source, up.Inherited) {
-		heldBack := standby && !values(o.explicit).has(key) && (follows(key) || isSizeLimit(key))
+func (o sourceConfigs) withOriginValues(up Record) sourceConfigs {
+	out := sourceConfigs{explicit: maps.Clone(o.explicit), inherited: maps.Clone(o.inherited)}
+	standby := hasUnboundedTimestamps(o.explicit)
+	for _, key := range sortedKeys(up.Written, up.Source, up.Inherited) {
+		heldBack := standby && !values(o.explicit).has(key) && (isTimestampKey(key) || isSizeLimit(key))
 		if !up.owns(key, o.explicit) && !heldBack {
 			continue
 		}

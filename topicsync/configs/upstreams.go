@@ -29,9 +29,9 @@ const (
 
 // upstreams reads the topic records of the links that write to the source cluster. Each refresh reads only what is new.
 type upstreams struct {
-	c      *kafka.Cluster
-	logs   map[string]*upstreamLog // by state topic
-	faults map[string]Upstream     // why the last refresh did not reach a state topic's end; "" is the list of topics
+	c        *kafka.Cluster
+	logs     map[string]*upstreamLog // by state topic
+	failures map[string]Upstream     // why the last refresh did not reach a state topic's end; "" is the list of topics
 }
 
 // upstreamLog is what was read of one state topic.
@@ -51,10 +51,10 @@ type upstreamRecord struct {
 func (u *upstreams) refresh(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, upstreamTimeout)
 	defer cancel()
-	u.faults = make(map[string]Upstream)
+	u.failures = make(map[string]Upstream)
 	meta, err := u.c.Metadata(ctx)
 	if err != nil {
-		u.failed("", err)
+		u.recordFailure("", err)
 		return
 	}
 	logs := make(map[string]*upstreamLog)
@@ -68,13 +68,13 @@ func (u *upstreams) refresh(ctx context.Context) {
 		}
 		logs[name] = l
 		if err := l.read(ctx, u.c, t); err != nil {
-			u.failed(name, err)
+			u.recordFailure(name, err)
 		}
 	}
 	u.logs = logs
 }
 
-func (u *upstreams) failed(stateTopic string, err error) {
+func (u *upstreams) recordFailure(stateTopic string, err error) {
 	f := Upstream{
 		Unknown: fmt.Sprintf("the source topic is a mirror, and %s on cluster %s cannot be read: %v", cmp.Or(stateTopic, "the list of topics"), u.c.Name(), err),
 		Remedy:  "none: Lockstep retries while cluster " + u.c.Name() + " is reachable",
@@ -82,15 +82,15 @@ func (u *upstreams) failed(stateTopic string, err error) {
 	if drift.Denied(err) {
 		f.Remedy = drift.Grant("Read", "--topic "+stateTopic)
 	}
-	u.faults[stateTopic] = f
+	u.failures[stateTopic] = f
 }
 
-// fault returns the first of the faults, the zero value if there is none.
-func (u *upstreams) fault() Upstream {
-	if len(u.faults) == 0 {
+// firstFailure returns the first of the faults, the zero value if there is none.
+func (u *upstreams) firstFailure() Upstream {
+	if len(u.failures) == 0 {
 		return Upstream{}
 	}
-	return u.faults[slices.Min(slices.Collect(maps.Keys(u.faults)))]
+	return u.failures[slices.Min(slices.Collect(maps.Keys(u.failures)))]
 }
 
 // find returns the newest record of a link that wrote a config which the source topic still has.
@@ -134,37 +134,37 @@ func (l *upstreamLog) read(ctx context.Context, c *kafka.Cluster, t kafka.TopicM
 			l.complete = true
 			return nil
 		}
-		moved, err := l.fetch(ctx, c, reads)
+		advanced, err := l.fetch(ctx, c, reads)
 		if err != nil {
 			return err
 		}
-		if !moved && !pause.For(ctx, upstreamRetry) {
+		if !advanced && !pause.For(ctx, upstreamRetry) {
 			return fmt.Errorf("the brokers return no records below the high watermark: %w", context.Cause(ctx))
 		}
 	}
 }
 
-func (l *upstreamLog) fetch(ctx context.Context, c *kafka.Cluster, reads map[kafka.Part]kafka.Read) (moved bool, _ error) {
+func (l *upstreamLog) fetch(ctx context.Context, c *kafka.Cluster, reads map[kafka.Part]kafka.Read) (advanced bool, _ error) {
 	for p, got := range c.ReadMany(ctx, reads, false) {
 		if got.Err != nil {
-			return moved, got.Err
+			return advanced, got.Err
 		}
 		opts := kgo.ProcessFetchPartitionOpts{Offset: reads[p].Offset, Topic: p.Topic, Partition: p.Partition}
 		fetched, next := kgo.ProcessFetchPartition(opts, &got.Partition, kgo.DefaultDecompressor(), nil)
 		if fetched.Err != nil {
-			return moved, fetched.Err
+			return advanced, fetched.Err
 		}
 		for _, r := range fetched.Records {
-			if err := l.take(r); err != nil {
-				return moved, err
+			if err := l.apply(r); err != nil {
+				return advanced, err
 			}
 		}
-		l.next[p.Partition], moved = next, moved || next > reads[p].Offset
+		l.next[p.Partition], advanced = next, advanced || next > reads[p].Offset
 	}
-	return moved, nil
+	return advanced, nil
 }
 
-func (l *upstreamLog) take(in *kgo.Record) error {
+func (l *upstreamLog) apply(in *kgo.Record) error {
 	if !bytes.HasPrefix(in.Key, []byte(statelog.Key(kindTopic, ""))) {
 		return nil
 	}

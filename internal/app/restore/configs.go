@@ -36,9 +36,9 @@ type Change struct {
 
 // planConfigs finds the topics of each of Options.Configs.
 func (r *Restore) planConfigs(topics []string) error {
-	r.configs = make(map[string]map[string]string)
+	r.flagConfigs = make(map[string]map[string]string)
 	for _, name := range topics {
-		r.configs[name] = make(map[string]string)
+		r.flagConfigs[name] = make(map[string]string)
 	}
 	for _, c := range r.o.Configs {
 		found, err := c.matching(topics)
@@ -46,12 +46,12 @@ func (r *Restore) planConfigs(topics []string) error {
 			return err
 		}
 		for _, name := range found {
-			r.configs[name][c.Key] = c.Value
+			r.flagConfigs[name][c.Key] = c.Value
 		}
 	}
 	for _, name := range topics {
-		for _, key := range slices.Sorted(maps.Keys(r.configs[name])) {
-			r.addChange(Change{key, r.state.Settings.Config(r.state.Topics[name], key), r.configs[name][key], []string{name}})
+		for _, key := range slices.Sorted(maps.Keys(r.flagConfigs[name])) {
+			r.addChange(Change{key, r.state.Settings.Config(r.state.Topics[name], key), r.flagConfigs[name][key], []string{name}})
 		}
 	}
 	return nil
@@ -88,17 +88,17 @@ func (r *Restore) checkConfigs(ctx context.Context) error {
 	return nil
 }
 
-// unapplied describes those of Options.Configs that the topics of a finished restore lack: repeating it changes nothing.
-func (r *Restore) unapplied(ctx context.Context) (problems []string) {
+// unappliedConfigs describes those of Options.Configs that the topics of a finished restore lack: repeating it changes nothing.
+func (r *Restore) unappliedConfigs(ctx context.Context) (problems []string) {
 	for _, t := range r.Plan.Topics {
-		wanted, final := r.configs[t.Name], r.overrides(t.Name)
+		wanted, final := r.flagConfigs[t.Name], r.overrides(t.Name)
 		if len(wanted) == 0 {
 			continue
 		}
 		described, _ := r.dst.DescribeTopic(ctx, t.As) // checkRetention reports a failure
 		for _, key := range slices.Sorted(maps.Keys(wanted)) {
-			if has, ok := described.Value(key); ok && !sameValue(has, wanted[key]) && has != final[key] && key != configs.KeyMinISR { // the replicas cap that
-				problems = append(problems, fmt.Sprintf("%s has %s=%s, and a finished restore changes no config; set it with kafka-configs.sh, or delete the topic and restore it again", t.As, key, has))
+			if actual, ok := described.Value(key); ok && !sameValue(actual, wanted[key]) && actual != final[key] && key != configs.KeyMinISR { // the replicas cap that
+				problems = append(problems, fmt.Sprintf("%s has %s=%s, and a finished restore changes no config; set it with kafka-configs.sh, or delete the topic and restore it again", t.As, key, actual))
 			}
 		}
 	}
@@ -122,8 +122,8 @@ func (r *Restore) addChange(c Change) {
 	}
 }
 
-// lenient has the configs under which a topic takes the records that it got before its configs were changed.
-var lenient = map[model.Reason]map[string]string{
+// lenientConfigs has the configs under which a topic takes the records that it got before its configs were changed.
+var lenientConfigs = map[model.Reason]map[string]string{
 	model.ReasonMissingKey: {configs.KeyCleanup: "delete", configs.KeyRetention: configs.Forever, configs.KeyRetentionBytes: configs.Forever},
 	model.ReasonTooLarge:   {keyMaxMessage: "104857600"}, // a broker's default limit for a request
 }
@@ -131,23 +131,23 @@ var lenient = map[model.Reason]map[string]string{
 const keyMaxMessage = "max.message.bytes"
 
 // Overcomes reports whether a restore tries lenient configs for a lane that stops for a reason.
-func Overcomes(reason model.Reason) bool { return lenient[reason] != nil }
+func Overcomes(reason model.Reason) bool { return lenientConfigs[reason] != nil }
 
-// relax gives the topics of lanes that their own configs have stopped lenient ones until the records are verified. It reports
+// relaxConfigs gives the topics of lanes that their own configs have stopped lenient ones until the records are verified. It reports
 // whether that is new.
-func (r *Restore) relax(lanes []model.LaneStatus, res *Result) (changed bool) {
+func (r *Restore) relaxConfigs(lanes []model.LaneStatus, res *Result) (changed bool) {
 	relaxed := make(map[string]map[string]string)
-	if was := r.relaxed.Load(); was != nil {
-		maps.Copy(relaxed, *was)
+	if previous := r.relaxed.Load(); previous != nil {
+		maps.Copy(relaxed, *previous)
 	}
 	for _, l := range lanes {
-		now := make(map[string]string)
-		maps.Copy(now, relaxed[l.Topic])
-		maps.Copy(now, lenient[l.Reason])
-		if l.State != model.StateStopped || len(now) == len(relaxed[l.Topic]) {
+		next := make(map[string]string)
+		maps.Copy(next, relaxed[l.Topic])
+		maps.Copy(next, lenientConfigs[l.Reason])
+		if l.State != model.StateStopped || len(next) == len(relaxed[l.Topic]) {
 			continue
 		}
-		relaxed[l.Topic], changed = now, true
+		relaxed[l.Topic], changed = next, true
 		if l.Reason == model.ReasonMissingKey {
 			res.Warnings = append(res.Warnings, fmt.Sprintf("%s has records without keys, which compaction will remove as on the source; to keep them, delete the topic and restore it with --topic-config %s",
 				l.Topic, phrase.ShellWord(l.Topic+":cleanup.policy=delete")))
@@ -166,7 +166,7 @@ func (r *Restore) overrides(topic string) map[string]string {
 			out[key] = configs.Forever
 		}
 	}
-	maps.Copy(out, r.configs[topic])
+	maps.Copy(out, r.flagConfigs[topic])
 	for key := range r.harmfulRetention(topic) {
 		out[key] = configs.Forever
 	}

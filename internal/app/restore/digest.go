@@ -34,14 +34,14 @@ type logDigest struct {
 }
 
 const (
-	digestFetch = 1 << 20
-	// targetAtOnce is how many partitions one fetch from the target names.
-	targetAtOnce = 500
+	digestFetchBytes = 1 << 20
+	// targetPartitionsPerFetch is how many partitions one fetch from the target names.
+	targetPartitionsPerFetch = 500
 )
 
 // compareDigests returns the number of records in the topics that are equal on both sides, and the other topics. Those whose
 // records are to change are always among the others: equal digests would prove the wrong thing.
-func (r *Restore) compareDigests(ctx context.Context) (records int64, others []string, _ error) {
+func (r *Restore) compareDigests(ctx context.Context) (records int64, unconfirmed []string, _ error) {
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return 0, nil, err
@@ -55,7 +55,7 @@ func (r *Restore) compareDigests(ctx context.Context) (records int64, others []s
 	var copied []Topic
 	for _, t := range r.Plan.Topics {
 		if t.Ruled || r.o.rewrites() {
-			others = append(others, t.Name)
+			unconfirmed = append(unconfirmed, t.Name)
 			continue
 		}
 		copied = append(copied, t)
@@ -70,7 +70,7 @@ func (r *Restore) compareDigests(ctx context.Context) (records int64, others []s
 	var archived []*logDigest
 	var wg sync.WaitGroup
 	wg.Go(func() { archived = d.read(ctx, src, srcParts, len(srcParts)) })
-	restored := d.read(ctx, r.dst, dstParts, targetAtOnce)
+	restored := d.read(ctx, r.dst, dstParts, targetPartitionsPerFetch)
 	wg.Wait()
 	for _, t := range copied {
 		n := t.Partitions
@@ -79,11 +79,11 @@ func (r *Restore) compareDigests(ctx context.Context) (records int64, others []s
 				records += l.records
 			}
 		} else {
-			others = append(others, t.Name)
+			unconfirmed = append(unconfirmed, t.Name)
 		}
 		archived, restored = archived[n:], restored[n:]
 	}
-	return records, others, context.Cause(ctx)
+	return records, unconfirmed, context.Cause(ctx)
 }
 
 // digester reads logs, and counts its progress in offsets and bytes.
@@ -93,19 +93,19 @@ type digester struct {
 }
 
 // read returns the digests of partitions, in the same order. A transient error is retried until ctx ends.
-func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Part, atOnce int) (logs []*logDigest) {
+func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Part, perFetch int) (logs []*logDigest) {
 	for _, s := range logscan.Spans(ctx, c, parts, false) {
 		logs = append(logs, &logDigest{part: s.Part, next: s.Start, end: s.End, err: s.Err})
 		d.total.Add(s.End - s.Start)
 	}
 	finished := func(l *logDigest) bool { return l.err != nil || l.next >= l.end }
-	for open := slices.DeleteFunc(slices.Clone(logs), finished); len(open) > 0 && ctx.Err() == nil; open = slices.DeleteFunc(open, finished) {
-		asked, reads := open[:min(len(open), atOnce)], make(map[kafka.Part]kafka.Read)
-		for _, l := range asked {
-			reads[l.part] = kafka.Read{Offset: l.next, MaxBytes: digestFetch}
+	for pending := slices.DeleteFunc(slices.Clone(logs), finished); len(pending) > 0 && ctx.Err() == nil; pending = slices.DeleteFunc(pending, finished) {
+		requested, reads := pending[:min(len(pending), perFetch)], make(map[kafka.Part]kafka.Read)
+		for _, l := range requested {
+			reads[l.part] = kafka.Read{Offset: l.next, MaxBytes: digestFetchBytes}
 		}
 		got, wait := c.ReadMany(ctx, reads, false), time.Second
-		for _, l := range asked {
+		for _, l := range requested {
 			if f, ok := got[l.part]; ok && !kafka.Transient(f.Err) {
 				l.err, wait = f.Err, 0
 				if l.err == nil {
@@ -118,12 +118,12 @@ func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Par
 	return logs
 }
 
-var seed = maphash.MakeSeed()
+var digestSeed = maphash.MakeSeed()
 
 func (d *digester) add(l *logDigest, f kafka.Fetched) error {
 	log := logscan.Log{Codecs: d.codecs, Isolation: logscan.Uncommitted}
 	next, err := log.Decode(f.Partition, l.next, func(r batch.Record) {
-		l.records, l.hash = l.records+1, maphash.Comparable(seed, [2]uint64{l.hash, logscan.DigestOf(r).Fingerprint(true)})
+		l.records, l.hash = l.records+1, maphash.Comparable(digestSeed, [2]uint64{l.hash, logscan.DigestOf(r).Fingerprint(true)})
 	})
 	if err != nil || next == l.next {
 		return cmp.Or(err, kafka.ErrEmpty)

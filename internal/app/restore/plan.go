@@ -47,11 +47,11 @@ type Topic struct {
 }
 
 func (r *Restore) plan(ctx context.Context) (err error) {
-	var asked time.Time
+	var requested time.Time
 	if !r.o.At.IsZero() {
-		asked = r.o.At.From(time.Now())
+		requested = r.o.At.From(time.Now())
 	}
-	r.state, err = r.o.Archive.Salvage(ctx, asked)
+	r.state, err = r.o.Archive.Salvage(ctx, requested)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	}
 	// The same command means a later commit by now, unless its time is fixed.
 	if at, ok := t.unfinished(r.linkPrefix()); ok && (r.o.At.IsZero() || r.o.At.Relative) {
-		asked = time.Time{}
+		requested = time.Time{}
 		if !at.Equal(r.state.Time) {
 			r.state, err = r.o.Archive.Salvage(ctx, at)
 		}
@@ -72,8 +72,8 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	r.Plan = Plan{Link: fmt.Sprint(r.linkPrefix(), r.state.Time.UnixMilli()), Target: r.o.Target.Name, Commit: r.state.Number, At: r.state.Time,
 		Groups: []string{}, Notes: []string{}, Lacks: []string{}}
 	topics, err := r.selectTopics()
-	if err = cmp.Or(r.planLoss(topics), err); err == nil {
-		topics, err = r.selectRuled(topics)
+	if err = cmp.Or(r.checkUnusableCommits(topics), err); err == nil {
+		topics, err = r.selectStagingTopics(topics)
 	}
 	if err == nil {
 		topics, err = r.readSchemas(ctx, topics)
@@ -93,7 +93,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	if err := cmp.Or(r.planTopics(topics), r.planGroups(topics), r.planRules()); err != nil {
 		return err
 	}
-	r.planLacks(topics, asked)
+	r.planLacks(topics, requested)
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
 	}
@@ -103,8 +103,8 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	return r.checkSchemas(ctx)
 }
 
-// planLoss stops a restore that needs an unusable commit before it writes anything, unless it is forced.
-func (r *Restore) planLoss(topics []string) error {
+// checkUnusableCommits stops a restore that needs an unusable commit before it writes anything, unless it is forced.
+func (r *Restore) checkUnusableCommits(topics []string) error {
 	o, loss := r.o, r.state.Loss()
 	needsAll := len(topics) == 0 || len(o.Topics) == 0 || o.ACLs || o.Quotas || o.Target.SchemaRegistry != nil && !o.NoSchemas
 	switch {
@@ -154,7 +154,7 @@ func (r *Restore) selectTopics() (selected []string, _ error) {
 func (r *Restore) serve(ctx context.Context, topics []string) error {
 	reader, err := r.o.Archive.NewReader(ctx, r.state, topics)
 	if err == nil {
-		err = r.findOldest(ctx, reader, topics)
+		err = r.readOldestTimestamps(ctx, reader, topics)
 	}
 	if err != nil {
 		return err
@@ -162,7 +162,7 @@ func (r *Restore) serve(ctx context.Context, topics []string) error {
 	if r.o.NoGroups { // a link reads the groups on the target even if it does not sync them
 		clear(r.state.Offsets)
 	}
-	r.server = serve.New(ctx, serve.Options{Reader: reader, State: r.state, Topics: topics, Start: r.start, Overrides: r.overrides, SkipDamaged: r.o.Force, Log: r.o.Log})
+	r.server = serve.New(ctx, serve.Options{Reader: reader, State: r.state, Topics: topics, Start: r.startOffset, Overrides: r.overrides, SkipDamaged: r.o.Force, Log: r.o.Log})
 	r.cfg.Clusters[r.link().Source] = r.server.Cluster(r.link().Source)
 	return r.serveSchemas()
 }
@@ -177,8 +177,8 @@ func (r *Restore) planTopics(topics []string) error {
 		t := Topic{Name: name, As: r.link().TargetTopic(name), Partitions: len(runs), Unlimited: r.harmfulRetention(name)}
 		for _, id := range runs {
 			run := r.state.Runs[id]
-			t.Offsets += run.Next - r.start(run)
-			if run.From < r.start(run) {
+			t.Offsets += run.Next - r.startOffset(run)
+			if run.From < r.startOffset(run) {
 				expired = append(expired, name)
 			}
 		}
@@ -201,24 +201,24 @@ func (r *Restore) planGroups(topics []string) error {
 	if err != nil || r.o.NoGroups {
 		return err
 	}
-	r.offsets = make(map[string][]checkpoint.Key)
+	r.groupPartitions = make(map[string][]checkpoint.Key)
 	for k := range r.state.Offsets {
 		if _, selected := slices.BinarySearch(topics, k.Topic); selected && filter.Excludes(k.Group) == "" {
 			group := filter.Target(k.Group)
-			r.offsets[group] = append(r.offsets[group], checkpoint.Key{Topic: r.link().TargetTopic(k.Topic), Partition: k.Partition})
+			r.groupPartitions[group] = append(r.groupPartitions[group], checkpoint.Key{Topic: r.link().TargetTopic(k.Topic), Partition: k.Partition})
 		}
 	}
-	r.Plan.Groups = append(r.Plan.Groups, slices.Sorted(maps.Keys(r.offsets))...)
-	if len(r.offsets) == 0 && len(r.o.Groups) > 0 {
+	r.Plan.Groups = append(r.Plan.Groups, slices.Sorted(maps.Keys(r.groupPartitions))...)
+	if len(r.groupPartitions) == 0 && len(r.o.Groups) > 0 {
 		return refusedf("--groups matches no group that had committed offsets in these topics at %s", archive.TimeText(r.state.Time))
 	}
 	return nil
 }
 
-func (r *Restore) planLacks(topics []string, asked time.Time) {
+func (r *Restore) planLacks(topics []string, requested time.Time) {
 	s := r.state
-	if early := asked.Sub(s.Time); early > s.Tolerance() {
-		r.lackf("there is no commit in the %s before %s; to accept that, give --at %s", early.Round(time.Second), archive.TimeText(asked), archive.TimeText(s.Time))
+	if early := requested.Sub(s.Time); early > s.Tolerance() {
+		r.lackf("there is no commit in the %s before %s; to accept that, give --at %s", early.Round(time.Second), archive.TimeText(requested), archive.TimeText(s.Time))
 	}
 	if g, ok := s.Unnamed(); ok && r.o.IncludeExpired {
 		r.lackf("%s", g)
@@ -226,7 +226,7 @@ func (r *Restore) planLacks(topics []string, asked time.Time) {
 	if twin := s.Twin(); !twin.IsZero() {
 		r.lackf("the writer's clock was set back, so that time came twice; give --at %s for the first, or --at %s for the second", archive.TimeText(s.Time), archive.TimeText(twin))
 	}
-	if at := s.ExpiresAt(); !at.IsZero() && time.Until(at) < min(at.Sub(s.Time)/4, keptAtLeast) {
+	if at := s.ExpiresAt(); !at.IsZero() && time.Until(at) < min(at.Sub(s.Time)/4, minRecordLifetime) {
 		r.notef("this time is about to expire, and a running writer then deletes what the restore needs; set keep_for: 0 for the archive and reload, until the restore is done")
 	}
 	for _, t := range r.Plan.Topics {
@@ -237,19 +237,19 @@ func (r *Restore) planLacks(topics []string, asked time.Time) {
 		}
 	}
 	for _, g := range s.GapsOf(topics) {
-		if g.To > r.start(s.Runs[g.Run]) {
+		if g.To > r.startOffset(s.Runs[g.Run]) {
 			r.lackf("%s", g)
 		} else {
 			r.notef("gap before the restored records: %s", g)
 		}
 	}
-	r.planSettings()
+	r.planUnreadParts()
 	if len(r.Plan.Lacks) > 0 && !s.CompleteAt.IsZero() && s.CompleteAt.Before(s.Time) {
 		r.notef("the last complete commit before this one is of %s", archive.TimeText(s.CompleteAt))
 	}
 }
 
-func (r *Restore) planSettings() {
+func (r *Restore) planUnreadParts() {
 	needed := map[snapshot.Part]bool{snapshot.Groups: !r.o.NoGroups, snapshot.Topics: len(r.o.Topics) == 0, snapshot.Configs: true,
 		snapshot.ACLs: r.o.ACLs, snapshot.Quotas: r.o.Quotas}
 	for _, u := range r.state.Unread {

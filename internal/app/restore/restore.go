@@ -64,16 +64,16 @@ type Restore struct {
 	server *serve.Server
 	cfg    *config.Config
 
-	changes     string          // see Options.changes
-	schemas     *schemas.Backup // nil if the archive has none
-	stopSchemas func()
+	recordOptions string          // see Options.changes
+	schemas       *schemas.Backup // nil if the archive has none
+	stopSchemas   func()
 
-	oldest   map[string]int64                             // by topic with records: not above the timestamp of any partition's first batch
-	offsets  map[string][]checkpoint.Key                  // by group, all with the target's names
-	stale    []string                                     // topics to delete: the state and the empty topics of earlier restores that have no records
-	configs  map[string]map[string]string                 // by topic, what Options.Configs replace
-	relaxed  atomic.Pointer[map[string]map[string]string] // see relax
-	progress atomic.Pointer[func() Progress]
+	oldestTimestamp map[string]int64                             // by topic with records: not above the timestamp of any partition's first batch
+	groupPartitions map[string][]checkpoint.Key                  // by group, all with the target's names
+	staleLinks      []string                                     // topics to delete: the state and the empty topics of earlier restores that have no records
+	flagConfigs     map[string]map[string]string                 // by topic, what Options.Configs replace
+	relaxed         atomic.Pointer[map[string]map[string]string] // see relax
+	progress        atomic.Pointer[func() Progress]
 }
 
 // New plans a restore, and changes nothing.
@@ -81,7 +81,7 @@ func New(ctx context.Context, o Options) (*Restore, error) {
 	if o.Rules != nil && o.NamesOfLink {
 		o.Rename = cmp.Or(o.Rules.Topics.Rename, "{topic}")
 	}
-	changes, err := o.changes()
+	recordOptions, err := o.describeRecordOptions()
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func New(ctx context.Context, o Options) (*Restore, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Restore{o: o, dst: dst, changes: changes}
+	r := &Restore{o: o, dst: dst, recordOptions: recordOptions}
 	if err := r.plan(ctx); err != nil {
 		r.Close()
 		return nil, err
@@ -112,7 +112,7 @@ var linkName = regexp.MustCompile(`^(restore-[0-9a-f]{8}-)([0-9]{1,15})$`)
 
 // linkPrefix is the same for all restores that differ only in their time, or in options that do not affect records.
 func (r *Restore) linkPrefix() string {
-	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t%s", r.state.Archive, slices.Sorted(slices.Values(r.o.Topics)), r.o.Rename, r.o.IncludeExpired, r.changes))
+	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t%s", r.state.Archive, slices.Sorted(slices.Values(r.o.Topics)), r.o.Rename, r.o.IncludeExpired, r.recordOptions))
 	return fmt.Sprintf("restore-%x-", hash[:4])
 }
 
@@ -198,8 +198,8 @@ func quote[T string | []string | []config.TopicRename](v T) []byte {
 
 func (r *Restore) link() config.Link { return r.cfg.Links[0] }
 
-// start returns the first offset of a run that is restored.
-func (r *Restore) start(run *archive.Run) int64 {
+// startOffset returns the first offset of a run that is restored.
+func (r *Restore) startOffset(run *archive.Run) int64 {
 	if r.o.IncludeExpired {
 		return run.From
 	}

@@ -14,21 +14,21 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// keptAtLeast is how long restored records must stay, unless half the topic's retention is shorter.
-const keptAtLeast = 24 * time.Hour
+// minRecordLifetime is how long restored records must stay, unless half the topic's retention is shorter.
+const minRecordLifetime = 24 * time.Hour
 
-func (r *Restore) findOldest(ctx context.Context, reader *archive.Reader, topics []string) error {
+func (r *Restore) readOldestTimestamps(ctx context.Context, reader *archive.Reader, topics []string) error {
 	starts, topicOf := make(map[archive.RunID]int64), make(map[archive.RunID]string)
 	for _, name := range topics {
 		for _, id := range r.state.Topics[name].Runs {
-			starts[id], topicOf[id] = r.start(r.state.Runs[id]), name
+			starts[id], topicOf[id] = r.startOffset(r.state.Runs[id]), name
 		}
 	}
 	times, err := reader.FirstTimes(ctx, starts)
-	r.oldest = make(map[string]int64)
+	r.oldestTimestamp = make(map[string]int64)
 	for id, at := range times {
-		if oldest, ok := r.oldest[topicOf[id]]; !ok || at < oldest {
-			r.oldest[topicOf[id]] = at
+		if oldest, ok := r.oldestTimestamp[topicOf[id]]; !ok || at < oldest {
+			r.oldestTimestamp[topicOf[id]] = at
 		}
 	}
 	return err
@@ -36,15 +36,15 @@ func (r *Restore) findOldest(ctx context.Context, reader *archive.Reader, topics
 
 // expiresSoon reports whether a retention, in milliseconds, would delete restored records of a topic too early.
 func (r *Restore) expiresSoon(topic string, retention int64) bool {
-	oldest, hasRecords := r.oldest[topic]
-	return hasRecords && time.Now().UnixMilli()-max(oldest, 0) > retention-min(retention/2, keptAtLeast.Milliseconds())
+	oldest, hasRecords := r.oldestTimestamp[topic]
+	return hasRecords && time.Now().UnixMilli()-max(oldest, 0) > retention-min(retention/2, minRecordLifetime.Milliseconds())
 }
 
-// retention returns the archived configs by which a topic deletes records.
-func (r *Restore) retention(topic string) map[string]string {
+// retentionLimits returns the archived configs by which a topic deletes records.
+func (r *Restore) retentionLimits(topic string) map[string]string {
 	out := make(map[string]string)
 	config := func(key string) string {
-		return cmp.Or(r.configs[topic][key], r.state.Settings.Config(r.state.Topics[topic], key))
+		return cmp.Or(r.flagConfigs[topic][key], r.state.Settings.Config(r.state.Topics[topic], key))
 	}
 	for _, key := range []string{configs.KeyRetention, configs.KeyRetentionBytes} {
 		if value := config(key); value != "" && value[0] != '-' && strings.Contains(cmp.Or(config(configs.KeyCleanup), "delete"), "delete") {
@@ -56,7 +56,7 @@ func (r *Restore) retention(topic string) map[string]string {
 
 // harmfulRetention returns those that would delete restored records.
 func (r *Restore) harmfulRetention(topic string) map[string]string {
-	out := r.retention(topic)
+	out := r.retentionLimits(topic)
 	maps.DeleteFunc(out, func(key, value string) bool {
 		limit, _ := strconv.ParseInt(value, 10, 64) // anything else counts as 0, and so as harmful
 		if key == configs.KeyRetention {
@@ -71,7 +71,7 @@ func (r *Restore) harmfulRetention(topic string) map[string]string {
 func (r *Restore) checkRetention(ctx context.Context) (problems []string) {
 	got := r.dst.Cleanups(ctx, r.targetTopics())
 	for i, t := range r.Plan.Topics {
-		c, archived := got[t.As], r.retention(t.Name)
+		c, archived := got[t.As], r.retentionLimits(t.Name)
 		switch {
 		case c.Err != nil:
 			problems = append(problems, c.Err.Error())

@@ -18,9 +18,9 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// changes describes the options that change records, for the link's name; "" if there are none. A restore with other rules or another
+// describeRecordOptions describes the options that change records, for the link's name; "" if there are none. A restore with other rules or another
 // mask key is so another link, which neither resumes this one nor writes after its records.
-func (o Options) changes() (text string, _ error) {
+func (o Options) describeRecordOptions() (text string, _ error) {
 	if o.rewrites() {
 		text = fmt.Sprintf(" rewrite %q %q", slices.Sorted(slices.Values(o.RewriteKeys)), slices.Sorted(slices.Values(o.RewriteValues)))
 	}
@@ -54,13 +54,13 @@ func (o Options) renames() []config.TopicRename {
 	return append([]config.TopicRename{}, o.Rules.Topics.Renames...)
 }
 
-// selectRuled returns those of the topics that the staging link copies.
-func (r *Restore) selectRuled(topics []string) (selected []string, _ error) {
+// selectStagingTopics returns those of the topics that the staging link copies.
+func (r *Restore) selectStagingTopics(topics []string) (selected []string, _ error) {
 	link := r.o.Rules
 	if link == nil {
 		return topics, nil
 	}
-	var left []string
+	var excluded []string
 	for _, topic := range topics {
 		switch ok, why := link.Selects(topic); {
 		case ok:
@@ -68,15 +68,15 @@ func (r *Restore) selectRuled(topics []string) (selected []string, _ error) {
 		case slices.Contains(r.o.Topics, topic):
 			return nil, refusedf("link %s does not copy %s: %s", link.Name, topic, why)
 		default:
-			left = append(left, topic)
+			excluded = append(excluded, topic)
 		}
 	}
 	if len(selected) == 0 {
-		return nil, refusedf("link %s copies none of these topics: %s", link.Name, phrase.List(left))
+		return nil, refusedf("link %s copies none of these topics: %s", link.Name, phrase.List(excluded))
 	}
 	r.Plan.Rules = link.Name
-	if len(left) > 0 {
-		r.notef("not restored, since link %s does not copy them: %s", link.Name, phrase.List(left))
+	if len(excluded) > 0 {
+		r.notef("not restored, since link %s does not copy them: %s", link.Name, phrase.List(excluded))
 	}
 	return selected, nil
 }
@@ -123,24 +123,24 @@ func warnOfRuleCounts(lanes []model.LaneStatus, res *Result) {
 	}
 }
 
-// finishRuled ends a restore through rules. A staging link has no failover, and has applied configs and committed offsets as it copied.
+// finishWithRules ends a restore through rules. A staging link has no failover, and has applied configs and committed offsets as it copied.
 // Its state is deleted, which releases the topics; otherwise the same command would resume this restore forever.
-func (r *Restore) finishRuled(ctx context.Context, res *Result) error {
+func (r *Restore) finishWithRules(ctx context.Context, res *Result) error {
 	res.Problems = append(res.Problems, r.checkRetention(ctx)...)
-	if len(r.offsets) > 0 {
-		placed, err := checkpoint.Observe(ctx, r.dst, func(group string) bool { return r.offsets[group] != nil })
+	if len(r.groupPartitions) > 0 {
+		observed, err := checkpoint.Observe(ctx, r.dst, func(group string) bool { return r.groupPartitions[group] != nil })
 		if err != nil {
 			return err
 		}
 		lacking := xslices.Filter(r.Plan.Groups, func(group string) bool {
-			return slices.ContainsFunc(r.offsets[group], func(k checkpoint.Key) bool { _, ok := placed.Groups[group].Offsets[k]; return !ok })
+			return slices.ContainsFunc(r.groupPartitions[group], func(k checkpoint.Key) bool { _, ok := observed.Groups[group].Offsets[k]; return !ok })
 		})
 		if len(lacking) > 0 {
 			res.Problems = append(res.Problems, "groups are not placed: "+phrase.List(lacking))
 		}
 	}
-	res.Finished = !r.failed(res) || r.o.Force
-	if !r.failed(res) {
+	res.Finished = !r.hasProblems(res) || r.o.Force
+	if !r.hasProblems(res) {
 		if err := r.deleteTopic(ctx, statelog.Topic(r.Plan.Link)); err != nil {
 			res.Warnings = append(res.Warnings, fmt.Sprintf("delete the topic %s, or the same command repeats this restore: %v", statelog.Topic(r.Plan.Link), err))
 		}

@@ -52,12 +52,12 @@ func (r *Restore) Progress() Progress {
 	return Progress{}
 }
 
-func (r *Restore) report(p Progress) { r.progress.Store(new(func() Progress { return p })) }
+func (r *Restore) setProgress(p Progress) { r.progress.Store(new(func() Progress { return p })) }
 
 // Recheck plans the changes to the target again, after a prompt.
 func (r *Restore) Recheck(ctx context.Context) error {
 	t, err := r.readTarget(ctx)
-	r.stale = nil
+	r.staleLinks = nil
 	if err != nil {
 		return err
 	}
@@ -89,24 +89,24 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	if err == nil {
 		err = r.reportSchemas(ctx, offline, len(promotions) > 0, &res)
 	}
-	proceed := func() bool { return err == nil && (!r.failed(&res) || r.o.Force || len(promotions) > 0) }
+	proceed := func() bool { return err == nil && (!r.hasProblems(&res) || r.o.Force || len(promotions) > 0) }
 	if proceed() {
 		err = r.verify(ctx, offline, &res)
 	}
 	if relaxed := r.relaxed.Swap(nil); proceed() && relaxed != nil && len(*relaxed) > 0 {
 		var problem string
-		if _, problem, err = r.copyOnce(ctx); problem != "" && !r.failed(&res) { // it applies the archived configs
+		if _, problem, err = r.copyOnce(ctx); problem != "" && !r.hasProblems(&res) { // it applies the archived configs
 			res.Problems = append(res.Problems, problem)
 		}
 	}
 	if proceed() && len(promotions) == 0 && r.o.Rules == nil {
-		err = r.checkSettings(ctx, runner, &res)
+		err = r.checkFailoverFindings(ctx, runner, &res)
 	}
 	if proceed() && r.o.Rules == nil {
 		err = r.promote(ctx, runner, promotions, &res)
 	} else if proceed() {
 		closeOffline() // it reads the state topic
-		err = r.finishRuled(ctx, &res)
+		err = r.finishWithRules(ctx, &res)
 	}
 	damage := r.server.Damage()
 	res.Problems = slices.Insert(res.Problems, 0, xslices.Map(damage, error.Error)...)
@@ -115,7 +115,7 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	return res, err
 }
 
-func (r *Restore) failed(res *Result) bool { return len(res.Problems)+len(r.server.Damage()) > 0 }
+func (r *Restore) hasProblems(res *Result) bool { return len(res.Problems)+len(r.server.Damage()) > 0 }
 
 // copy runs the link, and again as long as lenient configs let more of its lanes continue.
 func (r *Restore) copy(ctx context.Context, res *Result) error {
@@ -128,7 +128,7 @@ func (r *Restore) copy(ctx context.Context, res *Result) error {
 		if err != nil || problem == "" {
 			return err
 		}
-		if !r.relax(lanes, res) {
+		if !r.relaxConfigs(lanes, res) {
 			res.Problems = append(res.Problems, problem)
 			return nil
 		}
@@ -142,7 +142,7 @@ func (r *Restore) copyOnce(ctx context.Context) (lanes []model.LaneStatus, probl
 	}
 	r.progress.Store(new(func() Progress { return r.copyProgress(c.Lanes()) }))
 	err = c.Run(ctx)
-	r.report(r.Progress()) // lets go of the lanes
+	r.setProgress(r.Progress()) // lets go of the lanes
 	switch lanes = c.Lanes(); {
 	case ctx.Err() != nil:
 		return lanes, "", context.Cause(ctx)
@@ -160,7 +160,7 @@ func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
 		p.Total += t.Offsets
 	}
 	for _, l := range lanes {
-		p.Done += max(l.Cursor.Src-r.start(r.state.Runs[r.state.Topics[l.Topic].Runs[l.Partition]]), 0)
+		p.Done += max(l.Cursor.Src-r.startOffset(r.state.Runs[r.state.Topics[l.Topic].Runs[l.Partition]]), 0)
 		p.Bytes += l.Bytes
 		if l.Detail != "" && !Overcomes(l.Reason) {
 			p.Waits = fmt.Sprintf("%s/%d is %s: %s", l.Topic, l.Partition, l.State, l.Detail)
@@ -195,34 +195,34 @@ func (r *Restore) verify(ctx context.Context, offline *standby.Offline, res *Res
 		return err
 	}
 	report, err := offline.Verify(ctx, r.Plan.Link, verify.Options{Topics: differing, Progress: func(p verify.Progress) {
-		r.report(Progress{Step: "comparing record by record", Done: p.Done, Total: p.Total, Bytes: p.Bytes})
+		r.setProgress(Progress{Step: "comparing record by record", Done: p.Done, Total: p.Total, Bytes: p.Bytes})
 	}})
 	if errors.Is(err, verify.ErrTopics) { // a topic that was never copied
 		res.Problems, err = append(res.Problems, err.Error()), nil
 	}
 	res.Verified += report.Records
 	for _, l := range report.Lanes {
-		if what := difference(l); what != "" {
+		if what := describeDifference(l); what != "" {
 			res.Problems = append(res.Problems, fmt.Sprintf("%s/%d: %s", l.Topic, l.Partition, what))
 		}
 	}
 	return err
 }
 
-func difference(l verify.Lane) string {
+func describeDifference(l verify.Lane) string {
 	if c := l.Counts; c.Total() > 0 {
 		return fmt.Sprintf("the target differs from the archive: %d records are missing, %d extra, %d changed, %d reordered", c.Missing, c.Extra, c.Changed, c.Reordered)
 	}
-	for _, left := range l.NotCompared {
-		if left.Source.To > left.Source.From {
-			return fmt.Sprintf("offsets %d to %d could not be compared (%s)", left.Source.From, left.Source.To-1, left.Reason)
+	for _, skipped := range l.NotCompared {
+		if skipped.Source.To > skipped.Source.From {
+			return fmt.Sprintf("offsets %d to %d could not be compared (%s)", skipped.Source.From, skipped.Source.To-1, skipped.Reason)
 		}
 	}
 	return l.Error
 }
 
-// checkSettings takes from the failover's verdict what it says about configs, ACLs and quotas.
-func (r *Restore) checkSettings(ctx context.Context, runner *standby.Runner, res *Result) error {
+// checkFailoverFindings takes from the failover's verdict what it says about configs, ACLs and quotas.
+func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Runner, res *Result) error {
 	plan, err := runner.PlanFailover(ctx, r.Plan.Link, model.FailoverOptions{})
 	for _, f := range plan.Findings {
 		problem := f.Level == model.LevelUnsafe
@@ -249,23 +249,23 @@ func (r *Restore) checkSettings(ctx context.Context, runner *standby.Runner, res
 	return err
 }
 
-// forced begins the stored reason of a promotion despite problems.
-const forced = "incomplete "
+// forcedPrefix begins the stored reason of a promotion despite problems.
+const forcedPrefix = "incomplete "
 
 // promote ends the link by a failover. The verdict is overridden: it judges a running standby, and the copy has just been checked.
 func (r *Restore) promote(ctx context.Context, runner *standby.Runner, earlier []model.FailoverRun, res *Result) (err error) {
-	r.report(Progress{Step: "placing groups and applying configs"})
+	r.setProgress(Progress{Step: "placing groups and applying configs"})
 	request := api.FailoverRequest{Resume: len(earlier) > 0, Force: true, TakeOver: true, By: standby.Operator(), Reason: strings.TrimSuffix("restore: "+r.o.Reason, ": ")}
-	if r.failed(res) {
-		request.Reason = forced + request.Reason
+	if r.hasProblems(res) {
+		request.Reason = forcedPrefix + request.Reason
 	}
-	if request.Resume && strings.HasPrefix(earlier[0].Reason, forced) {
+	if request.Resume && strings.HasPrefix(earlier[0].Reason, forcedPrefix) {
 		res.Problems = append(res.Problems, "an earlier run finished this restore with --force; delete the topics to restore them again")
 	}
 	var run model.FailoverRun
 	if request.Resume && len(failover.OpenRuns(earlier)) == 0 {
 		run = earlier[0]
-		res.Problems = append(res.Problems, r.unapplied(ctx)...)
+		res.Problems = append(res.Problems, r.unappliedConfigs(ctx)...)
 	} else if run, err = runner.Failover(ctx, r.Plan.Link, request); err != nil {
 		return err
 	}

@@ -33,16 +33,16 @@ func (r *Restore) readSchemas(ctx context.Context, topics []string) (_ []string,
 	if err != nil {
 		return nil, err
 	}
-	switch has := phrase.GroupedCount(r.schemas.Len(), "schema version"); {
+	switch versions := phrase.GroupedCount(r.schemas.Len(), "schema version"); {
 	case r.o.NoSchemas:
 	case r.schemas.Len() == 0:
 		if r.o.Target.SchemaRegistry != nil && r.schemas == nil {
 			r.notef("the archive has no schemas at that time, so the registry of %s stays as it is", r.Plan.Target)
 		}
 	case r.o.Target.SchemaRegistry == nil:
-		r.notef("the archive has %s, and %s has no registry; --schema-registry URL restores them", has, r.Plan.Target)
+		r.notef("the archive has %s, and %s has no registry; --schema-registry URL restores them", versions, r.Plan.Target)
 	case slices.Contains(r.o.Topics, schemasTopic):
-		r.notef("the archive's %s are not imported, since --topics names %s", has, schemasTopic)
+		r.notef("the archive's %s are not imported, since --topics names %s", versions, schemasTopic)
 	default:
 		r.Plan.Schemas = &Schemas{Registry: r.o.Target.SchemaRegistry.URL}
 	}
@@ -108,12 +108,12 @@ func (r *Restore) checkSchemas(ctx context.Context) error {
 	return nil
 }
 
-// withFlags puts the flags of a restore in place of a link's keys.
-var withFlags = strings.NewReplacer("schemas.rewrite_values", "--rewrite-values", "schemas.rewrite_keys", "--rewrite-keys")
+// keysToFlags puts the flags of a restore in place of a link's keys.
+var keysToFlags = strings.NewReplacer("schemas.rewrite_values", "--rewrite-values", "schemas.rewrite_keys", "--rewrite-keys")
 
 // schemaError keeps the kind of err.
 func schemaError(err error) error {
-	out := errors.New(withFlags.Replace(err.Error()) + "; --no-schemas restores only the records")
+	out := errors.New(keysToFlags.Replace(err.Error()) + "; --no-schemas restores only the records")
 	if model.IsRefused(err) {
 		return model.Refused(out)
 	}
@@ -137,14 +137,14 @@ func (r *Restore) reportSchemas(ctx context.Context, offline *standby.Offline, s
 	}
 	res.SchemaVersions, res.Warnings = status.Versions-status.Missing, append(res.Warnings, status.Warnings...)
 	if err := schemas.Err(status); err != nil {
-		res.Problems = append(res.Problems, withFlags.Replace(err.Error()))
+		res.Problems = append(res.Problems, keysToFlags.Replace(err.Error()))
 	}
 	return nil
 }
 
 // endImports takes the subjects out of IMPORT mode that a killed restore has left there, before its state is deleted.
 func (r *Restore) endImports(ctx context.Context, link string) error {
-	offline := r.offlineOf(ctx, link)
+	offline := r.openOffline(ctx, link)
 	defer offline.Close()
 	state, err := offline.Open(ctx, link)
 	if err != nil || len(state.Schemas.Status().Importing) == 0 {

@@ -23,30 +23,30 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// target is what the target holds before a restore.
-type target struct {
+// targetState is what the target holds before a restore.
+type targetState struct {
 	meta     kafka.Meta
-	restores map[string]earlier // by link
+	restores map[string]earlierRestore // by link
 }
 
-// earlier is a restore that has its state on the target.
-type earlier struct {
+// earlierRestore is a restore that has its state on the target.
+type earlierRestore struct {
 	claims   []string
-	filled   []string // the topics that it has written, and that still have records
+	nonEmpty []string // the topics that it has written, and that still have records
 	finished bool
-	// rejected says that it has ended at a conflict of schemas, before it claimed a topic.
-	rejected bool
+	// schemaConflict says that it has ended at a conflict of schemas, before it claimed a topic.
+	schemaConflict bool
 }
 
-func (r *Restore) readTarget(ctx context.Context) (t target, err error) {
+func (r *Restore) readTarget(ctx context.Context) (t targetState, err error) {
 	t.meta, err = r.dst.Metadata(ctx)
 	if err != nil {
 		return t, err
 	}
-	t.restores = make(map[string]earlier)
+	t.restores = make(map[string]earlierRestore)
 	for topic := range t.meta.Topics {
 		if link, ok := statelog.LinkOf(topic); ok && linkName.MatchString(link) {
-			t.restores[link], err = r.readEarlier(ctx, t.meta, link)
+			t.restores[link], err = r.readEarlierRestore(ctx, t.meta, link)
 			if err != nil {
 				return t, fmt.Errorf("read %s, the state of an earlier restore: %w", topic, err)
 			}
@@ -55,18 +55,18 @@ func (r *Restore) readTarget(ctx context.Context) (t target, err error) {
 	return t, nil
 }
 
-// offlineOf opens the state of any restore on the target. The caller closes it.
-func (r *Restore) offlineOf(ctx context.Context, link string) *standby.Offline {
+// openOffline opens the state of any restore on the target. The caller closes it.
+func (r *Restore) openOffline(ctx context.Context, link string) *standby.Offline {
 	return standby.NewOffline(ctx, &config.Config{Clusters: map[string]config.Cluster{r.o.Target.Name: r.o.Target},
 		Links: []config.Link{{Name: link, Target: r.o.Target.Name}}}, r.o.Log)
 }
 
-func (r *Restore) readEarlier(ctx context.Context, meta kafka.Meta, link string) (earlier, error) {
-	offline := r.offlineOf(ctx, link)
+func (r *Restore) readEarlierRestore(ctx context.Context, meta kafka.Meta, link string) (earlierRestore, error) {
+	offline := r.openOffline(ctx, link)
 	defer offline.Close()
 	s, err := offline.Open(ctx, link)
 	if err != nil {
-		return earlier{}, err
+		return earlierRestore{}, err
 	}
 	written := make(map[string]bool)
 	for _, id := range s.View.Lanes() {
@@ -76,13 +76,13 @@ func (r *Restore) readEarlier(ctx context.Context, meta kafka.Meta, link string)
 		}
 	}
 	runs := s.Runs.Runs()
-	filled, err := r.withRecords(ctx, meta, slices.Collect(maps.Keys(written)))
+	nonEmpty, err := r.nonEmptyTopics(ctx, meta, slices.Collect(maps.Keys(written)))
 	claims := slices.Collect(maps.Values(s.Claims.Held()))
-	return earlier{claims, filled, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0, len(claims) == 0 && s.Schemas.Status().Refused > 0}, err
+	return earlierRestore{claims, nonEmpty, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0, len(claims) == 0 && s.Schemas.Status().Refused > 0}, err
 }
 
-// withRecords returns those of the topics that exist and are not empty, sorted.
-func (r *Restore) withRecords(ctx context.Context, meta kafka.Meta, topics []string) (out []string, _ error) {
+// nonEmptyTopics returns those of the topics that exist and are not empty, sorted.
+func (r *Restore) nonEmptyTopics(ctx context.Context, meta kafka.Meta, topics []string) (out []string, _ error) {
 	var parts []kafka.Part
 	for _, topic := range topics {
 		for _, p := range meta.Topics[topic].Parts {
@@ -102,9 +102,9 @@ func (r *Restore) withRecords(ctx context.Context, meta kafka.Meta, topics []str
 }
 
 // unfinished returns the time of an interrupted restore whose link has this prefix.
-func (t target) unfinished(prefix string) (time.Time, bool) {
+func (t targetState) unfinished(prefix string) (time.Time, bool) {
 	for _, link := range slices.Sorted(maps.Keys(t.restores)) {
-		if p, at, _ := parseLink(link); p == prefix && !t.restores[link].finished && len(t.restores[link].filled) > 0 {
+		if p, at, _ := parseLink(link); p == prefix && !t.restores[link].finished && len(t.restores[link].nonEmpty) > 0 {
 			return at, true
 		}
 	}
@@ -119,25 +119,25 @@ func (r *Restore) targetTopics() (names []string) {
 }
 
 // checkTarget refuses a restore that would mix its records with others, or could not place its groups.
-func (r *Restore) checkTarget(ctx context.Context, t target) error {
+func (r *Restore) checkTarget(ctx context.Context, t targetState) error {
 	topics, own := r.targetTopics(), t.restores[r.Plan.Link]
-	r.Plan.Resumes = len(own.filled) > 0
+	r.Plan.Resumes = len(own.nonEmpty) > 0
 	for link, e := range t.restores {
 		prefix, at, _ := parseLink(link)
 		switch overlaps := slices.ContainsFunc(e.claims, func(topic string) bool { return slices.Contains(topics, topic) }); {
-		case len(e.filled) == 0 && (overlaps || e.rejected || link == r.Plan.Link || len(e.claims) == 0 && prefix == r.linkPrefix()):
-			r.stale = append(r.stale, link)
+		case len(e.nonEmpty) == 0 && (overlaps || e.schemaConflict || link == r.Plan.Link || len(e.claims) == 0 && prefix == r.linkPrefix()):
+			r.staleLinks = append(r.staleLinks, link)
 		case overlaps && !e.finished && link != r.Plan.Link:
 			return refusedf("an unfinished restore to %s uses these topics: repeat its command and rules with that time as --at, or delete %s on %s",
-				archive.TimeText(at), phrase.List(e.filled), r.Plan.Target)
+				archive.TimeText(at), phrase.List(e.nonEmpty), r.Plan.Target)
 		}
 	}
-	filled, err := r.withRecords(ctx, t.meta, slices.DeleteFunc(topics, func(topic string) bool { return slices.Contains(own.filled, topic) }))
+	nonEmpty, err := r.nonEmptyTopics(ctx, t.meta, slices.DeleteFunc(topics, func(topic string) bool { return slices.Contains(own.nonEmpty, topic) }))
 	if err != nil {
 		return err
 	}
-	if len(filled) > 0 {
-		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", r.Plan.Target, phrase.List(filled))
+	if len(nonEmpty) > 0 {
+		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", r.Plan.Target, phrase.List(nonEmpty))
 	}
 	for _, topic := range r.Plan.Topics {
 		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !r.Plan.Resumes {
@@ -147,14 +147,14 @@ func (r *Restore) checkTarget(ctx context.Context, t target) error {
 	if r.Plan.Resumes {
 		return nil
 	}
-	_, err = r.idleGroups(ctx)
+	_, err = r.requireIdleGroups(ctx)
 	return err
 }
 
 // checkCoordinators refuses a target that cannot create one of Kafka's internal topics, as a single broker with the default configs
 // cannot. The restore would wait for a coordinator until its timeout.
 func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error {
-	tooMany := func(topic, key string) error {
+	checkReplicas := func(topic, key string) error {
 		if len(meta.Topics[topic].Parts) > 0 {
 			return nil
 		}
@@ -169,7 +169,7 @@ func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error 
 		}
 		return fmt.Errorf("%s has %s, so it cannot create %s with %s=%s", r.Plan.Target, phrase.Count(len(meta.Brokers), "broker"), topic, key, value)
 	}
-	if why := tooMany("__transaction_state", "transaction.state.log.replication.factor"); why != nil {
+	if why := checkReplicas("__transaction_state", "transaction.state.log.replication.factor"); why != nil {
 		if _, err := r.dst.TransactionCoordinator(ctx, r.Plan.Link); errors.Is(err, kerr.CoordinatorNotAvailable) { // the topic may only be hidden
 			return refusedf("%v, and a restore needs transactions; start more brokers, or set that config and transaction.state.log.min.isr to %d and restart",
 				why, len(meta.Brokers))
@@ -178,7 +178,7 @@ func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error 
 	if len(r.Plan.Groups) == 0 {
 		return nil
 	}
-	if why := tooMany("__consumer_offsets", "offsets.topic.replication.factor"); why != nil {
+	if why := checkReplicas("__consumer_offsets", "offsets.topic.replication.factor"); why != nil {
 		if _, errs := r.dst.Coordinators(ctx, r.Plan.Groups[:1]); errors.Is(errs[r.Plan.Groups[0]], kerr.CoordinatorNotAvailable) {
 			return refusedf("%v; start more brokers, set that config to %d and restart, or give --no-groups", why, len(meta.Brokers))
 		}
@@ -186,12 +186,12 @@ func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error 
 	return nil
 }
 
-// idleGroups returns the restored groups that exist on the target. Kafka lets only members commit for a group that has any.
-func (r *Restore) idleGroups(ctx context.Context) (map[string]checkpoint.Group, error) {
-	if len(r.offsets) == 0 {
+// requireIdleGroups returns the restored groups that exist on the target. Kafka lets only members commit for a group that has any.
+func (r *Restore) requireIdleGroups(ctx context.Context) (map[string]checkpoint.Group, error) {
+	if len(r.groupPartitions) == 0 {
 		return map[string]checkpoint.Group{}, nil
 	}
-	p, err := checkpoint.Observe(ctx, r.dst, func(group string) bool { return r.offsets[group] != nil })
+	p, err := checkpoint.Observe(ctx, r.dst, func(group string) bool { return r.groupPartitions[group] != nil })
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func (r *Restore) idleGroups(ctx context.Context) (map[string]checkpoint.Group, 
 // clearTarget removes what refers to records that are gone: the state of earlier restores, and the groups' committed offsets in the
 // empty topics, which a link would not overwrite.
 func (r *Restore) clearTarget(ctx context.Context) error {
-	for _, link := range r.stale {
+	for _, link := range r.staleLinks {
 		if err := r.endImports(ctx, link); err != nil {
 			return err
 		}
@@ -217,9 +217,9 @@ func (r *Restore) clearTarget(ctx context.Context) error {
 	if r.Plan.Resumes {
 		return nil
 	}
-	groups, err := r.idleGroups(ctx)
+	groups, err := r.requireIdleGroups(ctx)
 	for name, g := range groups {
-		committed := slices.DeleteFunc(slices.Clone(r.offsets[name]), func(k checkpoint.Key) bool { _, ok := g.Offsets[k]; return !ok })
+		committed := slices.DeleteFunc(slices.Clone(r.groupPartitions[name]), func(k checkpoint.Key) bool { _, ok := g.Offsets[k]; return !ok })
 		if len(committed) == 0 {
 			continue
 		}

@@ -11,15 +11,15 @@ import (
 
 // differences returns an item for every effective config of the source that the target topic does not have once the plan of a
 // promotion is carried out.
-func (s subject) differences(p plan) (items []drift.Item) {
+func (s topicState) differences(p plan) (items []drift.Item) {
 	source := merged(s.source, s.mirror.inherited).withoutOldBound()
-	target, unknown := s.after(p)
+	target, unknown := s.effectiveAfter(p)
 	for _, key := range slices.Sorted(maps.Keys(source)) {
 		i := s.item(key)
 		i.Source, i.Target = valueOf(source, key), valueOf(target, key)
 		// A default that only the source's Kafka version has is nothing that anybody chose, or could set on the target.
-		onlyThere := i.Target == nil && !values(s.source).has(key)
-		if unknown[key] || onlyThere || equivalent(key, i.Source, i.Target) {
+		onlyInSourceVersion := i.Target == nil && !values(s.source).has(key)
+		if unknown[key] || onlyInSourceVersion || equivalent(key, i.Source, i.Target) {
 			continue
 		}
 		i.Effect, i.Destroys = effect(key, source, target)
@@ -28,8 +28,8 @@ func (s subject) differences(p plan) (items []drift.Item) {
 	return items
 }
 
-// after returns the target's effective configs once a plan is carried out, and the keys whose value is not known by then.
-func (s subject) after(p plan) (target values, unknown map[string]bool) {
+// effectiveAfter returns the target's effective configs once a plan is carried out, and the keys whose value is not known by then.
+func (s topicState) effectiveAfter(p plan) (target values, unknown map[string]bool) {
 	target, unknown = merged(s.mirror.target, nil), make(map[string]bool)
 	for _, ch := range p.changes {
 		value := ch.value
@@ -48,21 +48,21 @@ func (s subject) after(p plan) (target values, unknown map[string]bool) {
 }
 
 // explain adds to a difference why the promotion leaves it, and how it goes.
-func (s subject) explain(i drift.Item, p plan) drift.Item {
+func (s topicState) explain(i drift.Item, p plan) drift.Item {
 	planned := p.find(i.Name)
 	if planned.State == "" && isBound(i.Name) {
 		planned = p.find(keyDifferenceMax)
 	}
 	i.Side = drift.Target
 	i.Remedy, i.Advice = s.setCommand(i.Name, *i.Source).Fields()
-	switch never := (Mirror{Promoted: true}).never(i.Name); {
+	switch whyNeverSynced := (Mirror{Promoted: true}).whyNotSynced(i.Name); {
 	case planned.State == drift.Refused, planned.State == drift.Unavailable:
 		i.State = planned.State
 		i.Why = planned.Why
 		i.Remedy = planned.Remedy
 		i.Advice = planned.Advice
 		i.Err = planned.Err
-	case s.mirror.unsynced:
+	case s.mirror.syncDisabled:
 		i.State = drift.Excluded
 		i.Side = drift.Configuration
 		i.Why = "configs.sync is false"
@@ -72,9 +72,9 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 		i.Side = drift.Configuration
 		i.Why = "configs.exclude names it"
 		i.Remedy = "remove " + i.Name + " from configs.exclude"
-	case never != "":
+	case whyNeverSynced != "":
 		i.State = drift.Excluded
-		i.Why = never
+		i.Why = whyNeverSynced
 		i.Remedy = "to accept it, set configs.exclude: [\"" + i.Name + "\"]"
 	case planned.Why == whyISRTooSmall:
 		i.State, i.Why = drift.Excluded, planned.Why
@@ -85,11 +85,11 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 		i.State, i.Why = planned.State, planned.Why
 	case planned.Why == whyNotShortened:
 		i.State, i.Why = drift.Excluded, planned.Why
-	case planned.Why == whyKeptWhole:
+	case planned.Why == whyCannotCompact:
 		i.State = drift.Excluded
 		i.Why = planned.Why
 		i.Remedy = ""
-	case values(s.theirs).has(i.Name):
+	case values(s.target).has(i.Name):
 		i.State, i.Why = drift.Kept, "only the target sets it"
 	default:
 		i.State, i.Why = drift.Default, "the brokers' defaults differ"
@@ -97,12 +97,12 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 	return i
 }
 
-// restamped names a standby whose brokers replace the timestamps of copied records. That is a difference also where the source
+// logAppendTimeItem names a standby whose brokers replace the timestamps of copied records. That is a difference also where the source
 // topic has LogAppendTime itself. A promoted topic is told from a standby by Lockstep having written the value.
-func (s subject) restamped(p plan) (drift.Item, bool) {
+func (s topicState) logAppendTimeItem(p plan) (drift.Item, bool) {
 	const key = KeyTimestampType
 	base, ours := s.record.Written[key]
-	if s.mirror.target[key] != logAppendTime || ours && base.is(valueOf(s.theirs, key)) {
+	if s.mirror.target[key] != logAppendTime || ours && base.matches(valueOf(s.target, key)) {
 		return drift.Item{}, false
 	}
 	i := s.item(key)
@@ -112,8 +112,8 @@ func (s subject) restamped(p plan) (drift.Item, bool) {
 	return i, true
 }
 
-// unseen names a topic whose effective configs on the source are not all known.
-func (s subject) unseen() (drift.Item, bool) {
+// unknownSourceItem names a topic whose effective configs on the source are not all known.
+func (s topicState) unknownSourceItem() (drift.Item, bool) {
 	i := s.item("")
 	i.State, i.Side = drift.Unavailable, drift.Source
 	switch {
@@ -139,28 +139,28 @@ func (p *plan) find(key string) drift.Item {
 	return drift.Item{}
 }
 
-// shown returns the items of a topic: what the pass changes, and what will differ after a promotion. A standby also shows what
+// reportItems returns the items of a topic: what the pass changes, and what will differ after a promotion. A standby also shows what
 // differs until then.
-func (r *pass) shown(s subject, p plan) []drift.Item {
+func (r *pass) reportItems(s topicState, p plan) []drift.Item {
 	promoted, promotion := s, p
 	if !r.scope.Promotes() {
-		promoted.record.Written = s.withAdopted(p)
+		promoted.record.Written = s.writtenOrAdopted(p)
 		promoted.mirror = r.mirror(s, true)
 		promotion = promoted.plan()
-		r.spare(promoted, &promotion)
+		r.dropBlockedChanges(promoted, &promotion)
 	}
 	lasting := promoted.differences(promotion)
 	// A standby that is getting CreateTime in this pass, and a topic that is promoted, replace no more timestamps.
 	stamp := p.find(KeyTimestampType)
-	if i, ok := s.restamped(p); ok && (r.scope.Promotes() && r.scope.DryRun() || !r.scope.Promotes() && (stamp.Does == "" || stamp.Err != nil)) {
+	if i, ok := s.logAppendTimeItem(p); ok && (r.scope.Promotes() && r.scope.DryRun() || !r.scope.Promotes() && (stamp.Does == "" || stamp.Err != nil)) {
 		lasting = append(slices.DeleteFunc(lasting, func(x drift.Item) bool { return x.Name == i.Name }), i)
 	}
-	if i, ok := s.unseen(); ok {
+	if i, ok := s.unknownSourceItem(); ok {
 		lasting = append(lasting, i)
 	}
 	var items []drift.Item
 	for _, i := range p.items {
-		if !r.shows(s, i) {
+		if !r.shouldReport(s, i) {
 			continue
 		}
 		n := slices.IndexFunc(lasting, func(x drift.Item) bool { return x.Name == i.Name })
@@ -185,14 +185,14 @@ func (r *pass) shown(s subject, p plan) []drift.Item {
 	return items
 }
 
-// withAdopted returns the configs that Lockstep wrote, and those that a plan takes as its own without a write.
-func (s subject) withAdopted(p plan) map[string]Base {
+// writtenOrAdopted returns the configs that Lockstep wrote, and those that a plan takes as its own without a write.
+func (s topicState) writtenOrAdopted(p plan) map[string]Base {
 	if !s.adopted {
 		return s.record.Written
 	}
 	written := make(map[string]Base)
 	for key, b := range p.record.Written {
-		if !b.Pending && p.record.owns(key, s.theirs) {
+		if !b.Pending && p.record.owns(key, s.target) {
 			written[key] = b
 		}
 	}
@@ -200,10 +200,10 @@ func (s subject) withAdopted(p plan) map[string]Base {
 	return written
 }
 
-// shows reports whether an item of a plan is shown for its own sake, and not only when it names a lasting difference.
-func (r *pass) shows(s subject, i drift.Item) bool {
+// shouldReport reports whether an item of a plan is shown for its own sake, and not only when it names a lasting difference.
+func (r *pass) shouldReport(s topicState, i drift.Item) bool {
 	switch {
-	case i.State == drift.InSync, s.idle(i):
+	case i.State == drift.InSync, s.hasNoEffect(i):
 		return false
 	case r.scope.Promotes():
 		return i.Does != "" && i.State != drift.Refused
@@ -217,9 +217,9 @@ func (r *pass) shows(s subject, i drift.Item) bool {
 	return r.scope.Full || i.State != drift.Opened
 }
 
-// idle reports whether an item is about a default of the source that the target has in effect, with or without the change.
-func (s subject) idle(i drift.Item) bool {
-	if _, decides := recordConfigs[i.Name]; !decides || i.Source != nil || i.State == drift.Opened || i.Why == whyUntrimmed || isBound(i.Name) {
+// hasNoEffect reports whether an item is about a default of the source that the target has in effect, with or without the change.
+func (s topicState) hasNoEffect(i drift.Item) bool {
+	if _, isRecordConfig := recordConfigs[i.Name]; !isRecordConfig || i.Source != nil || i.State == drift.Opened || i.Why == whyUntrimmed || isBound(i.Name) {
 		return false
 	}
 	next := i.Wanted
@@ -230,7 +230,7 @@ func (s subject) idle(i drift.Item) bool {
 }
 
 // withEffective fills in broker defaults where a topic does not set an item's config.
-func (s subject) withEffective(i drift.Item) drift.Item {
+func (s topicState) withEffective(i drift.Item) drift.Item {
 	if i.Source == nil {
 		i.Source = valueOf(s.mirror.inherited, i.Name)
 	}
