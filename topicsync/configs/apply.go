@@ -16,12 +16,12 @@ import (
 // topicsPerAlter bounds one IncrementalAlterConfigs request.
 const topicsPerAlter = 200
 
-// topicAlter is the changes of one topic, and what became of each.
+// topicAlter holds the config changes of one topic and their results.
 type topicAlter struct {
 	topic   string // on the target
 	changes []change
-	errs    []error // by change
-	toSend  []int   // changes that are to be sent, by their place
+	errs    []error // indexed like changes
+	toSend  []int   // indexes of the changes to send
 }
 
 // alterer sends IncrementalAlterConfigs to a cluster. With validateOnly the cluster checks the changes and makes none.
@@ -30,10 +30,9 @@ type alterer struct {
 	validateOnly bool
 }
 
-// apply changes settings, and returns the keys that the target turned out not to know. A chunk that the target refuses as
-// a whole is halved. A broker refuses all changes of a topic for one of them: keys that it does not know are left out of
-// all topics and the others sent again, together; the changes of a topic that is refused for anything else are tried one
-// by one.
+// apply sends config changes, stores each result in errs, and returns the keys that the cluster does not know.
+// A broker rejects all changes of a topic if one is invalid. So unknown keys are dropped and the remaining changes are sent
+// again together, and the changes of a topic that is rejected for another reason are retried one by one.
 func apply(ctx context.Context, c alterer, alters []*topicAlter) map[string]error {
 	for _, a := range alters {
 		a.errs, a.toSend = make([]error, len(a.changes)), make([]int, len(a.changes))
@@ -42,7 +41,7 @@ func apply(ctx context.Context, c alterer, alters []*topicAlter) map[string]erro
 		}
 	}
 	unknown := make(map[string]error)
-	for remaining := alters; len(remaining) > 0; { // each round takes a key at least out of each topic that goes on
+	for remaining := alters; len(remaining) > 0; { // terminates: each retried topic has lost at least one key
 		for chunk := range slices.Chunk(remaining, topicsPerAlter) {
 			applyChunk(ctx, c, chunk)
 		}
@@ -53,7 +52,7 @@ func apply(ctx context.Context, c alterer, alters []*topicAlter) map[string]erro
 	return unknown
 }
 
-// collectUnknownKeys adds the keys that the target said it does not know, and reports whether there were any.
+// collectUnknownKeys adds to unknown the keys that the topic's error calls unknown, and reports whether there were any.
 func (a *topicAlter) collectUnknownKeys(unknown map[string]error) bool {
 	if len(a.toSend) == 0 || !kafka.Rejects(a.errs[a.toSend[0]]) {
 		return false
@@ -70,7 +69,7 @@ func (a *topicAlter) collectUnknownKeys(unknown map[string]error) bool {
 	return len(named) > 0
 }
 
-// dropKeys leaves out the changes of unknown keys.
+// dropKeys fails the changes of unknown keys and removes them from toSend.
 func (a *topicAlter) dropKeys(unknown map[string]error) {
 	a.toSend = slices.DeleteFunc(a.toSend, func(n int) bool {
 		err, isUnknown := unknown[a.changes[n].key]
@@ -81,6 +80,7 @@ func (a *topicAlter) dropKeys(unknown map[string]error) {
 	})
 }
 
+// applyChunk sends one request and stores the results. It halves a request that the cluster rejects as a whole.
 func applyChunk(ctx context.Context, c alterer, alters []*topicAlter) {
 	errs, err := alter(ctx, c, alters)
 	if err == nil && len(alters) > 1 && !slices.ContainsFunc(alters, func(a *topicAlter) bool { return !mayBeRequestWide(errs[a.topic]) }) && !rejectedAlone(ctx, c, alters[0], errs[alters[0].topic]) {
@@ -95,8 +95,8 @@ func applyChunk(ctx context.Context, c alterer, alters []*topicAlter) {
 	}
 }
 
-// rejectedAlone reports whether a topic gets the same error in a request of its own: then the errors are the topics', not the
-// request's, and halving it would cost two requests per topic.
+// rejectedAlone reports whether a topic gets the same error in a validate-only request of its own. If so, the request's size
+// is not the cause, and halving it would cost two requests per topic.
 func rejectedAlone(ctx context.Context, c alterer, a *topicAlter, batchErr error) bool {
 	errs, err := alter(ctx, alterer{cluster: c.cluster, validateOnly: true}, []*topicAlter{a})
 	return err == nil && errs[a.topic] != nil && errs[a.topic].Error() == batchErr.Error()
@@ -131,7 +131,7 @@ func applyOneByOne(ctx context.Context, c alterer, alters []*topicAlter) {
 	}
 }
 
-// mayBeRequestWide reports whether an error may be the fault of another topic in the same request.
+// mayBeRequestWide reports whether a topic's error may be caused by other topics in the same request.
 func mayBeRequestWide(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidRequest)
 }

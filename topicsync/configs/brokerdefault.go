@@ -8,8 +8,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// BrokerDefault asks a cluster's brokers for what they apply where a topic says nothing, until it is known. Its methods may
-// be called from any goroutine.
+// BrokerDefault reads a cluster's default min.insync.replicas, and caches it after the first success. It is safe for concurrent use.
 type BrokerDefault struct {
 	c *kafka.Cluster
 
@@ -20,7 +19,7 @@ type BrokerDefault struct {
 // NewBrokerDefault returns a BrokerDefault of a cluster. It does no I/O.
 func NewBrokerDefault(c *kafka.Cluster) *BrokerDefault { return &BrokerDefault{c: c} }
 
-// MinISR returns the brokers' default of min.insync.replicas, 0 where it may not be read.
+// MinISR returns the brokers' default of min.insync.replicas, or 0 if it cannot be read.
 func (d *BrokerDefault) MinISR(ctx context.Context) int {
 	d.mu.Lock()
 	n := d.minISR

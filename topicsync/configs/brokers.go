@@ -16,21 +16,22 @@ import (
 )
 
 const (
-	// brokersTimeout bounds what is requested from every broker: one that hangs must not hold up a pass.
+	// brokersTimeout bounds the requests for broker defaults and capabilities, so that a hanging broker cannot stall a pass.
 	brokersTimeout = 2 * time.Second
 	// appliedTimeout bounds the wait for brokers to apply a change, and appliedPoll is the pause between two requests.
 	appliedTimeout, appliedPoll = 5 * time.Second, 20 * time.Millisecond
 )
 
-// targetBrokers is what a pass knows of the target's brokers.
+// targetBrokers describes the target's brokers at the start of a pass.
 type targetBrokers struct {
 	ids     []int32
-	address string // of one of them, for commands that are printed
+	address string // of the broker with the lowest id, for commands in remedies
 	// defaults are the recordConfigs of a topic that sets none. A key is missing unless every broker reports the same value.
 	defaults values
 }
 
-// describeBrokers never fails: without a default, a config is set explicitly.
+// describeBrokers lists a cluster's brokers and their defaults. It ignores errors: a config whose default is unknown is set on
+// the topic.
 func describeBrokers(ctx context.Context, c *kafka.Cluster) targetBrokers {
 	ctx, cancel := context.WithTimeout(ctx, brokersTimeout)
 	defer cancel()
@@ -83,7 +84,7 @@ func topicDefaults(ctx context.Context, c *kafka.Cluster, broker int32) values {
 	return out
 }
 
-// awaitApplied waits until every broker shows the changes, or appliedTimeout is over. The controller responds to
+// awaitApplied waits until every broker reports the changes, or for appliedTimeout. The controller responds to
 // IncrementalAlterConfigs before the partition leaders have applied it.
 func awaitApplied(ctx context.Context, c *kafka.Cluster, ids []int32, changes map[string][]change) {
 	ctx, cancel := context.WithTimeout(ctx, appliedTimeout)
@@ -100,7 +101,7 @@ func awaitApplied(ctx context.Context, c *kafka.Cluster, ids []int32, changes ma
 	wg.Wait()
 }
 
-// brokerHasApplied reports whether a broker shows the changes of some topics, as far as it reports those configs at all.
+// brokerHasApplied reports whether a broker describes the topics with the changes applied. Configs that it never reports are ignored.
 func brokerHasApplied(ctx context.Context, c *kafka.Cluster, broker int32, topics []string, changes map[string][]change) bool {
 	described, err := readOnce(ctx, c, broker, topics, nil)
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// A tool that declares a topic on both clusters gives the mirror the source's explicit configs, and deletes all others.
-// Lockstep writes a standby's values once. It accepts their revert, since the tool would repeat it.
+// A tool that manages topics declaratively on both clusters gives the mirror the source's explicit configs, and deletes all
+// others. Lockstep writes a standby's values once and then accepts such a revert, since the tool would repeat it.
 
 const whyReverted = "another client reverted it to the source's value"
 
@@ -22,18 +22,18 @@ func (s topicState) matchesSource(key string) bool {
 	return s.mirror.target.has(key) && equivalent(key, valueOf(s.mirror.target, key), valueOf(merged(s.source, s.mirror.inherited), key))
 }
 
-// replacesTimestamps reports whether a config has the target replace the timestamps of copied records.
+// replacesTimestamps reports whether key is message.timestamp.type and the target topic has LogAppendTime.
 func (s topicState) replacesTimestamps(key string) bool {
 	return key == KeyTimestampType && s.mirror.target[key] == logAppendTime
 }
 
-// acceptsRevert reports whether a config was reverted, and records are copied exactly all the same.
+// acceptsRevert reports whether a config was reverted to the source's effective value, and records are still copied unchanged.
 func (s topicState) acceptsRevert(key string) bool {
 	return s.reverted(key) && s.matchesSource(key) && !s.replacesTimestamps(key)
 }
 
-// overridesDeclared reports whether an exact copy needs a config overwritten that only repeats the source's definition. The
-// promotion restores it.
+// overridesDeclared reports whether an exact copy requires overwriting a config that another client set to the source's value.
+// The promotion restores that value.
 func (s topicState) overridesDeclared(key string) bool {
 	if s.reverted(key) && same(valueOf(s.record.Source, key), valueOf(s.source, key)) {
 		return s.recordRejected && (isBound(key) || isSizeLimit(key))
@@ -41,8 +41,8 @@ func (s topicState) overridesDeclared(key string) bool {
 	return isTimestampKey(key) && values(s.target).has(key) && !s.record.owns(key, s.target) && s.matchesSource(key) && (s.reverse || !s.mirror.hasForeignRecords)
 }
 
-// recordReverts records which configs have the source's value in place of Lockstep's. A promotion would have written that value,
-// so it takes it as its own, and the topic gets a standby's configs again after a failback.
+// recordReverts marks the configs that have the source's value in place of Lockstep's. A promotion would have written that
+// value, so it records the value as Lockstep's, and the topic gets a standby's configs again after a failback.
 func (p *plan) recordReverts(s topicState) {
 	for key, b := range p.record.Written {
 		b.Reverted = !b.Pending && s.reverted(key) && s.matchesSource(key)
@@ -53,7 +53,7 @@ func (p *plan) recordReverts(s topicState) {
 	}
 }
 
-// withToolRemedy adds to the remedy of a reverted config what keeps a tool from reverting it again.
+// withToolRemedy extends the remedy of a reverted config by how to stop a declarative tool from reverting it again.
 func (s topicState) withToolRemedy(i drift.Item) drift.Item {
 	const ifDeclared = "if a tool declares the topic on the target, "
 	switch {

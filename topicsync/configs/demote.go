@@ -9,7 +9,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Demote makes promoted topics mirrors again. It also takes back the configs that other clients have changed since the promotion.
+// Demote makes promoted topics mirrors again. It also undoes the config changes that other clients have made since the promotion.
 func (p *Part) Demote(ctx context.Context, s drift.Scope) drift.Outcome {
 	s.Order = &drift.Order{}
 	for topics := range slices.Chunk(s.Topics, topicsPerCompare) {
@@ -18,8 +18,8 @@ func (p *Part) Demote(ctx context.Context, s drift.Scope) drift.Outcome {
 		for _, t := range topics {
 			r, known := p.o.Journal.Of(t.Src)
 			switch {
-			case !known, target[t.Dst].Err != nil: // the pass reports it
-			case r.DstID.Differs(t.DstID) && r.Made: // it was created again
+			case !known, target[t.Dst].Err != nil: // left to the pass below, which reports errors
+			case r.DstID.Differs(t.DstID) && r.Made: // the target topic was recreated
 				s.Order.Trim = append(s.Order.Trim, t.Src)
 			case s.Link.Configs.Sync:
 				records[t.Src] = r.reclaim(target[t.Dst].Explicit)
@@ -32,7 +32,8 @@ func (p *Part) Demote(ctx context.Context, s drift.Scope) drift.Outcome {
 	return p.Pass(ctx, s)
 }
 
-// reclaim returns the record of a promoted topic in which the configs that were changed since count as written by Lockstep.
+// reclaim returns the record with the configs that were changed since the promotion marked as written by Lockstep, so that a
+// pass may overwrite them.
 func (r Record) reclaim(explicit map[string]string) Record {
 	written := make(map[string]Base)
 	for _, key := range sortedKeys(explicit, r.Written, r.Others) {

@@ -6,13 +6,14 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Setting is one explicit setting of a topic.
+// Setting is one explicit config of a topic.
 type Setting struct {
 	Topic, Key string
-	Value      *string // nil removes it, so that the brokers' default counts
+	Value      *string // nil deletes the config, so that the broker default applies
 }
 
-// Write sets and removes settings as they are, and returns what became of each. It is for operators: no link remembers them.
+// Write sets and deletes topic configs exactly as given, and returns an error or nil for each. It serves operators' commands:
+// no journal records the changes.
 func Write(ctx context.Context, c *kafka.Cluster, ss []Setting) []error {
 	byTopic := make(map[string]*topicAlter)
 	var alters []*topicAlter

@@ -1,11 +1,17 @@
-// Package configs keeps the settings of a link's target topics like those of their source topics: which ones a mirror has,
-// what lockstep wrote of them, and what happens to a setting that somebody else wrote there.
+// Package configs syncs the topic configs of a link's mirrors with those of their source topics. It owns the topic records in
+// the link's state topic (record.go): the configs that Lockstep wrote, and the source's last known configs, so that a
+// promotion needs no source. Read pass.go first. mirror.go decides which configs a mirror should have, and plan.go which of
+// them to write.
 //
-// A setting belongs to lockstep when lockstep wrote it and it still has the value that was written. Everything else on the target is kept
-// and shown. What was written, and what the source showed last, is in the link's state topic, so that a promotion needs no
-// source.
+// A pass is one comparison of a set of topics. A config is explicit if it is set on the topic, and inherited if it is a broker
+// default; both together are the effective configs. On a standby, timestamp bounds and usually retention are opened, that is,
+// unlimited. Lockstep then trims the mirror: it deletes the records that the source has deleted. A promotion, at a failover,
+// replaces these standby values by the source's.
 //
-// Effective values count: for the configs that decide which records are kept and how they are stamped, a mirror also gets the
-// source's broker defaults (inherit.go), or those of the first cluster in a chain (upstream.go). Whatever still differs after a
-// promotion is an item with its effect (account.go).
+// Lockstep owns a config if it wrote it and the config still has that value. Other clients' configs are reported, and by
+// default not overwritten.
+//
+// For the configs that decide which records are retained and which timestamps they get, a mirror also gets the source's broker
+// defaults (inherit.go), or those of the first cluster in a chain (upstream.go). Every difference that remains after a
+// promotion is reported with its effect (report.go).
 package configs

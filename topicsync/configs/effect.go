@@ -9,8 +9,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// effect returns what it means for applications that the target has another value of a config than the source, and whether the
-// target removes records that the source keeps. source and target are effective configs.
+// effect describes how a differing config affects applications, and reports whether the target removes records that the source
+// retains. source and target are effective configs.
 func effect(key string, source, target values) (text string, destroys bool) {
 	dstValue, srcValue := target[key], source[key]
 	lower := lowerLimit(dstValue, srcValue)
@@ -74,7 +74,7 @@ func quoteEmpty(value string) string {
 	return value
 }
 
-// setCommand returns the command that gives the target topic a value.
+// setCommand returns the kafka-configs.sh command that sets a config on the target topic.
 func (s topicState) setCommand(key, value string) model.Advice {
 	pair := key + "=" + value
 	if strings.Contains(value, ",") {

@@ -20,9 +20,8 @@ const (
 	logAppendTime = "LogAppendTime"
 )
 
-// recordConfigs are the topic configs that decide which records a topic accepts and keeps, and how it stamps them. A mirror
-// gets the source's effective value of each, also where that is a broker default. The value is the broker config that holds the
-// default.
+// recordConfigs are the topic configs that decide which records a topic accepts and retains, and their timestamps. A mirror
+// gets the source's effective value of each, even if that is a broker default. Each maps to the broker config that holds its default.
 var recordConfigs = map[string]string{
 	KeyCleanup:         "log.cleanup.policy",
 	KeyRetention:       "log.retention.ms",
@@ -121,7 +120,7 @@ func (v values) forTarget(target values) values {
 	return out
 }
 
-// withoutOldBound returns the configs with the timestamp bounds under their present keys.
+// withoutOldBound returns the configs with message.timestamp.difference.max.ms translated to the two keys that replace it.
 func (v values) withoutOldBound() values {
 	out := maps.Clone(v)
 	delete(out, keyDifferenceMax)
@@ -153,7 +152,8 @@ func equivalent(key string, a, b *string) bool {
 	return false
 }
 
-// lowerLimit reports whether limit a is lower than limit b. A negative limit is none. It is false when one is not a number.
+// lowerLimit reports whether limit a is lower than limit b. A negative value is unlimited. The result is false if either is
+// not a number.
 func lowerLimit(a, b string) bool {
 	x, errA := parseLimit(a)
 	y, errB := parseLimit(b)

@@ -2,7 +2,7 @@ package configs
 
 import "context"
 
-// Forget removes the records of source topics whose mirrors are gone.
+// Forget removes the journal's records of source topics whose mirrors were deleted.
 func (j *Journal) Forget(ctx context.Context, topics []string) error {
 	tombstones := make(map[string]*Record, len(topics))
 	for _, topic := range topics {

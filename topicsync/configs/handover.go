@@ -10,8 +10,9 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// HandOver gives the reverse link the topic configs that this link had synced; see drift.Handover. A topic whose configs may not
-// be read is an Unavailable item.
+// HandOver makes the reverse link, whose journal is to, the owner of the topic configs that this link had synced; see
+// drift.Handover. It returns the configs that have changed since the failover, and an Unavailable item for each topic that
+// lacks the ACL to describe them.
 func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) (items []drift.Item, _ error) {
 	forwardSyncs, forwardErr := h.Forth.Configs.Filter()
 	reverseSyncs, reverseErr := h.Back.Configs.Filter()
@@ -54,7 +55,7 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) (ite
 	return items, nil
 }
 
-// topicHandover is one topic of a handover.
+// topicHandover holds one topic's configs at a failback. Topic is the reverse link's: Src is on the new source, Dst on the old one.
 type topicHandover struct {
 	drift.Topic
 	forwardRecord              Record // of the link that failed over
@@ -63,7 +64,7 @@ type topicHandover struct {
 	force                      bool                  // the reverse link's configs.force
 }
 
-// promotedValue returns the explicit value that the new source had after its promotion.
+// promotedValue returns the explicit value that the new source had after its promotion, or nil.
 func (m topicHandover) promotedValue(key string) *string {
 	return cmp.Or(valueOf(m.forwardRecord.Others, key), m.forwardRecord.Written[key].Value)
 }
@@ -84,8 +85,8 @@ func (m topicHandover) valueAtFailover(key string) *string {
 	return cmp.Or(valueOf(m.forwardRecord.Source, key), valueOf(m.forwardRecord.Inherited, key))
 }
 
-// reverseRecord returns the reverse link's record with the synced values as its own. A value that was changed on the old source since
-// then differs from the record, and so is kept.
+// reverseRecord returns the reverse link's record with the synced values marked as written by Lockstep. A value that was
+// changed on the old source since the failover differs from the record, and so is not overwritten.
 func (m topicHandover) reverseRecord(rec Record) Record {
 	written := make(map[string]Base)
 	for _, key := range sortedKeys(m.oldSource.Explicit, m.forwardRecord.Source, rec.Written) {
@@ -131,7 +132,7 @@ func (m topicHandover) changes(r Record) (items []drift.Item) {
 	return items
 }
 
-// otherClientsConfigs returns Record.Others after a plan. A promotion that is repeated keeps those of the first.
+// otherClientsConfigs returns Record.Others after a plan. A repeated promotion keeps the value of the first.
 func (s topicState) otherClientsConfigs(p plan) map[string]string {
 	if !s.mirror.Promoted {
 		return nil

@@ -9,35 +9,35 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// whyCannotCompact is why a mirror has unlimited retention, also after a promotion.
+// whyCannotCompact is the reason for unlimited retention that outlasts a promotion.
 const whyCannotCompact = "the source topic is only compacted and the target topic is not, so retention would delete the newest record of a key"
 
-// Why a topic that Lockstep did not create does not get the source's value. It is not removed either.
+// The reasons why a topic that Lockstep did not create does not get the source's value. Its current value is not deleted either.
 const (
 	whyNotShortened = "Lockstep does not shorten retention on a topic that it did not create"
 	whyNotCompacted = "Lockstep does not start compaction on a topic that holds records which it did not copy"
 )
 
-// existing is what a Mirror knows of a target topic that exists, and of the source's broker defaults. It is empty for a topic
+// existing holds a Mirror's inputs from an existing target topic and from the source's broker defaults. It is zero for a topic
 // that is about to be created.
 type existing struct {
-	inherited values // what the source topic takes from its brokers; nil: not known
+	inherited values // the source topic's inherited configs; nil: unknown
 	target    values // the target topic's effective configs
-	// fallback is what the target topic has of the recordConfigs when Lockstep sets nothing. A key is missing where that is not
-	// known, or where another client has set it.
+	// fallback holds the values that the target topic's recordConfigs have if Lockstep does not set them. A key is missing if its
+	// value is unknown, or if another client has set it.
 	fallback          values
-	foreign           bool // Lockstep did not create the target topic
-	hasForeignRecords bool // it holds records, and this link has never copied to it
-	syncDisabled      bool // configs.sync is false: a promotion only takes back standby values
+	foreign           bool // Lockstep did not create the target topic and may not shorten its retention
+	hasForeignRecords bool // the target topic is not empty, and this link has never copied to it
+	syncDisabled      bool // configs.sync is false: a promotion only replaces standby values
 
 	srcReplicas int  // the source topic's replication factor; 0: not known
 	setsMinISR  bool // the target topic does not take min.insync.replicas from its brokers
 
-	rejections *rejectionCache // what the target is known to reject; may be nil
+	rejections *rejectionCache // may be nil
 	topic      string          // on the target
 }
 
-// rejection says why the target does not accept a value, "" if it is not known not to.
+// rejection returns the target's reason for rejecting a value, or "" if no rejection is cached.
 func (e existing) rejection(key, value string) string {
 	if e.rejections == nil {
 		return ""
@@ -62,7 +62,7 @@ func (m Mirror) withDefaults(explicit map[string]string) map[string]string {
 		}
 		return !isRecordConfig || !m.target.has(key) || !m.mustSetDefault(key, value, all)
 	})
-	// Where the source's retention was never stored, the target's default could delete what the source keeps.
+	// If the source's retention was never stored, the target's default could delete records that the source retains.
 	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
 		if m.Promoted && !all.has(key) && m.target[key] == Forever && m.fallback[key] != Forever {
 			out[key] = Forever
@@ -80,7 +80,7 @@ func (m Mirror) inheritMinISR(want map[string]Want) {
 	}
 	fallback := m.MinISR
 	if !m.setsMinISR {
-		fallback, _ = strconv.Atoi(m.target[KeyMinISR]) // 0 is not known
+		fallback, _ = strconv.Atoi(m.target[KeyMinISR]) // 0 means unknown
 	}
 	n, why := min(source, m.Replicas), ""
 	if m.srcReplicas == 0 || m.Replicas < m.srcReplicas {
@@ -94,12 +94,12 @@ func (m Mirror) inheritMinISR(want map[string]Want) {
 	}
 }
 
-// mustSetDefault reports whether the target topic has to set a value that the source topic takes from its brokers. A standby sets all
-// that remove records, also where both defaults are equal: the target's default can change between two passes, and what it
-// removes is gone.
+// mustSetDefault reports whether the target topic has to set a value that the source topic inherits. A standby sets every
+// config that removes records, even if both defaults are equal: the target's default can change between two passes, and a
+// deletion cannot be undone.
 func (m Mirror) mustSetDefault(key, value string, source values) bool {
 	switch {
-	case m.Promoted && key == KeyTimestampType && value == logAppendTime: // see restamped
+	case m.Promoted && key == KeyTimestampType && value == logAppendTime: // see logAppendTimeItem
 		return true
 	case m.Promoted:
 	case key == KeyCleanup, slices.Contains(retentionKeys, key) && source.applies(key):
@@ -110,7 +110,8 @@ func (m Mirror) mustSetDefault(key, value string, source values) bool {
 	return !equivalent(key, &value, valueOf(m.fallback, key))
 }
 
-// keepTimestamps has a standby keep the timestamps of copied records, whatever the target's defaults are or become.
+// keepTimestamps adds the configs by which a standby keeps the timestamps of copied records, whatever the target's defaults
+// are or become.
 func (m Mirror) keepTimestamps(want map[string]Want, source values) {
 	if m.target.has(KeyTimestampType) && !m.Exclude(KeyTimestampType) {
 		w := Want{Value: createTime, State: drift.Pending}
@@ -124,21 +125,22 @@ func (m Mirror) keepTimestamps(want map[string]Want, source values) {
 	}
 }
 
-// retainIfNotCompacted gives unlimited retention to the mirror of a compacted topic if the target does not let it be compacted.
+// retainIfNotCompacted gives unlimited retention to the mirror of a compacted topic if the target rejects compaction.
 func (m Mirror) retainIfNotCompacted(want map[string]Want, source values) {
 	if !source.compacts() || source.deletes() || !m.target.deletes() || m.Exclude(KeyCleanup) {
 		return
 	}
 	rejected := m.rejection(KeyCleanup, source[KeyCleanup]) != ""
 	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
-		// A promotion runs in a process that has seen no rejection: it keeps what the standby has.
+		// A promotion runs in a process that has cached no rejection, so it keeps the standby's unlimited retention.
 		if !m.Exclude(key) && (rejected && m.rejection(key, Forever) == "" || m.Promoted && m.target[key] == Forever) {
 			want[key] = Want{Value: Forever, State: drift.Pending, Why: whyCannotCompact}
 		}
 	}
 }
 
-// protectExistingRecords takes out of want what would have a topic that Lockstep did not create remove records sooner than it does.
+// protectExistingRecords adjusts want so that a topic that Lockstep did not create removes records no sooner than it does now.
+// Skipped configs are added to left.
 func (m Mirror) protectExistingRecords(want map[string]Want, left map[string]Left) {
 	skip := func(key, value, why string) {
 		delete(want, key)
@@ -160,7 +162,7 @@ func (m Mirror) protectExistingRecords(want map[string]Want, left map[string]Lef
 		skip(KeyCleanup, next[KeyCleanup], whyNotCompacted)
 	case startsDeleting && (m.Exclude(KeyRetention) || m.Exclude(KeyRetentionBytes)):
 		skip(KeyCleanup, next[KeyCleanup], whyNotShortened)
-	case startsDeleting: // so far its retention had no effect
+	case startsDeleting: // the topic's retention had no effect so far
 		for _, key := range []string{KeyRetention, KeyRetentionBytes} {
 			want[key] = Want{Value: Forever, State: drift.Pending, Why: whyNotShortened}
 		}

@@ -7,13 +7,13 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// kindTopic begins the keys of what lockstep wrote of topics.
+// kindTopic is the key prefix of this package's records in the state topic.
 const kindTopic = "topic"
 
-// recordVersion is the form of records that this version writes.
+// recordVersion is the format version of a Record.
 const recordVersion = 1
 
-// Journal keeps the records of a link, in its state topic. Its methods may be called from any goroutine.
+// Journal stores one Record per topic in a link's state topic. It is safe for concurrent use.
 type Journal struct {
 	records *drift.Journal[string, Record] // by source topic
 }
@@ -28,10 +28,10 @@ func newJournal(view drift.StateReader, log drift.StateWriter) *Journal {
 		Key: keys.Format, Parse: keys.Parse})}
 }
 
-// Of returns what is known of a source topic's copy; its maps are not to be changed.
+// Of returns the record of a source topic. The caller must not modify its maps.
 func (j *Journal) Of(topic string) (Record, bool) { return j.records.Get(topic) }
 
-// Copies returns the names on the target of all topics that are known, by their names on the source.
+// Copies returns the target topic's name for every source topic that has a record.
 func (j *Journal) Copies() map[string]string {
 	records := j.records.All()
 	out := make(map[string]string, len(records))
@@ -41,7 +41,8 @@ func (j *Journal) Copies() map[string]string {
 	return out
 }
 
-// put makes records durable and then shows them. Nothing that builds upon them may be written before.
+// put writes records to the state topic and then makes them visible to Of. A change on the target that depends on them must
+// wait until it returns.
 func (j *Journal) put(ctx context.Context, records map[string]Record) error {
 	changes := make(map[string]*Record, len(records))
 	for topic, r := range records {

@@ -17,7 +17,7 @@ func mustPut(t *testing.T, err error) {
 	}
 }
 
-// TestJournal_CreationThatDied: a topic that was to be created when the process died is ours if it has just what was asked for.
+// A topic whose creation a crash interrupted is Lockstep's if it has exactly the intended configs.
 func TestJournal_CreationThatDied(t *testing.T) {
 	t.Parallel()
 	asked := map[string]string{"retention.ms": "-1", "segment.ms": "5"}
@@ -49,7 +49,7 @@ func TestJournal_CreationThatDied(t *testing.T) {
 	}
 }
 
-// TestJournal_TopicMadeAgain: nothing of what stands under the name now is lockstep's, and what the source showed is kept.
+// Lockstep owns no config of a recreated target topic, and the source's stored configs remain.
 func TestJournal_TopicMadeAgain(t *testing.T) {
 	t.Parallel()
 	s := &stateTopic{}
@@ -95,7 +95,7 @@ func TestJournal_NothingShownThatIsNotDurable(t *testing.T) {
 	}
 }
 
-// TestJournal_Golden: stored forms are read for ever, and newer ones refused.
+// Stored formats stay readable, and newer ones are rejected.
 func TestJournal_Golden(t *testing.T) {
 	t.Parallel()
 	read := func(value string) (*Journal, error) {

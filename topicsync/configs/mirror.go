@@ -11,7 +11,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// The names of topic settings that are treated specially.
+// The topic configs that are treated specially.
 const (
 	KeyMinISR         = "min.insync.replicas"
 	KeyCleanup        = "cleanup.policy"
@@ -20,42 +20,42 @@ const (
 	KeyTimestampType  = "message.timestamp.type"
 	KeyBeforeMax      = "message.timestamp.before.max.ms"
 	KeyAfterMax       = "message.timestamp.after.max.ms"
-	keyDifferenceMax  = "message.timestamp.difference.max.ms" // former name of the two above; Kafka 4 does not know it any more
+	keyDifferenceMax  = "message.timestamp.difference.max.ms" // replaced by the two above; removed in Kafka 4
 )
 
 const (
-	// unbounded opens a mirror for records of any time: they keep their time, however old, and a target that compares it
-	// with its clock (Kafka 4 allows one hour ahead by default) would stop a lane over a record that the source took.
+	// unbounded is the timestamp bound that accepts every record. Copied records keep their timestamps, so a target that compares
+	// them with its clock (Kafka 4 allows one hour ahead by default) could reject a record that the source accepted, and stop the lane.
 	unbounded = "9223372036854775807"
-	// Forever has a mirror keep records until lockstep deletes what the source has deleted.
+	// Forever is unlimited retention. A mirror with it retains records until Lockstep trims them.
 	Forever = "-1"
 
 	whyUnbounded = "a mirror accepts records with any timestamp"
 )
 
-// Mirror says what the settings of a mirror depend on, besides the source's.
+// Mirror holds the inputs, besides the source topic's explicit configs, that decide which configs a target topic should have.
 type Mirror struct {
-	Link     string                // its name, for remedies
+	Link     string                // the link's name, for remedies
 	Exclude  func(key string) bool // configs.exclude
-	Replicas int                   // of the mirror; 0 is not known
-	MinISR   int                   // the target brokers' default of min.insync.replicas; 0 is not known
-	Open     bool                  // retention is opened: lockstep deletes what the source deleted
-	Promoted bool                  // it is no mirror any more: everything as on the source
+	Replicas int                   // the mirror's replication factor; 0: unknown
+	MinISR   int                   // the target brokers' default of min.insync.replicas; 0: unknown
+	Open     bool                  // retention is unlimited, and Lockstep trims the mirror
+	Promoted bool                  // the topic gets the source's values in place of a standby's
 	existing
 }
 
-// Want is a setting that a mirror is to have.
+// Want is the value that a config of a mirror should have.
 type Want struct {
 	Value string
-	State drift.State // Pending, or Opened where it differs from the source on purpose
-	Why   string      // it differs from the source; "" where it does not
+	State drift.State // Pending; Opened or Staged if the value differs from the source's until promotion
+	Why   string      // why the value differs from the source's; "" if it does not
 }
 
-// Left is a setting of the source topic that the target topic does not get, or not as it is, and why.
+// Left is a config of the source topic that is not synced as it is, with the reason.
 type Left struct{ Key, Value, Why string }
 
-// Wanted returns the explicit settings that a mirror is to have for the source's explicit ones, and those that it is not
-// to have, by key.
+// Wanted takes the source topic's explicit configs. It returns, by key, the explicit configs that the mirror should have, and
+// the source's configs that are skipped.
 func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map[string]Left) {
 	want, left = make(map[string]Want), make(map[string]Left)
 	for key, value := range m.withDefaults(source) {
@@ -81,7 +81,7 @@ func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map
 	return want, left
 }
 
-// whyNotSynced says why a setting does not go along, "" when it does.
+// whyNotSynced returns why a config is not synced regardless of configs.exclude, or "" if it is synced.
 func (m Mirror) whyNotSynced(key string) string {
 	switch key {
 	case "leader.replication.throttled.replicas", "follower.replication.throttled.replicas":
@@ -100,8 +100,8 @@ func (m Mirror) whyNotSynced(key string) string {
 	return ""
 }
 
-// capMinISR never asks for more replicas in sync than there are, which would refuse every write: neither by the source's
-// setting nor by the target brokers' default.
+// capMinISR limits min.insync.replicas to the mirror's replication factor, whether the value comes from the source or from the
+// target brokers' default. A higher value would reject every write.
 func (m Mirror) capMinISR(want map[string]Want) {
 	wanted, explicit := want[KeyMinISR]
 	n, err := strconv.Atoi(wanted.Value)
@@ -118,7 +118,7 @@ func (m Mirror) capMinISR(want map[string]Want) {
 	want[KeyMinISR] = Want{Value: strconv.Itoa(m.Replicas), State: drift.Pending, Why: why}
 }
 
-// liftStandbyLimits adds what a mirror has as long as it is one.
+// liftStandbyLimits adds a standby's unbounded timestamps and, with Open, its unlimited retention.
 func (m Mirror) liftStandbyLimits(want map[string]Want) {
 	for _, key := range []string{KeyBeforeMax, KeyAfterMax} {
 		if !m.Exclude(key) && (m.target.has(key) || !m.target.has(keyDifferenceMax)) { // Kafka before 3.6 has only the old key
@@ -136,12 +136,12 @@ func (m Mirror) liftStandbyLimits(want map[string]Want) {
 	}
 }
 
-// sortedKeys returns the keys of maps, sorted, each once.
+// sortedKeys returns the sorted union of the maps' keys.
 func sortedKeys[A, B, C any](a map[string]A, b map[string]B, c map[string]C) []string {
 	return slices.Sorted(xslices.Union(maps.Keys(a), maps.Keys(b), maps.Keys(c)))
 }
 
-// Named returns the keys that a broker's message contains as whole words, in their order.
+// Named returns those of the given keys that a broker's error message contains as whole words, in the given order.
 func Named(message string, of []string) []string {
 	words := strings.FieldsFunc(message, func(r rune) bool {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' || r == '-')

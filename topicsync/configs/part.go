@@ -19,11 +19,11 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Options are what a Part needs.
+// Options are the dependencies of a Part.
 type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal
-	// CanTrim reports whether lockstep may delete on the target what the source has deleted: only then is retention opened.
+	// CanTrim reports whether Lockstep may delete records from a target topic. Only then does the topic get unlimited retention.
 	CanTrim func(dst string) bool
 	// TrimForbidden returns the error by which the target forbids every user to trim a topic; nil if only an ACL is missing. Optional.
 	TrimForbidden func(dst string) error
@@ -37,7 +37,7 @@ type Options struct {
 	Logger    *slog.Logger
 }
 
-// Part keeps topics' settings. It implements drift.Part.
+// Part is the part of topic sync that syncs topic configs. It implements drift.Part.
 type Part struct {
 	o   Options
 	log *slog.Logger
@@ -45,11 +45,11 @@ type Part struct {
 	rejections *rejectionCache
 	defaults   *BrokerDefault
 
-	compareLock chan struct{} // holds an element while topics are compared; guards upstreams
+	compareLock chan struct{} // a cancellable lock, held while topics are compared; guards upstreams
 	upstreams   *upstreams
 }
 
-// topicsPerCompare is how many topics are compared at a time, so that few topics' settings are in memory.
+// topicsPerCompare limits how many topics' configs are in memory at a time.
 const topicsPerCompare = 500
 
 // New returns a Part. It does no I/O.
@@ -61,19 +61,19 @@ func New(o Options) *Part {
 // Kind implements drift.Part.
 func (p *Part) Kind() drift.Kind { return drift.Config }
 
-// pass is one run of a Part.
+// pass is one comparison of the topics in a scope. It collects their items and errors.
 type pass struct {
 	*Part
 	scope        drift.Scope
 	exclude      func(string) bool
 	items        []drift.Item
-	err          error // the first that is not one topic's own
+	err          error // the failure that the outcome reports; see recordFailure
 	remedy       model.Advice
-	topicErrs    map[string]error // source topics that could not be looked after
-	minISR       int              // see Mirror
-	deleteDenied []string         // mirrors whose retention is not opened, since they may not be trimmed
+	topicErrs    map[string]error // by source topic
+	minISR       int              // see Mirror.MinISR
+	deleteDenied []string         // mirrors that keep the source's retention for lack of the Delete ACL
 	brokers      targetBrokers
-	written      map[string][]change // changes of effective configs that were made, by target topic
+	written      map[string][]change // successful changes of effective configs, by target topic
 
 	trimUnsupported  error // see Trimming
 	retentionLimited error // why a mirror has the source's retention, where no ACL would change that
@@ -82,21 +82,21 @@ type pass struct {
 	trigger       trigger
 }
 
-// trigger is why topics are compared.
+// trigger is the reason for a pass.
 type trigger int
 
 const (
 	regularPass         trigger = iota
-	beforeFirstRecord           // the topics have no lanes yet
-	afterRejectedRecord         // their mirrors reject a record
+	beforeFirstRecord           // Prepare: the topics have no lanes yet
+	afterRejectedRecord         // Sync: a mirror has rejected a record
 )
 
 // Pass implements drift.Part. With configs.sync false it changes nothing before a promotion, but still stores the source's
-// configs and reports what differs.
+// configs and reports differences.
 func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	p.rejections.expire(s.Now)
 	if s.Order != nil && !s.Order.DryRun {
-		p.rejections.reset() // an operator may have mended it
+		p.rejections.reset() // the operator may have fixed the cause
 	}
 	if s.Order != nil && len(s.Order.Topics) > 0 {
 		s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), func(t drift.Topic) bool { return !s.Order.Covers(t.Src) })
@@ -111,7 +111,8 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	return r.outcome()
 }
 
-// run compares the topics of a scope.
+// run reads the target's broker defaults, then compares the scope's topics in chunks. It fails only if the link's config
+// filter is invalid; other errors are in the returned pass.
 func (p *Part) run(ctx context.Context, s drift.Scope, why trigger) (*pass, error) {
 	syncs, err := s.Link.Configs.Filter()
 	if err != nil {
@@ -150,11 +151,11 @@ func (p *Part) run(ctx context.Context, s drift.Scope, why trigger) (*pass, erro
 	return r, nil
 }
 
-// ownsRetention reports whether a mirror's retention is Lockstep's to set. A restore writes only into topics that were empty, so it has
-// no other records to protect.
+// ownsRetention reports whether Lockstep may set a mirror's retention freely. A restore writes only into topics that were
+// empty, so it has no other records to protect.
 func (r *pass) ownsRetention(rec Record) bool { return rec.Made || r.o.Source.IsArchive() }
 
-// observesOnly reports whether the pass only observes.
+// observesOnly reports whether the pass changes no config, because configs.sync is false.
 func (r *pass) observesOnly() bool { return !r.scope.Link.Configs.Sync && !r.scope.Promotes() }
 
 // isStandbyKey reports whether a config of a mirror may differ on purpose until promotion.
@@ -192,12 +193,12 @@ func (r *pass) outcome() drift.Outcome {
 	return o
 }
 
-// Trimming returns why no mirror on a cluster can be trimmed, whatever its ACLs are.
+// Trimming returns an error if a cluster lacks the APIs that trimming needs, so that no ACL would allow it.
 func Trimming(ctx context.Context, dst *kafka.Cluster) error {
 	return dst.Require(ctx, kmsg.DeleteRecords, kmsg.DescribeConfigs)
 }
 
-// canTrim reports whether a mirror that lockstep made may be trimmed, and notes why not.
+// canTrim reports whether a mirror that Lockstep created may be trimmed. If not, it records the reason for the outcome.
 func (r *pass) canTrim(t drift.Topic) bool {
 	if r.o.CanTrim == nil {
 		return false
@@ -216,18 +217,19 @@ func (r *pass) canTrim(t drift.Topic) bool {
 	return false
 }
 
-// recordFailure notes topics that could not be looked after.
+// recordFailure records that topics could not be synced. The outcome reports the first error.
 func (r *pass) recordFailure(err error, remedy model.Advice, topics ...drift.Topic) {
 	for _, t := range topics {
 		r.topicErrs[t.Src] = err
 	}
-	if r.err == nil || drift.Unsupported(r.err) && !drift.Unsupported(err) { // one that can be fixed comes first
+	if r.err == nil || drift.Unsupported(r.err) && !drift.Unsupported(err) { // but prefer an error that can be fixed
 		r.err, r.remedy = err, remedy
 	}
 }
 
-// compare looks at some topics, writes what is to be written, and adds how they stand. With mayRepeat it leaves out, and
-// returns, the topics whose retention has to be planned again at once because the target has rejected what it depends on.
+// compare reads the topics' configs, plans changes, journals and sends them, and adds the topics' items to the pass.
+// With mayRepeat it returns, instead of reporting them, the topics that must be planned again at once because the target has
+// rejected their cleanup policy or unlimited retention.
 func (r *pass) compare(ctx context.Context, topics []drift.Topic, mayRepeat bool) (replan []drift.Topic) {
 	states := r.withoutReplacedMirrors(ctx, r.withoutRecreated(ctx, r.read(ctx, topics)))
 	r.markForeignRecords(ctx, states)
@@ -272,7 +274,8 @@ func (s topicState) needsFallback(i drift.Item) bool {
 	return i.Name == KeyCleanup || s.mirror.Open && *i.Wanted == Forever
 }
 
-// dropBlockedChanges takes the changes of a topic that may not be changed out of its plan, and returns them.
+// dropBlockedChanges fails all changes of a plan if the rejection cache blocks its topic. It removes them from the plan and
+// returns them.
 func (r *pass) dropBlockedChanges(s topicState, p *plan) []change {
 	err := r.rejections.whyBlocked(s.Dst)
 	if err == nil {
@@ -286,7 +289,7 @@ func (r *pass) dropBlockedChanges(s topicState, p *plan) []change {
 	return changes
 }
 
-// validate asks the target whether it would accept the changes of a promotion.
+// validate sends the changes of a promotion as validate-only requests, and records the failures.
 func (r *pass) validate(ctx context.Context, states []topicState, plans []plan) {
 	alters, planIndex := altersOf(states, plans)
 	apply(ctx, alterer{cluster: r.o.Target, validateOnly: true}, alters)
@@ -301,7 +304,7 @@ func (r *pass) validate(ctx context.Context, states []topicState, plans []plan) 
 	}
 }
 
-// altersOf returns the changes of plans, and the index of the plan that each topic has.
+// altersOf returns a topicAlter for each plan that has changes, and the index of that plan.
 func altersOf(states []topicState, plans []plan) (alters []*topicAlter, planIndex []int) {
 	for i, p := range plans {
 		if len(p.changes) > 0 {
@@ -311,7 +314,8 @@ func altersOf(states []topicState, plans []plan) (alters []*topicAlter, planInde
 	return alters, planIndex
 }
 
-// read returns the topics that could be read on both sides; a promotion does not ask the source.
+// read describes the topics' configs on source and target, and returns the topics that can be planned. A promotion takes the
+// source's configs from the journal.
 func (r *pass) read(ctx context.Context, topics []drift.Topic) []topicState {
 	src, dst := make([]string, len(topics)), make([]string, len(topics))
 	for i, t := range topics {
@@ -337,7 +341,7 @@ func (r *pass) read(ctx context.Context, topics []drift.Topic) []topicState {
 			continue
 		}
 		state := r.newTopicState(ctx, t, source[t.Src], target[t.Dst])
-		if state.source == nil { // no pass has seen the source, and none ever may: nothing is changed, and nothing is left to retry
+		if state.source == nil { // a promotion without stored source configs: nothing to change, and a retry cannot help
 			i, _ := state.unknownSourceItem()
 			r.items = append(r.items, i)
 			continue
@@ -359,6 +363,7 @@ func (r *pass) recordReadFailure(t drift.Topic, side drift.Side, name, cluster s
 	}
 }
 
+// newTopicState combines a topic's described configs with its journal record and the options of the pass.
 func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target Settings) topicState {
 	rec := r.o.Journal.recordOf(t.Src, t.Dst, t.DstID, target.Explicit)
 	handedOver := !rec.Made && r.scope.Order != nil && slices.Contains(r.scope.Order.Trim, t.Src)
@@ -396,8 +401,8 @@ func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target 
 	return s
 }
 
-// whyRetentionLimited says why the target's policy keeps a mirror from having unlimited retention, "" if it does not. A promotion tries
-// neither that nor DeleteRecords, and so goes by what a running link has stored.
+// whyRetentionLimited returns why the target's policy prevents unlimited retention on a mirror, or "". A promotion tries
+// neither that config nor DeleteRecords, so it uses the reason that the running link stored.
 func (r *pass) whyRetentionLimited(s topicState) string {
 	switch link := r.scope.Link.Configs; {
 	case !link.Sync || link.Retention != "open" || !r.ownsRetention(s.record):
@@ -418,17 +423,17 @@ func (r *pass) whyRetentionLimited(s topicState) string {
 	return ""
 }
 
-// mirror returns what the configs of a subject depend on, as a standby or once it is promoted.
+// mirror returns the Mirror of a topic, as a standby or as a promoted topic.
 func (r *pass) mirror(s topicState, promoted bool) Mirror {
 	m := Mirror{Link: r.scope.Link.Name, Exclude: r.exclude, Replicas: s.DstReplicas, MinISR: r.minISR, Promoted: promoted, existing: s.mirror.existing}
 	m.Open = !promoted && !m.syncDisabled && r.ownsRetention(s.record) && r.scope.Link.Configs.Retention == "open" && r.canTrim(s.Topic)
-	if promoted && m.syncDisabled { // only Lockstep's own standby values are taken back
+	if promoted && m.syncDisabled { // only Lockstep's own standby values are replaced
 		m.Exclude = func(key string) bool { return key != KeyMinISR && !(isStandbyKey(key) && s.record.owns(key, s.target)) }
 	}
 	return m
 }
 
-// write carries out plans whose records are stored, and notes what became of them.
+// write sends the changes of plans and journals the results. The plans' records must already be in the journal.
 func (r *pass) write(ctx context.Context, states []topicState, plans []plan) {
 	alters, planIndex := altersOf(states, plans)
 	if len(alters) == 0 {
@@ -440,13 +445,13 @@ func (r *pass) write(ctx context.Context, states []topicState, plans []plan) {
 	records := make(map[string]Record)
 	for n, a := range alters {
 		s, p := states[planIndex[n]], &plans[planIndex[n]]
-		p.record.Written = maps.Clone(p.record.Written) // the journal shows the former
+		p.record.Written = maps.Clone(p.record.Written) // the journal shares the original map
 		for k, ch := range a.changes {
 			r.recordResult(s, p, ch, a.errs[k])
 		}
 		records[s.Src] = p.record
 	}
-	if err := r.o.Journal.put(ctx, records); err != nil { // they are settled in the next pass
+	if err := r.o.Journal.put(ctx, records); err != nil { // the next pass resolves the pending writes
 		r.log.Debug("cannot record that topic configs were written", "error", err)
 	}
 	var toLog []*topicAlter
@@ -459,7 +464,7 @@ func (r *pass) write(ctx context.Context, states []topicState, plans []plan) {
 	r.logChanges(toLog)
 }
 
-// recordResult notes what became of one change.
+// recordResult applies the result of one change to the plan's item and record, and caches a rejection.
 func (r *pass) recordResult(s topicState, p *plan, ch change, err error) {
 	item := &p.items[ch.item]
 	if err == nil {
@@ -484,12 +489,12 @@ func (r *pass) recordResult(s topicState, p *plan, ch change, err error) {
 	case drift.Unsupported(err):
 		r.rejections.block("", err, r.scope.Now)
 	default:
-		return // it may have been done
+		return // the change may have been applied, so it stays pending
 	}
 	p.revertWritten(s, ch.key)
 }
 
-// failedItem returns the item of a change that failed.
+// failedItem returns the item of a failed change, with the state and remedy for err.
 func (r *pass) failedItem(s topicState, i drift.Item, err error) drift.Item {
 	i.Err = err
 	switch {
@@ -509,14 +514,15 @@ func (r *pass) failedItem(s topicState, i drift.Item, err error) drift.Item {
 	return i
 }
 
-// recordAlterFailure makes a failed change a fault of the pass, unless a retry cannot help or the change would have had no effect.
+// recordAlterFailure records a failed change as a failure of the pass, unless a retry cannot help or the change would have had
+// no effect.
 func (r *pass) recordAlterFailure(s topicState, i drift.Item, err error) {
 	if i.State != drift.Refused && !s.hasNoEffect(i) {
 		r.recordFailure(fmt.Errorf("change the configs of topic %q on cluster %s: %w", s.Dst, r.o.Target.Name(), err), model.AdviceOf(i.Remedy, i.Advice), s.Topic)
 	}
 }
 
-// revertWritten takes back the note of a write that certainly was not done.
+// revertWritten restores a key's entry in Record.Written after a change that certainly was not applied.
 func (p *plan) revertWritten(s topicState, key string) {
 	if b, ok := s.record.Written[key]; ok {
 		p.setWritten(key, &b)
@@ -538,5 +544,6 @@ func (r *pass) logChanges(alters []*topicAlter) {
 	}
 }
 
-// Forget has everything that the target refused asked for again: the configuration changed.
+// Forget clears the cached rejections, so that the next pass retries those changes. It is called when Lockstep's configuration
+// changes.
 func (p *Part) Forget() { p.rejections.reset() }

@@ -20,7 +20,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// picky makes a cluster answer IncrementalAlterConfigs by judge: nil takes the topic's changes. It counts the requests.
+// picky lets judge decide a cluster's IncrementalAlterConfigs responses: nil accepts the topic's changes. It counts the requests.
 func picky(c *kafkatest.Fake, judge func(*kmsg.IncrementalAlterConfigsRequest, kmsg.IncrementalAlterConfigsRequestResource) (*kerr.Error, string)) *atomic.Int32 {
 	var n atomic.Int32
 	var inner atomic.Bool // the request is this function's own
@@ -68,7 +68,7 @@ func fakeRig(t *testing.T, opts ...kfake.Opt) (*rig, *kafkatest.Fake) {
 	return newRig(t, src, dst), dst
 }
 
-// TestPart_UnchangedPassWritesNothing also has that success logs no warning (case 65).
+// The test also checks that a successful pass logs no warning.
 func TestPart_UnchangedPassWritesNothing(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -134,7 +134,7 @@ func TestPart_ChangedConfigsOfATopicWithoutAnID(t *testing.T) {
 	}
 }
 
-// TestPart_UnknownKeyIsLearntOnce: one key that no topic may have costs a request more, not one for each topic (case 63).
+// A key that the target does not know costs one more request, not one per topic.
 func TestPart_UnknownKeyIsLearntOnce(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -176,7 +176,7 @@ func TestPart_UnknownKeyIsLearntOnce(t *testing.T) {
 	}
 }
 
-// TestPart_RefusedKeyIsFoundAlone: a target that names no key gets them one by one, and the others land.
+// If the target's error names no key, the changes are sent one by one, and the valid ones are applied.
 func TestPart_RefusedKeyIsFoundAlone(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -206,14 +206,14 @@ func TestPart_RefusedKeyIsFoundAlone(t *testing.T) {
 	if r.pass(); n.Load() != sent {
 		t.Errorf("%d more requests", n.Load()-sent)
 	}
-	// Another value is another question.
+	// Another value of the same key is tried again.
 	set(t, r.src, "orders", map[string]*string{"retention.ms": text("7200000000")})
 	if r.pass(); n.Load() == sent {
 		t.Error("the changed setting was not tried")
 	}
 }
 
-// TestPart_TargetLimitsTopics halves what is refused as a whole.
+// A request that is rejected as a whole is halved.
 func TestPart_TargetLimitsTopics(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -254,7 +254,7 @@ func TestPart_WithoutAnyAlterRequest(t *testing.T) {
 	}
 }
 
-// TestPart_MayNotAlter: a grant that is missing is named, nothing is stored in vain, and a grant is felt by itself.
+// A missing ACL is reported, nothing is journalled in vain, and sync resumes automatically once the ACL exists.
 func TestPart_MayNotAlter(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -286,7 +286,7 @@ func TestPart_MayNotAlter(t *testing.T) {
 	}
 }
 
-// TestPart_StateTopicComesFirst: what cannot be noted is not written.
+// A change that cannot be journalled is not sent.
 func TestPart_StateTopicComesFirst(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -405,8 +405,8 @@ func TestPart_FiveThousandTopics(t *testing.T) {
 	}
 }
 
-// Where lockstep may not delete records, a mirror keeps the source's retention instead of growing for ever, and that is
-// told with the permission.
+// If Lockstep may not delete records, a mirror keeps the source's retention instead of growing for ever, and the outcome names
+// the missing ACL.
 func TestPart_MirrorThatMayNotBeTrimmed(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -9,50 +9,51 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// topicState is one topic to plan for.
+// topicState is the input for planning one topic: its configs on both clusters, its journal record and the link's options.
 type topicState struct {
 	drift.Topic
 	record         Record
-	source, target map[string]string // explicit settings of both sides
+	source, target map[string]string // explicit configs
 	mirror         Mirror
-	overwrite      bool // what others wrote too
-	// lookupRejection says why the target does not take a change, "" when it does as far as is known; nil when nothing is.
+	overwrite      bool // also overwrite other clients' values
+	// lookupRejection returns the target's reason for rejecting a change, or "" if none is cached. It may be nil.
 	lookupRejection func(key string, value *string) string
-	// recordStale says that what is stored is of another topic than stands there now.
+	// recordStale says that the journal's record is missing or out of date, and must be stored even if no config changes.
 	recordStale bool
 	upstream    Upstream
 	// reverse says that the target is the former primary: its timestamp configs were chosen for a primary, not for a mirror.
 	reverse bool
-	// adopted says that another program kept the topic's configs in sync before: those that are in sync, or were at the last pass, become lockstep's.
+	// adopted says that the topic was taken over from another replicator, or handed over by an operator. Lockstep takes ownership
+	// of the configs that are in sync, or were at the last pass.
 	adopted          bool
-	retentionLimited string // see Record
-	bootstrapServer  string // a broker of the target, for commands that are printed
-	// recordRejected says that a lane is about to stop for a record that the mirror rejects.
+	retentionLimited string // see Record.Limited
+	bootstrapServer  string // a broker of the target, for commands in remedies
+	// recordRejected says that a lane is about to stop because the mirror rejects a record.
 	recordRejected bool
 }
 
-// change is one write to a topic of the target.
+// change sets or deletes one config of a target topic.
 type change struct {
 	key   string
-	value *string // nil removes it
-	item  int     // in the plan's items
+	value *string // nil deletes the config
+	item  int     // index in plan.items
 }
 
-// plan is what has to be done about one topic, and how it stands.
+// plan holds the config changes for one topic, and the items that describe its configs.
 type plan struct {
-	record  Record // as it has to be stored before the changes
+	record  Record // must be in the journal before the changes are sent
 	changes []change
 	items   []drift.Item
 }
 
-// recordChanged reports whether the record is another one than that which is stored.
+// recordChanged reports whether the plan's record differs from the journal's.
 func (p *plan) recordChanged(s topicState) bool {
 	return s.recordStale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) ||
 		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas || s.record.Limited != s.retentionLimited ||
 		!maps.EqualFunc(s.record.Written, p.record.Written, Base.equal) || !maps.Equal(s.record.Others, p.record.Others)
 }
 
-// plan compares a topic. It is pure.
+// plan compares three values of each config: the wanted one, the target's, and the one that Lockstep last wrote. It does no I/O.
 func (s topicState) plan() plan {
 	want, left := s.mirror.Wanted(s.source)
 	p := plan{record: s.record}
@@ -68,7 +69,7 @@ func (s topicState) plan() plan {
 		case wanted:
 			i.Wanted, i.Why = drift.Text(w.Value), w.Why
 			p.addWanted(s, i, w)
-		case s.mirror.Exclude(key): // also what lockstep wrote before it was excluded stays
+		case s.mirror.Exclude(key): // a value that Lockstep wrote before the exclusion stays too
 			i.State, i.Why = drift.Excluded, "configs.exclude names it"
 			p.items = append(p.items, i)
 		case left[key].Why == whyNotShortened, left[key].Why == whyNotCompacted:
@@ -95,12 +96,12 @@ func (s topicState) plan() plan {
 	return p
 }
 
-// isTimestampKey reports whether a setting is set right at promotion.
+// isTimestampKey reports whether key is the timestamp type or a timestamp bound. These get the source's values only at promotion.
 func isTimestampKey(key string) bool {
 	return key == KeyTimestampType || key == KeyBeforeMax || key == KeyAfterMax || key == keyDifferenceMax
 }
 
-// addWanted plans a setting that the mirror is to have.
+// addWanted plans a config that the mirror should have.
 func (p *plan) addWanted(s topicState, i drift.Item, w Want) {
 	base, ours := p.record.Written[i.Name]
 	if !ours && s.adopted && i.Target != nil && (equivalent(i.Name, i.Target, i.Wanted) || same(i.Target, valueOf(s.record.Source, i.Name))) {
@@ -127,10 +128,10 @@ func (p *plan) addWanted(s topicState, i drift.Item, w Want) {
 			i.State = drift.InSync
 		}
 		if ours && base.Pending && same(base.Value, i.Target) {
-			p.setWritten(i.Name, &Base{Value: i.Target}) // it landed; what somebody set by hand stays theirs
+			p.setWritten(i.Name, &Base{Value: i.Target}) // the pending write was applied; an equal value from another client is not claimed
 		}
 	case s.rejection(i.Name, i.Wanted) != "" && w.State == drift.Opened && i.Source == nil:
-		i.State, i.Why = drift.Excluded, s.rejection(i.Name, i.Wanted) // nobody asked for it but lockstep
+		i.State, i.Why = drift.Excluded, s.rejection(i.Name, i.Wanted) // only Lockstep wanted the value
 	case s.rejection(i.Name, i.Wanted) != "":
 		i = refusedItem(i, s.rejection(i.Name, i.Wanted))
 	case unreported && ours && !base.Pending && same(base.Value, i.Wanted) && !overwrite:
@@ -163,7 +164,7 @@ func (s topicState) blocksWrites(minISR string) bool {
 	return s.DstInSync > 0 && lowerLimit(strconv.Itoa(s.DstInSync), minISR) && lowerLimit(s.mirror.target[KeyMinISR], minISR)
 }
 
-// keptItem is an item that somebody else wrote, or took away.
+// keptItem marks an item as set or deleted by another client, and so not overwritten.
 func keptItem(i drift.Item, s topicState) drift.Item {
 	i.State, i.Side = drift.Kept, drift.Target
 	i.Why = "another client set it on the target"
@@ -174,7 +175,7 @@ func keptItem(i drift.Item, s topicState) drift.Item {
 	return i
 }
 
-// rejection says why the target does not take a change, "" when it is not known not to.
+// rejection returns the target's reason for rejecting a change, or "" if none is cached.
 func (s topicState) rejection(key string, value *string) string {
 	if s.lookupRejection == nil {
 		return ""
@@ -182,7 +183,7 @@ func (s topicState) rejection(key string, value *string) string {
 	return s.lookupRejection(key, value)
 }
 
-// refusedItem is an item that the target does not take.
+// refusedItem marks an item as rejected by the target.
 func refusedItem(i drift.Item, why string) drift.Item {
 	i.State = drift.Refused
 	i.Why = why
@@ -191,8 +192,7 @@ func refusedItem(i drift.Item, why string) drift.Item {
 	return i
 }
 
-// addUnwanted plans a setting that the mirror is not to have. It is removed if it is lockstep's, and only then: also an
-// operator's order to overwrite removes nothing that somebody else wrote.
+// addUnwanted plans a config that the mirror should not have. The config is deleted only if Lockstep owns it, even with overwrite.
 func (p *plan) addUnwanted(s topicState, i drift.Item) {
 	base, ours := p.record.Written[i.Name]
 	switch {
@@ -212,7 +212,7 @@ func (p *plan) addUnwanted(s topicState, i drift.Item) {
 		p.addChange(i, nil)
 		return
 	case ours:
-		p.setWritten(i.Name, nil) // somebody else's by now
+		p.setWritten(i.Name, nil) // another client owns the config now
 		i.State, i.Side = drift.Kept, drift.Target
 		i.Why = "the source does not set it any more, and another client changed what lockstep had written"
 		i.Remedy, i.Advice = s.alterCommand("--delete-config " + i.Name).Fields()
@@ -222,8 +222,8 @@ func (p *plan) addUnwanted(s topicState, i drift.Item) {
 	}
 }
 
-// addChange adds a change, and the record of it that is stored before. What somebody else wrote does not become lockstep's by
-// an attempt to overwrite it that never took effect.
+// addChange adds a change and its item, and records the write as pending. Was is set only if Lockstep owns the current value,
+// so that a failed overwrite does not make another client's value Lockstep's.
 func (p *plan) addChange(i drift.Item, value *string) {
 	p.changes = append(p.changes, change{key: i.Name, value: value, item: len(p.items)})
 	p.items = append(p.items, i)
@@ -234,7 +234,7 @@ func (p *plan) addChange(i drift.Item, value *string) {
 	p.setWritten(i.Name, &b)
 }
 
-// setWritten changes the record of a setting; nil forgets it.
+// setWritten sets a key's entry in Record.Written; nil deletes the entry.
 func (p *plan) setWritten(key string, b *Base) {
 	if b == nil {
 		delete(p.record.Written, key)

@@ -13,7 +13,7 @@ import (
 
 func text(s string) *string { return &s }
 
-// TestPlan_ThreeWays has every way in which what lockstep wrote, what stands there and what is wanted can differ.
+// TestPlan_ThreeWays covers every way in which the written, the current and the wanted value can differ.
 func TestPlan_ThreeWays(t *testing.T) {
 	t.Parallel()
 	const key = "segment.ms"
@@ -83,15 +83,15 @@ func TestPlan_ThreeWays(t *testing.T) {
 	}
 }
 
-// A model of a target topic and its journal, as random passes and hands change them.
+// world models a target topic and its journal under random passes and changes by other clients.
 type world struct {
 	source, theirs map[string]string
 	record         Record
 	mirror         Mirror
 	force          bool
-	refuses        map[string]bool // keys that the target does not take
-	known          map[string]bool // those that it has refused already
-	hand           map[string]bool // keys whose value was written by somebody else
+	refuses        map[string]bool // keys that the target rejects
+	known          map[string]bool // keys that it has already rejected
+	hand           map[string]bool // keys whose value another client wrote
 }
 
 func (w *world) subject() topicState {
@@ -142,8 +142,8 @@ func (w *world) pass(t *rapid.T, crash int) int {
 	return len(p.changes)
 }
 
-// TestPlan_Random: whatever both sides and hands do, and wherever a pass dies, nothing that somebody else wrote is changed
-// without an order, nothing of theirs is removed even with one, and a second pass in a row has nothing to do.
+// After any changes on both clusters, and any crash of a pass, another client's config is overwritten only by force and is
+// never deleted, and a second pass in a row has nothing to do.
 func TestPlan_Random(t *testing.T) {
 	t.Parallel()
 	names := []string{KeyRetention, KeyRetentionBytes, KeyCleanup, KeyMinISR, KeyTimestampType, KeyBeforeMax, KeyAfterMax, "segment.ms", "follower.replication.throttled.replicas"}
@@ -170,7 +170,7 @@ func TestPlan_Random(t *testing.T) {
 					continue
 				}
 				w.theirs[k], w.hand[k] = v, true
-				if w.record.Written[k].matches(&v) { // just what lockstep wrote, or was about to: nobody can tell them apart
+				if w.record.Written[k].matches(&v) { // indistinguishable from the value that Lockstep wrote, or was about to write
 					delete(w.hand, k)
 				}
 			}

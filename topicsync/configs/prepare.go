@@ -9,9 +9,9 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Prepare gives mirrors the source's effective configs before their first record, and returns when the target's brokers have
-// applied them. Topics that have had a pass before cost no request. It returns what failed, by source topic; a config that the
-// target rejects is no failure. It may be called while a pass runs.
+// Prepare gives mirrors the source's effective configs before their first record, and waits for the target's brokers to apply
+// them. Topics that have had a pass before cost no request. It returns errors by source topic; a config that the target
+// rejects is not an error. It may be called while a pass runs.
 func (p *Part) Prepare(ctx context.Context, s drift.Scope) map[string]error {
 	s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), p.o.Journal.prepared)
 	return p.syncNow(ctx, s, beforeFirstRecord)
@@ -29,7 +29,7 @@ func (p *Part) syncNow(ctx context.Context, s drift.Scope, why trigger) map[stri
 	}
 	r, err := p.run(ctx, s, why)
 	if err != nil {
-		return nil // Pass reports it
+		return nil // Pass reports the error
 	}
 	if len(r.written) > 0 {
 		awaitApplied(ctx, p.o.Target, r.brokers.ids, r.written)
@@ -37,8 +37,8 @@ func (p *Part) syncNow(ctx context.Context, s drift.Scope, why trigger) map[stri
 	return r.topicErrs
 }
 
-// markForeignRecords finds the topics that hold records which this link did not copy, among those that would start to compact or lose
-// a timestamp config of their own.
+// markForeignRecords sets hasForeignRecords for target topics that hold records which this link did not copy, or whose offsets
+// cannot be listed. It checks only topics that would start to compact or lose a timestamp config of their own.
 func (r *pass) markForeignRecords(ctx context.Context, states []topicState) {
 	var parts []kafka.Part
 	byDst := make(map[string]*topicState)

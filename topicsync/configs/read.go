@@ -12,21 +12,21 @@ import (
 )
 
 const (
-	// topicsPerDescribe bounds one DescribeConfigs request: about 3 KB of answer per topic.
+	// topicsPerDescribe bounds one DescribeConfigs request. The response has about 3 KB per topic.
 	topicsPerDescribe = 250
-	// requestTimeout bounds one request; the client repeats it until then.
+	// requestTimeout bounds one request, including the client's retries.
 	requestTimeout = 15 * time.Second
 )
 
-// Settings are what DescribeConfigs said of one topic. Secret settings are left out.
+// Settings are one topic's configs from a DescribeConfigs response, without the sensitive ones.
 type Settings struct {
-	Explicit map[string]string // set on the topic itself, neither secret nor read-only
-	// Effective are all that were asked for, brokers' defaults included; nil when only explicit ones were wanted.
+	Explicit map[string]string // set on the topic itself, and not read-only
+	// Effective are all requested configs, broker defaults included; nil unless Read was called with effective.
 	Effective map[string]string
-	Err       error // the broker's own; then there is nothing else
+	Err       error // if set, both maps are nil
 }
 
-// Read asks for the settings of topics, in few requests. keys nil means all of them. Every topic is in the answer.
+// Read describes the configs of topics in batches. Nil keys means all configs. The result has an entry for every topic.
 func Read(ctx context.Context, c *kafka.Cluster, topics, keys []string, effective bool) map[string]Settings {
 	out := make(map[string]Settings, len(topics))
 	for chunk := range slices.Chunk(topics, topicsPerDescribe) {

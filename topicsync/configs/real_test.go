@@ -29,7 +29,7 @@ func with(others map[string]string) map[string]string {
 	return all
 }
 
-// settled makes passes until one has nothing to do: brokers show a change a little after they answer.
+// settled runs passes until one has nothing to do: brokers apply a change shortly after the response.
 func (r *rig) settled() drift.Outcome {
 	r.t.Helper()
 	var o drift.Outcome
@@ -80,7 +80,7 @@ func (r *rig) follows(topic string, want map[string]string) {
 	r.settled()
 }
 
-// TestReal_RefusedSettings: a real broker refuses a value that it finds wrong, and a key that it does not know; the rest lands.
+// A real broker rejects an invalid value and an unknown key; the other changes are applied.
 func TestReal_RefusedSettings(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
@@ -100,7 +100,7 @@ func TestReal_RefusedSettings(t *testing.T) {
 	}
 }
 
-// TestReal_PromotionNeedsNoSource: what was opened is closed to what the source had last, by a process that cannot ask it.
+// A process that cannot reach the source replaces standby values by the source's last known configs.
 func TestReal_PromotionNeedsNoSource(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {
@@ -131,7 +131,7 @@ func TestReal_PromotionNeedsNoSource(t *testing.T) {
 	})
 }
 
-// TestReal_FullShowsDefaults: settings that nobody set and whose defaults differ are shown, with the side to change.
+// Configs that differ only by broker defaults are reported, with the cluster to change.
 func TestReal_FullShowsDefaults(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()

@@ -9,25 +9,25 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Record is what the state topic holds of one source topic's copy.
+// Record is the state topic's entry for one source topic and its mirror.
 type Record struct {
 	V int `json:"v"`
-	// N grows with each record of a topic: one that is read late does not take the place of a newer one.
+	// N increases with each record of a topic, so that a record that is read late does not replace a newer one.
 	N int64 `json:"n"`
-	// Dst and DstID are the topic on the target. A topic of another id is another one: nothing of it was written by lockstep.
+	// Dst and DstID identify the target topic. If its id has changed, it was recreated, and Lockstep owns none of its configs.
 	Dst   string        `json:"dst"`
 	DstID model.TopicID `json:"dst_id"`
-	// Made says that lockstep created it, or that an operator has handed it over; see drift.Order.Trim.
+	// Made says that Lockstep created the target topic, or that an operator has handed it over; see drift.Order.Trim.
 	Made bool `json:"made,omitempty"`
-	// Returned says that it is the former source, and was in sync at the failback: its retention is synced also when that shortens it.
+	// Returned says that the target topic is the former source, and was in sync at the failback. Lockstep may then shorten its retention.
 	Returned bool `json:"returned,omitempty"`
-	// Others are the configs that other clients had set on it when it was promoted; nil while it is a mirror.
+	// Others are the configs that other clients had set on the target topic at its promotion; nil while it is a mirror.
 	Others map[string]string `json:"others,omitzero"`
-	// Intent are the settings of a topic that is about to be created; nil when none is.
+	// Intent holds the configs with which the target topic is about to be created; nil otherwise.
 	Intent map[string]string `json:"intent"`
-	// Written are the settings that lockstep wrote, or took over at a failback.
+	// Written are the configs that Lockstep wrote or took ownership of.
 	Written map[string]Base `json:"written,omitempty"`
-	// Source are the source topic's explicit settings as they were last seen; nil before they were.
+	// Source are the source topic's last known explicit configs; nil if they were never read.
 	Source map[string]string `json:"source"`
 	// Inherited are the configs that the source topic took from its brokers; nil in a record of an earlier version, and until the
 	// first pass over a new topic.
@@ -40,29 +40,28 @@ type Record struct {
 	Upstream Upstream `json:"upstream,omitzero"`
 }
 
-// Base is a setting that lockstep wrote. While a write is under way Was is what stood there before: whether the write
-// took effect is not known after a crash.
+// Base is the value that Lockstep last wrote for a config. While the write is Pending, Was holds Lockstep's previous value:
+// after a crash the topic may have either.
 type Base struct {
-	Value   *string `json:"value"` // nil: it was removed
+	Value   *string `json:"value"` // nil: the config was deleted
 	Was     *string `json:"was,omitempty"`
 	Pending bool    `json:"pending,omitempty"`
-	// Reverted says that the mirror has the source's value instead, by another client's change.
+	// Reverted says that another client has replaced Value by the source's value.
 	Reverted bool `json:"reverted,omitempty"`
 }
 
-// equal reports whether two bases say the same.
 func (b Base) equal(o Base) bool {
 	return same(b.Value, o.Value) && same(b.Was, o.Was) && b.Pending == o.Pending && b.Reverted == o.Reverted
 }
 
-// matches reports whether what the target has is what lockstep wrote.
+// matches reports whether the target's current value is one that Lockstep wrote.
 func (b Base) matches(current *string) bool {
 	return same(b.Value, current) || b.Pending && same(b.Was, current)
 }
 
 func same(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Made reports whether lockstep created the topic that a source topic is copied to, which has that id on the target.
+// Made reports whether Lockstep created the mirror of a source topic. dst is the mirror's current topic id.
 func (j *Journal) Made(topic string, dst model.TopicID) bool {
 	r, ok := j.Of(topic)
 	return ok && r.Made && !r.DstID.Differs(dst)
@@ -75,7 +74,8 @@ func (j *Journal) Opened(topic string, explicit map[string]string) bool {
 	return explicit[KeyRetention] == Forever && r.owns(KeyRetention, explicit)
 }
 
-// Expires reports whether the mirror of a source topic deletes records by time or size, or may.
+// Expires reports whether the mirror of a source topic has limited retention by time or size. An unknown retention.ms counts
+// as limited.
 func (j *Journal) Expires(topic string) bool {
 	r, _ := j.Of(topic)
 	value := func(key string) string {
@@ -96,7 +96,7 @@ func (j *Journal) prepared(t drift.Topic) bool {
 	return ok && r.Dst == t.Dst && !r.DstID.Differs(t.DstID) && r.Inherited != nil
 }
 
-// Intend notes topics that are about to be created, with their settings, by source topic.
+// Intend records topics that are about to be created, with their configs, so that they are recognised as Lockstep's after a crash.
 func (j *Journal) Intend(ctx context.Context, creations []Creation) error {
 	records := make(map[string]Record, len(creations))
 	for _, c := range creations {
@@ -118,15 +118,15 @@ func (j *Journal) Intend(ctx context.Context, creations []Creation) error {
 	return j.put(ctx, records)
 }
 
-// Creation is a topic that lockstep creates.
+// Creation is a target topic that Lockstep creates.
 type Creation struct {
 	Topic, Dst string
-	Settings   map[string]string // as they are asked for, and at last as they were taken
-	Source     map[string]string // the source topic's explicit settings
+	Settings   map[string]string // the configs: as requested for Intend, as accepted for Created
+	Source     map[string]string // the source topic's explicit configs
 	ID         model.TopicID     // of the new topic
 }
 
-// Created notes topics that were created.
+// Created records that Lockstep has created topics, and owns their configs.
 func (j *Journal) Created(ctx context.Context, creations []Creation) error {
 	records := make(map[string]Record, len(creations))
 	for _, c := range creations {
@@ -143,9 +143,8 @@ func createdRecord(c Creation) Record {
 	return r
 }
 
-// recordOf returns what counts of a topic's record for the topic that stands on the target now, whose explicit settings
-// are theirs. A topic that was to be created when this process ended, and now has just the settings that it was to get,
-// is taken for ours.
+// recordOf returns the part of a topic's record that is valid for the current target topic, given its name, id and explicit
+// configs. If a process stopped between Intend and Created, a topic with exactly the intended configs counts as created by Lockstep.
 func (j *Journal) recordOf(topic, dst string, id model.TopicID, explicit map[string]string) Record {
 	r, ok := j.Of(topic)
 	switch {

@@ -10,8 +10,9 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// withoutRecreated leaves out the topics whose changed configs are those of a new topic with the same name. Without an id only the
-// records show that, and the topic's lanes may not have fetched yet. The check follows the reading of the configs, so that it covers it.
+// withoutRecreated drops the topics whose configs changed because the source topic was recreated. Without a topic id only the
+// records show that, and the lanes may not have fetched yet. The check runs after the configs are read, so it detects any
+// recreation before that read.
 func (r *pass) withoutRecreated(ctx context.Context, states []topicState) []topicState {
 	if r.o.Recreated == nil || r.trigger == beforeFirstRecord || r.scope.Promotes() {
 		return states
@@ -35,8 +36,8 @@ func (r *pass) withoutRecreated(ctx context.Context, states []topicState) []topi
 	})
 }
 
-// withoutReplacedMirrors leaves out the topics whose mirror was recreated after the scope was taken, and already has a record of
-// its own. Replacing that record would make Lockstep's configs another client's.
+// withoutReplacedMirrors drops the topics whose mirror was recreated after the scope was built, and already has a journal
+// record of its own. Replacing that record would make Lockstep's configs count as another client's.
 func (r *pass) withoutReplacedMirrors(ctx context.Context, states []topicState) []topicState {
 	var names []string
 	recorded := make(map[string]model.TopicID)

@@ -6,28 +6,29 @@ import (
 )
 
 const (
-	// rejectionTTL is how long a setting that the target refused is not asked for again: its brokers may be other ones by then.
+	// rejectionTTL is how long rejected changes are not retried. After that, the target's brokers may have changed.
 	rejectionTTL = time.Hour
-	// blockTTL is how long a topic that may not be changed is left alone: nothing is stored and tried in vain each pass.
+	// blockTTL is how long a blocked topic is skipped, so that not every pass journals and sends changes that must fail.
 	blockTTL = 5 * time.Minute
 )
 
-// rejectedChange is a change that a target does not take. The zero topic stands for all topics: it does not know the key.
+// rejectedChange identifies a change that the target rejected. An empty topic means all topics: the target does not know the key.
 type rejectedChange struct {
 	topic, key string
 	value      string
 	remove     bool
 }
 
-// rejectionCache remember what a target does not take, and which of its topics may not be changed; "" stands for all of them.
+// rejectionCache remembers the changes that the target rejected, and the blocked topics: those that cannot be altered at all,
+// for lack of an ACL or of the API. Blocking the topic "" blocks all topics.
 type rejectionCache struct {
 	mu      sync.Mutex // guards the fields below
 	reasons map[rejectedChange]string
-	since   time.Time // when the first was refused
+	since   time.Time // when the oldest of reasons was added; all expire together
 	blocked map[string]topicBlock
 }
 
-// topicBlock is why a topic may not be changed for the time being.
+// topicBlock says why a topic is blocked, and until when.
 type topicBlock struct {
 	err   error
 	until time.Time
@@ -37,7 +38,7 @@ func newRejectionCache() *rejectionCache {
 	return &rejectionCache{reasons: make(map[rejectedChange]string), blocked: make(map[string]topicBlock)}
 }
 
-// reason says why the target does not take a change of a topic; value nil removes the key.
+// reason returns why the target rejected a change, or "". A nil value is the deletion of the key.
 func (r *rejectionCache) reason(topic, key string, value *string) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -63,7 +64,7 @@ func (r *rejectionCache) add(x rejectedChange, why string, now time.Time) {
 	}
 }
 
-// block has a topic left alone for a while. One that is barred already is not barred for longer.
+// block blocks a topic for blockTTL. An existing block is not extended.
 func (r *rejectionCache) block(topic string, err error, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,7 +73,7 @@ func (r *rejectionCache) block(topic string, err error, now time.Time) {
 	}
 }
 
-// whyBlocked says why a topic may not be changed, nil when it may be tried.
+// whyBlocked returns the error that blocks a topic, or nil.
 func (r *rejectionCache) whyBlocked(topic string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,7 +83,7 @@ func (r *rejectionCache) whyBlocked(topic string) error {
 	return r.blocked[topic].err
 }
 
-// expire forgets what was long ago.
+// expire drops the rejections and blocks whose TTL has passed.
 func (r *rejectionCache) expire(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,7 +98,6 @@ func (r *rejectionCache) expire(now time.Time) {
 	}
 }
 
-// reset forgets everything.
 func (r *rejectionCache) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,15 +9,15 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// differences returns an item for every effective config of the source that the target topic does not have once the plan of a
-// promotion is carried out.
+// differences returns an item for every effective config of the source topic that the target topic will not have after the
+// promotion plan p is applied.
 func (s topicState) differences(p plan) (items []drift.Item) {
 	source := merged(s.source, s.mirror.inherited).withoutOldBound()
 	target, unknown := s.effectiveAfter(p)
 	for _, key := range slices.Sorted(maps.Keys(source)) {
 		i := s.item(key)
 		i.Source, i.Target = valueOf(source, key), valueOf(target, key)
-		// A default that only the source's Kafka version has is nothing that anybody chose, or could set on the target.
+		// A default that exists only in the source's Kafka version was not chosen by an operator, and cannot be set on the target.
 		onlyInSourceVersion := i.Target == nil && !values(s.source).has(key)
 		if unknown[key] || onlyInSourceVersion || equivalent(key, i.Source, i.Target) {
 			continue
@@ -28,7 +28,7 @@ func (s topicState) differences(p plan) (items []drift.Item) {
 	return items
 }
 
-// effectiveAfter returns the target's effective configs once a plan is carried out, and the keys whose value is not known by then.
+// effectiveAfter returns the target topic's effective configs once p is applied, and the keys whose value cannot be predicted.
 func (s topicState) effectiveAfter(p plan) (target values, unknown map[string]bool) {
 	target, unknown = merged(s.mirror.target, nil), make(map[string]bool)
 	for _, ch := range p.changes {
@@ -47,7 +47,7 @@ func (s topicState) effectiveAfter(p plan) (target values, unknown map[string]bo
 	return target.withoutOldBound(), unknown
 }
 
-// explain adds to a difference why the promotion leaves it, and how it goes.
+// explain sets the state, reason and remedy of a difference that remains after plan p.
 func (s topicState) explain(i drift.Item, p plan) drift.Item {
 	planned := p.find(i.Name)
 	if planned.State == "" && isBound(i.Name) {
@@ -97,8 +97,9 @@ func (s topicState) explain(i drift.Item, p plan) drift.Item {
 	return i
 }
 
-// logAppendTimeItem names a standby whose brokers replace the timestamps of copied records. That is a difference also where the source
-// topic has LogAppendTime itself. A promoted topic is told from a standby by Lockstep having written the value.
+// logAppendTimeItem returns an item if the target topic is a standby with LogAppendTime, which replaces the timestamps of
+// copied records. That is a difference even if the source topic has LogAppendTime too. If Lockstep wrote the value, the topic
+// is promoted and there is no item.
 func (s topicState) logAppendTimeItem(p plan) (drift.Item, bool) {
 	const key = KeyTimestampType
 	base, ours := s.record.Written[key]
@@ -112,7 +113,7 @@ func (s topicState) logAppendTimeItem(p plan) (drift.Item, bool) {
 	return i, true
 }
 
-// unknownSourceItem names a topic whose effective configs on the source are not all known.
+// unknownSourceItem returns an item if some of the source topic's effective configs are unknown.
 func (s topicState) unknownSourceItem() (drift.Item, bool) {
 	i := s.item("")
 	i.State, i.Side = drift.Unavailable, drift.Source
@@ -131,7 +132,7 @@ func (s topicState) unknownSourceItem() (drift.Item, bool) {
 	return i, true
 }
 
-// find returns the plan's item of a key, the zero item if it has none.
+// find returns the plan's item for a key, or the zero item.
 func (p *plan) find(key string) drift.Item {
 	if n := slices.IndexFunc(p.items, func(i drift.Item) bool { return i.Name == key }); n >= 0 {
 		return p.items[n]
@@ -139,8 +140,8 @@ func (p *plan) find(key string) drift.Item {
 	return drift.Item{}
 }
 
-// reportItems returns the items of a topic: what the pass changes, and what will differ after a promotion. A standby also shows what
-// differs until then.
+// reportItems returns the items to report for a topic: the changes of this pass, and the differences that will remain after a
+// promotion. For a standby it adds the differences that last until the promotion.
 func (r *pass) reportItems(s topicState, p plan) []drift.Item {
 	promoted, promotion := s, p
 	if !r.scope.Promotes() {
@@ -150,7 +151,7 @@ func (r *pass) reportItems(s topicState, p plan) []drift.Item {
 		r.dropBlockedChanges(promoted, &promotion)
 	}
 	lasting := promoted.differences(promotion)
-	// A standby that is getting CreateTime in this pass, and a topic that is promoted, replace no more timestamps.
+	// LogAppendTime is not reported if this pass sets CreateTime, or promotes the topic.
 	stamp := p.find(KeyTimestampType)
 	if i, ok := s.logAppendTimeItem(p); ok && (r.scope.Promotes() && r.scope.DryRun() || !r.scope.Promotes() && (stamp.Does == "" || stamp.Err != nil)) {
 		lasting = append(slices.DeleteFunc(lasting, func(x drift.Item) bool { return x.Name == i.Name }), i)
@@ -170,7 +171,7 @@ func (r *pass) reportItems(s topicState, p plan) []drift.Item {
 			continue
 		default:
 			i.Effect, i.Destroys = lasting[n].Effect, lasting[n].Destroys
-			if r.scope.Promotes() { // the change does not end the difference
+			if r.scope.Promotes() { // the config still differs after the change
 				i.State, i.Side, i.Why, i.Remedy, i.Advice = lasting[n].State, lasting[n].Side, lasting[n].Why, lasting[n].Remedy, lasting[n].Advice
 			}
 			lasting = slices.Delete(lasting, n, n+1)
@@ -185,7 +186,7 @@ func (r *pass) reportItems(s topicState, p plan) []drift.Item {
 	return items
 }
 
-// writtenOrAdopted returns the configs that Lockstep wrote, and those that a plan takes as its own without a write.
+// writtenOrAdopted returns the configs that Lockstep wrote, and those of which p takes ownership without a write.
 func (s topicState) writtenOrAdopted(p plan) map[string]Base {
 	if !s.adopted {
 		return s.record.Written
@@ -200,7 +201,7 @@ func (s topicState) writtenOrAdopted(p plan) map[string]Base {
 	return written
 }
 
-// shouldReport reports whether an item of a plan is shown for its own sake, and not only when it names a lasting difference.
+// shouldReport reports whether an item of a plan is listed even if its config will not differ after a promotion.
 func (r *pass) shouldReport(s topicState, i drift.Item) bool {
 	switch {
 	case i.State == drift.InSync, s.hasNoEffect(i):
@@ -217,7 +218,8 @@ func (r *pass) shouldReport(s topicState, i drift.Item) bool {
 	return r.scope.Full || i.State != drift.Opened
 }
 
-// hasNoEffect reports whether an item is about a default of the source that the target has in effect, with or without the change.
+// hasNoEffect reports whether an item is about a broker default of the source that is effective on the target topic with or
+// without the change.
 func (s topicState) hasNoEffect(i drift.Item) bool {
 	if _, isRecordConfig := recordConfigs[i.Name]; !isRecordConfig || i.Source != nil || i.State == drift.Opened || i.Why == whyUntrimmed || isBound(i.Name) {
 		return false

@@ -22,13 +22,13 @@ import (
 
 func TestMain(m *testing.M) { kafkatest.Main(m) }
 
-// stateTopic is one in memory.
+// stateTopic is an in-memory state topic.
 type stateTopic struct {
 	mu      sync.Mutex // guards the fields below
 	entries []statelog.Entry
 	fns     map[string]func(statelog.Entry) error
 	puts    int
-	err     error // what Put answers
+	err     error // returned by Put
 }
 
 func (s *stateTopic) Handle(kind string, fn func(statelog.Entry) error) {
@@ -216,7 +216,7 @@ func states(items []drift.Item) map[string]drift.State {
 	return out
 }
 
-// eventually waits until a topic of the target has these settings: brokers show a change a little after they answer.
+// eventually waits until a target topic has these configs: brokers apply a change shortly after the response.
 func (r *rig) eventually(topic string, want map[string]string) {
 	r.t.Helper()
 	kafkatest.Eventually(r.t, 10*time.Second, func() (bool, string) {

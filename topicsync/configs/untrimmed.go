@@ -9,7 +9,8 @@ import (
 
 const whyGrows = "the mirror grows without limit, since Lockstep deletes nothing from a topic that it did not create"
 
-// withTrimRemedy says of a topic that keeps for ever what its source deletes that it does, and how an operator hands it over.
+// withTrimRemedy rewrites a retention item of a mirror that grows without limit while its source deletes records. The remedy
+// is to let Lockstep trim the mirror.
 func (s topicState) withTrimRemedy(i drift.Item) drift.Item {
 	target := s.mirror.target
 	if i.Why != whyNotShortened || i.Does != "" || i.Name != KeyRetention && i.Name != KeyRetentionBytes ||
@@ -18,7 +19,7 @@ func (s topicState) withTrimRemedy(i drift.Item) drift.Item {
 		return i
 	}
 	i.Why = whyGrows
-	if s.adopted && i.State != drift.Kept { // the target's default or the former copier made it unlimited, perhaps on purpose
+	if s.adopted && i.State != drift.Kept { // the target's default or the former replicator made retention unlimited, perhaps on purpose
 		i.State, i.Warning = drift.Kept, true
 	}
 	if !s.mirror.Promoted { // the command needs the source

@@ -7,11 +7,11 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Upstream is what is known of a source topic that is itself another link's mirror, as B is in a chain A -> B -> C.
+// Upstream describes a source topic that is itself another link's mirror, as B is in a chain A -> B -> C. A's topic is the origin.
 type Upstream struct {
 	// StateTopic is the other link's, on the source. The record's Source and Inherited have A's values in place of B's standby values.
 	StateTopic string `json:"state_topic,omitempty"`
-	// Unknown says why A's values are not known or may be out of date, and Remedy what changes that.
+	// Unknown says why A's values are unknown or may be out of date, and Remedy how to fix that.
 	Unknown string `json:"unknown,omitempty"`
 	Remedy  string `json:"remedy,omitempty"`
 }
@@ -26,7 +26,7 @@ func (r Record) sourceConfigs() sourceConfigs {
 	return sourceConfigs{r.Source, r.Inherited, r.Upstream}
 }
 
-// hasUnboundedTimestamps and hasUnlimitedRetention report whether a topic sets what a standby sets.
+// hasUnboundedTimestamps reports whether a topic sets the timestamp bounds of a standby.
 func hasUnboundedTimestamps(explicit map[string]string) bool {
 	return explicit[KeyBeforeMax] == unbounded && explicit[KeyAfterMax] == unbounded || explicit[keyDifferenceMax] == unbounded
 }
@@ -35,7 +35,8 @@ func hasUnlimitedRetention(explicit map[string]string) bool {
 	return explicit[KeyRetention] == Forever && explicit[KeyRetentionBytes] == Forever
 }
 
-// resolveSource returns the configs that a topic is to be promoted with: the source topic's, or its origin's where it is a standby.
+// resolveSource returns the configs that a topic should get at promotion: the source topic's, or its origin's if the source
+// topic is a standby.
 func (r *pass) resolveSource(ctx context.Context, t drift.Topic, source Settings, stored Record) sourceConfigs {
 	o := sourceConfigs{explicit: source.Explicit, inherited: source.inherited()}
 	if !hasUnboundedTimestamps(o.explicit) && !hasUnlimitedRetention(o.explicit) {
@@ -57,7 +58,7 @@ func (r *pass) resolveSource(ctx context.Context, t drift.Topic, source Settings
 		if failure := r.upstreams.failures[stateTopic]; failure.Unknown != "" {
 			o.upstream.Unknown, o.upstream.Remedy = failure.Unknown, failure.Remedy
 		}
-	case r.upstreams.firstFailure().Unknown != "" && stored.Upstream.StateTopic != "": // what was read earlier is better than standby values
+	case r.upstreams.firstFailure().Unknown != "" && stored.Upstream.StateTopic != "": // the origin's stored values are better than standby values
 		o = stored.sourceConfigs()
 		o.upstream = r.upstreams.firstFailure()
 		o.upstream.StateTopic = stored.Upstream.StateTopic
@@ -70,14 +71,14 @@ func (r *pass) resolveSource(ctx context.Context, t drift.Topic, source Settings
 	return o
 }
 
-// owns reports whether the link of a record wrote the value that its target topic has.
+// owns reports whether the record's link wrote the value that key has in explicit, the target topic's explicit configs.
 func (r Record) owns(key string, explicit map[string]string) bool {
 	base, ok := r.Written[key]
 	return ok && base.matches(valueOf(explicit, key))
 }
 
-// withOriginValues replaces what an upstream link wrote on its mirror, or holds back until promotion, by the values of that link's source.
-// What an operator set on the mirror stays.
+// withOriginValues replaces the configs that an upstream link wrote on its mirror, or defers until promotion, by the values of
+// that link's source. Configs that an operator set on the mirror stay.
 func (o sourceConfigs) withOriginValues(up Record) sourceConfigs {
 	out := sourceConfigs{explicit: maps.Clone(o.explicit), inherited: maps.Clone(o.inherited)}
 	standby := hasUnboundedTimestamps(o.explicit)
@@ -87,7 +88,7 @@ func (o sourceConfigs) withOriginValues(up Record) sourceConfigs {
 			continue
 		}
 		if retention := key == KeyRetention || key == KeyRetentionBytes; retention && up.Inherited == nil && !values(up.Source).has(key) {
-			continue // the origin's is not known, and a default could delete what it keeps
+			continue // the origin's retention is unknown, and a default could delete records that it retains
 		}
 		delete(out.explicit, key)
 		delete(out.inherited, key)

@@ -27,18 +27,19 @@ const (
 	upstreamRetry   = 100 * time.Millisecond
 )
 
-// upstreams reads the topic records of the links that write to the source cluster. Each refresh reads only what is new.
+// upstreams reads the Records in the state topics of the links that write to the source cluster. Each refresh continues from
+// the last one's offsets.
 type upstreams struct {
 	c        *kafka.Cluster
 	logs     map[string]*upstreamLog // by state topic
-	failures map[string]Upstream     // why the last refresh did not reach a state topic's end; "" is the list of topics
+	failures map[string]Upstream     // why the last refresh did not finish, by state topic; "" is the Metadata request
 }
 
-// upstreamLog is what was read of one state topic.
+// upstreamLog holds the records read from one state topic, and the next offset of each partition.
 type upstreamLog struct {
 	id       model.TopicID
 	next     map[int32]int64
-	complete bool                      // its end was reached at least once
+	complete bool                      // the high watermarks were reached at least once
 	records  map[string]upstreamRecord // by the topic's name on this cluster
 }
 
@@ -85,7 +86,7 @@ func (u *upstreams) recordFailure(stateTopic string, err error) {
 	u.failures[stateTopic] = f
 }
 
-// firstFailure returns the first of the faults, the zero value if there is none.
+// firstFailure returns the failure of the first state topic by name, or the zero value.
 func (u *upstreams) firstFailure() Upstream {
 	if len(u.failures) == 0 {
 		return Upstream{}
@@ -108,7 +109,7 @@ func (u *upstreams) find(t drift.Topic, explicit map[string]string) (_ Record, s
 	return best.Record, stateTopic, ok
 }
 
-// read reads up to the high watermarks. A response without records is not taken for the end.
+// read reads up to the high watermarks. An empty fetch response below them is retried.
 func (l *upstreamLog) read(ctx context.Context, c *kafka.Cluster, t kafka.TopicMeta) error {
 	if t.Err != nil {
 		return t.Err

@@ -29,12 +29,12 @@ type Config struct {
 // Change is a config that --topic-config replaces in some topics.
 type Change struct {
 	Key      string   `json:"key"`
-	Archived string   `json:"archived"` // empty if it is not known
+	Archived string   `json:"archived"` // empty if the archived value is unknown
 	Value    string   `json:"value"`
 	Topics   []string `json:"topics"`
 }
 
-// planConfigs finds the topics of each of Options.Configs.
+// planConfigs resolves Options.Configs to topics, and lists the resulting changes in the plan.
 func (r *Restore) planConfigs(topics []string) error {
 	r.flagConfigs = make(map[string]map[string]string)
 	for _, name := range topics {
@@ -76,8 +76,8 @@ func (c Config) matching(topics []string) (all []string, _ error) {
 	return all, nil
 }
 
-// checkConfigs refuses one of Options.Configs that the target calls invalid. A link would only warn of it, after the copy. The request
-// creates nothing, and names a topic that the restore must be allowed to create.
+// checkConfigs refuses a --topic-config that the target rejects as invalid. A link would only warn of it, after the copy. The
+// CreateTopics request is validate-only, and names the state topic, which the restore must be allowed to create anyway.
 func (r *Restore) checkConfigs(ctx context.Context) error {
 	for _, c := range r.o.Configs {
 		topic := kafka.NewTopic{Name: statelog.Topic(r.Plan.Link), Partitions: 1, Replication: -1, Configs: map[string]string{c.Key: c.Value}}
@@ -88,7 +88,8 @@ func (r *Restore) checkConfigs(ctx context.Context) error {
 	return nil
 }
 
-// unappliedConfigs describes those of Options.Configs that the topics of a finished restore lack: repeating it changes nothing.
+// unappliedConfigs returns a problem for each --topic-config that a topic of a finished restore lacks. Repeating such a
+// restore changes no config.
 func (r *Restore) unappliedConfigs(ctx context.Context) (problems []string) {
 	for _, t := range r.Plan.Topics {
 		wanted, final := r.flagConfigs[t.Name], r.overrides(t.Name)
@@ -97,7 +98,7 @@ func (r *Restore) unappliedConfigs(ctx context.Context) (problems []string) {
 		}
 		described, _ := r.dst.DescribeTopic(ctx, t.As) // checkRetention reports a failure
 		for _, key := range slices.Sorted(maps.Keys(wanted)) {
-			if actual, ok := described.Value(key); ok && !sameValue(actual, wanted[key]) && actual != final[key] && key != configs.KeyMinISR { // the replicas cap that
+			if actual, ok := described.Value(key); ok && !sameValue(actual, wanted[key]) && actual != final[key] && key != configs.KeyMinISR { // min.insync.replicas is capped by the replication factor
 				problems = append(problems, fmt.Sprintf("%s has %s=%s, and a finished restore changes no config; set it with kafka-configs.sh, or delete the topic and restore it again", t.As, key, actual))
 			}
 		}
@@ -105,7 +106,7 @@ func (r *Restore) unappliedConfigs(ctx context.Context) (problems []string) {
 	return problems
 }
 
-// sameValue reports whether two spellings mean the same. Kafka describes lists, numbers and booleans as it has parsed them.
+// sameValue reports whether two spellings of a config value mean the same. Kafka normalises lists, numbers and booleans.
 func sameValue(a, b string) bool {
 	a, b = strings.ReplaceAll(a, " ", ""), strings.ReplaceAll(b, " ", "")
 	x, errA := strconv.ParseFloat(a, 64)
@@ -122,7 +123,8 @@ func (r *Restore) addChange(c Change) {
 	}
 }
 
-// lenientConfigs has the configs under which a topic takes the records that it got before its configs were changed.
+// lenientConfigs maps the reason why a lane stopped to the configs under which the topic accepts the record. An archived topic
+// can hold records from before its configs became stricter.
 var lenientConfigs = map[model.Reason]map[string]string{
 	model.ReasonMissingKey: {configs.KeyCleanup: "delete", configs.KeyRetention: configs.Forever, configs.KeyRetentionBytes: configs.Forever},
 	model.ReasonTooLarge:   {keyMaxMessage: "104857600"}, // a broker's default limit for a request
@@ -130,11 +132,11 @@ var lenientConfigs = map[model.Reason]map[string]string{
 
 const keyMaxMessage = "max.message.bytes"
 
-// Overcomes reports whether a restore tries lenient configs for a lane that stops for a reason.
+// Overcomes reports whether a restore retries with lenient topic configs when a lane stops for this reason.
 func Overcomes(reason model.Reason) bool { return lenientConfigs[reason] != nil }
 
-// relaxConfigs gives the topics of lanes that their own configs have stopped lenient ones until the records are verified. It reports
-// whether that is new.
+// relaxConfigs gives lenient configs to the topics whose lanes stopped at a rejected record, until the records are verified.
+// It reports whether it added any.
 func (r *Restore) relaxConfigs(lanes []model.LaneStatus, res *Result) (changed bool) {
 	relaxed := make(map[string]map[string]string)
 	if previous := r.relaxed.Load(); previous != nil {
@@ -157,8 +159,9 @@ func (r *Restore) relaxConfigs(lanes []model.LaneStatus, res *Result) (changed b
 	return changed
 }
 
-// overrides returns the configs that the link sees in place of the archived ones. A retention that would delete restored records is
-// unlimited, so that promotion keeps it so. That is decided at each request: a restore may take longer than the records have left.
+// overrides returns the configs that the link sees in place of the archived ones. A retention that is unknown or would delete
+// restored records becomes unlimited, and so stays unlimited at promotion. This is evaluated at each request, because records
+// can approach expiry during a long restore.
 func (r *Restore) overrides(topic string) map[string]string {
 	out := make(map[string]string)
 	for _, key := range []string{configs.KeyRetention, configs.KeyRetentionBytes} {

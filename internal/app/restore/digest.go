@@ -15,17 +15,17 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// Package verify reads a few partitions at a time, and would load a block again for each of the thousands that share it. So both
-// sides are first read once, all partitions together, and only topics whose digests differ go to verify: it names the difference,
-// or finds that compaction explains it.
+// Package verify reads a few partitions at a time, and would load an archive block again for each of the thousands that share
+// it. So archive and target are first read once, all partitions together, and only topics whose digests differ go to verify,
+// which names the difference or finds that compaction explains it.
 
-// digest stands for the records of a partition, in their order.
+// digest is the count and an order-dependent hash of a partition's records.
 type digest struct {
 	records int64
 	hash    uint64
 }
 
-// logDigest is a partition that is being read.
+// logDigest is the digest of one partition up to the offset next.
 type logDigest struct {
 	digest
 	part      kafka.Part
@@ -34,13 +34,12 @@ type logDigest struct {
 }
 
 const (
-	digestFetchBytes = 1 << 20
-	// targetPartitionsPerFetch is how many partitions one fetch from the target names.
+	digestFetchBytes         = 1 << 20
 	targetPartitionsPerFetch = 500
 )
 
-// compareDigests returns the number of records in the topics that are equal on both sides, and the other topics. Those whose
-// records are to change are always among the others: equal digests would prove the wrong thing.
+// compareDigests returns the number of records in the topics that are equal in archive and target, and the names of the other
+// topics. Topics with rules or rewritten schema ids are always unconfirmed, since their records are meant to differ.
 func (r *Restore) compareDigests(ctx context.Context) (records int64, unconfirmed []string, _ error) {
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"lockstep/snapshot"
 )
 
-// Plan says what a restore does.
+// Plan describes a restore before it runs.
 type Plan struct {
 	Link    string    `json:"link"`
 	Target  string    `json:"target"`
@@ -26,7 +26,7 @@ type Plan struct {
 	Topics  []Topic   `json:"topics"`
 	Groups  []string  `json:"groups"` // as they are named on the target
 	Notes   []string  `json:"notes"`
-	// Lacks says what the source held at the time and the archive does not. The restore is then incomplete.
+	// Lacks lists the data that the source had at that time and the archive does not. Any entry makes the restore incomplete.
 	Lacks []string `json:"lacks"`
 
 	Changes []Change          `json:"changes,omitempty"`
@@ -40,12 +40,14 @@ type Topic struct {
 	Name       string `json:"name"`
 	As         string `json:"as"`
 	Partitions int    `json:"partitions"`
-	Offsets    int64  `json:"offsets"` // records, and what transactions and compaction leave unused
+	Offsets    int64  `json:"offsets"` // the number of offsets to restore, including transaction markers and compaction holes
 	// Unlimited has the archived values of the retention configs that become -1, because they would delete restored records.
 	Unlimited map[string]string `json:"unlimited,omitempty"`
 	Ruled     bool              `json:"ruled,omitempty"` // a rule filters or masks its records
 }
 
+// plan selects the commit, topics and groups, starts serving the commit as a cluster, and checks the target. It fills in r.Plan
+// and writes nothing to the target.
 func (r *Restore) plan(ctx context.Context) (err error) {
 	var requested time.Time
 	if !r.o.At.IsZero() {
@@ -59,7 +61,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// The same command means a later commit by now, unless its time is fixed.
+	// Without an absolute --at, the same command would now select a later commit. Resume with that of the interrupted restore.
 	if at, ok := t.unfinished(r.linkPrefix()); ok && (r.o.At.IsZero() || r.o.At.Relative) {
 		requested = time.Time{}
 		if !at.Equal(r.state.Time) {
@@ -103,7 +105,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	return r.checkSchemas(ctx)
 }
 
-// checkUnusableCommits stops a restore that needs an unusable commit before it writes anything, unless it is forced.
+// checkUnusableCommits fails a restore that needs an unusable commit before anything is written, unless it is forced.
 func (r *Restore) checkUnusableCommits(topics []string) error {
 	o, loss := r.o, r.state.Loss()
 	needsAll := len(topics) == 0 || len(o.Topics) == 0 || o.ACLs || o.Quotas || o.Target.SchemaRegistry != nil && !o.NoSchemas
@@ -131,7 +133,7 @@ func (r *Restore) selectTopics() (selected []string, _ error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w --topics %s: %w", ErrOptions, pattern, err)
 		}
-		_, isName := r.state.Periods[pattern] // its dots are then no wildcards
+		_, isName := r.state.Periods[pattern] // dots in an exact topic name are not wildcards
 		before, hint := len(selected), "lockstep archive list shows the topics and their times"
 		for _, name := range found {
 			_, exists := r.state.Topics[name]
@@ -215,6 +217,7 @@ func (r *Restore) planGroups(topics []string) error {
 	return nil
 }
 
+// planLacks adds the data that the commit is missing to the plan. requested is the time of --at; zero skips the check of the commit's age.
 func (r *Restore) planLacks(topics []string, requested time.Time) {
 	s := r.state
 	if early := requested.Sub(s.Time); early > s.Tolerance() {

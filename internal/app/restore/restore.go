@@ -1,5 +1,9 @@
-// Package restore puts an archive back into a cluster. It serves one commit as the source of a link, copies it once, verifies the
-// copy, and promotes it as a failover does, unless it went through staging rules. All progress is in that link's state topic on the target.
+// Package restore restores an archive into a cluster. It serves one commit as the source cluster of a link, runs that link
+// once, verifies the copy, and promotes the topics by a failover, unless staging rules apply. It owns that link's state topic
+// on the target, which holds all progress. Read plan.go first, then run.go.
+//
+// A commit is the archive's state at one time, not a committed offset. An archive.Run is the archived log of one partition. To
+// place a group is to commit its translated offsets on the target.
 package restore
 
 import (
@@ -48,10 +52,10 @@ type Options struct {
 	NoSchemas                  bool
 	RewriteKeys, RewriteValues []string     // topics whose records get the ids that the target's registry chooses
 	Rules                      *config.Link // a staging link whose rules apply; nil is none
-	NamesOfLink                bool         // its topics.rename and renames replace Rename
+	NamesOfLink                bool         // use topics.rename and topics.renames of the Rules link in place of Rename
 }
 
-// ErrOptions is wrapped by the errors about options that cannot work.
+// ErrOptions is wrapped by the errors about invalid options.
 var ErrOptions = errors.New("invalid flag")
 
 // Restore is a planned restore. The caller closes it.
@@ -64,15 +68,15 @@ type Restore struct {
 	server *serve.Server
 	cfg    *config.Config
 
-	recordOptions string          // see Options.changes
+	recordOptions string          // see Options.describeRecordOptions
 	schemas       *schemas.Backup // nil if the archive has none
 	stopSchemas   func()
 
-	oldestTimestamp map[string]int64                             // by topic with records: not above the timestamp of any partition's first batch
-	groupPartitions map[string][]checkpoint.Key                  // by group, all with the target's names
-	staleLinks      []string                                     // topics to delete: the state and the empty topics of earlier restores that have no records
-	flagConfigs     map[string]map[string]string                 // by topic, what Options.Configs replace
-	relaxed         atomic.Pointer[map[string]map[string]string] // see relax
+	oldestTimestamp map[string]int64                             // by non-empty topic, in ms: at most the timestamp of any partition's first batch
+	groupPartitions map[string][]checkpoint.Key                  // partitions with a committed offset, by group; all named as on the target
+	staleLinks      []string                                     // earlier restores without records, whose state topics are to be deleted
+	flagConfigs     map[string]map[string]string                 // Options.Configs by topic and key
+	relaxed         atomic.Pointer[map[string]map[string]string] // lenient configs by topic; see relaxConfigs
 	progress        atomic.Pointer[func() Progress]
 }
 
@@ -107,7 +111,7 @@ func (r *Restore) Close() {
 	}
 }
 
-// A restore's link is named after what it restores, and the time of the commit in milliseconds.
+// linkName matches the name of a restore's link: linkPrefix, then the commit's time in Unix milliseconds.
 var linkName = regexp.MustCompile(`^(restore-[0-9a-f]{8}-)([0-9]{1,15})$`)
 
 // linkPrefix is the same for all restores that differ only in their time, or in options that do not affect records.
@@ -150,11 +154,11 @@ var flagOfKey = map[string]string{
 	"links[0].schemas.rewrite_values": "--rewrite-values", "links[0].schemas.sync": "--topics",
 }
 
-// configure makes the configuration of the link, all but its clusters.
+// configure builds the configuration of the link. Its clusters are placeholders until serve replaces them.
 func (r *Restore) configure(topics []string) (err error) {
 	o, all := r.o, config.Archive{Topics: config.ArchiveTopics{Include: []string{".*"}}}.Selection()
 	var include, exclude []string
-	if len(o.Topics) == 0 && o.Rules != nil { // which also keeps the subjects of other topics out of staging
+	if len(o.Topics) == 0 && o.Rules != nil { // the staging link's patterns also keep other topics' schema subjects out of staging
 		include, exclude = slices.Clone(o.Rules.Topics.Include), slices.Clone(o.Rules.Topics.Exclude)
 	} else if len(o.Topics) == 0 {
 		include = append(include, ".*")
@@ -198,7 +202,7 @@ func quote[T string | []string | []config.TopicRename](v T) []byte {
 
 func (r *Restore) link() config.Link { return r.cfg.Links[0] }
 
-// startOffset returns the first offset of a run that is restored.
+// startOffset returns the first offset of a run to restore.
 func (r *Restore) startOffset(run *archive.Run) int64 {
 	if r.o.IncludeExpired {
 		return run.From

@@ -14,7 +14,7 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// minRecordLifetime is how long restored records must stay, unless half the topic's retention is shorter.
+// minRecordLifetime is how long restored records must be retained, unless half the topic's retention is shorter.
 const minRecordLifetime = 24 * time.Hour
 
 func (r *Restore) readOldestTimestamps(ctx context.Context, reader *archive.Reader, topics []string) error {
@@ -40,7 +40,7 @@ func (r *Restore) expiresSoon(topic string, retention int64) bool {
 	return hasRecords && time.Now().UnixMilli()-max(oldest, 0) > retention-min(retention/2, minRecordLifetime.Milliseconds())
 }
 
-// retentionLimits returns the archived configs by which a topic deletes records.
+// retentionLimits returns the retention configs by which a topic deletes records: the archived ones, or those of --topic-config.
 func (r *Restore) retentionLimits(topic string) map[string]string {
 	out := make(map[string]string)
 	config := func(key string) string {
@@ -54,11 +54,11 @@ func (r *Restore) retentionLimits(topic string) map[string]string {
 	return out
 }
 
-// harmfulRetention returns those that would delete restored records.
+// harmfulRetention returns those of a topic's retentionLimits that would delete restored records.
 func (r *Restore) harmfulRetention(topic string) map[string]string {
 	out := r.retentionLimits(topic)
 	maps.DeleteFunc(out, func(key, value string) bool {
-		limit, _ := strconv.ParseInt(value, 10, 64) // anything else counts as 0, and so as harmful
+		limit, _ := strconv.ParseInt(value, 10, 64) // a value that is no number counts as 0, and so as harmful
 		if key == configs.KeyRetention {
 			return !r.expiresSoon(topic, limit)
 		}
@@ -67,7 +67,8 @@ func (r *Restore) harmfulRetention(topic string) map[string]string {
 	return out
 }
 
-// checkRetention reads what the target applies in the end: a policy may have rejected unlimited retention.
+// checkRetention returns a problem for each topic whose final retention on the target deletes restored records: a policy may
+// have rejected unlimited retention. It also updates Topic.Unlimited in the plan.
 func (r *Restore) checkRetention(ctx context.Context) (problems []string) {
 	got := r.dst.Cleanups(ctx, r.targetTopics())
 	for i, t := range r.Plan.Topics {

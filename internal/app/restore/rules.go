@@ -18,8 +18,8 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// describeRecordOptions describes the options that change records, for the link's name; "" if there are none. A restore with other rules or another
-// mask key is so another link, which neither resumes this one nor writes after its records.
+// describeRecordOptions returns the options that change records as text for linkPrefix, or "" if there are none. A restore
+// with other rules or another mask key thus gets another link, which neither resumes this one nor appends to its topics.
 func (o Options) describeRecordOptions() (text string, _ error) {
 	if o.rewrites() {
 		text = fmt.Sprintf(" rewrite %q %q", slices.Sorted(slices.Values(o.RewriteKeys)), slices.Sorted(slices.Values(o.RewriteValues)))
@@ -46,7 +46,7 @@ func (o Options) describeRecordOptions() (text string, _ error) {
 
 func (o Options) rewrites() bool { return len(o.RewriteKeys)+len(o.RewriteValues) > 0 }
 
-// renames returns the link's own, unless Rename replaces them.
+// renames returns the staging link's topics.renames if NamesOfLink is set, and otherwise an empty list.
 func (o Options) renames() []config.TopicRename {
 	if o.Rules == nil || !o.NamesOfLink {
 		return []config.TopicRename{}
@@ -54,7 +54,7 @@ func (o Options) renames() []config.TopicRename {
 	return append([]config.TopicRename{}, o.Rules.Topics.Renames...)
 }
 
-// selectStagingTopics returns those of the topics that the staging link copies.
+// selectStagingTopics returns those of the topics that the staging link copies, or all without --rules.
 func (r *Restore) selectStagingTopics(topics []string) (selected []string, _ error) {
 	link := r.o.Rules
 	if link == nil {
@@ -81,7 +81,8 @@ func (r *Restore) selectStagingTopics(topics []string) (selected []string, _ err
 	return selected, nil
 }
 
-// planRules refuses rules that lack their schemas, and says what of the link does not apply.
+// planRules refuses rules that need schemas if the archive has none. It notes unmasked topics, and the staging link's options
+// that a restore ignores.
 func (r *Restore) planRules() error {
 	link := r.o.Rules
 	if link == nil {
@@ -123,8 +124,9 @@ func warnOfRuleCounts(lanes []model.LaneStatus, res *Result) {
 	}
 }
 
-// finishWithRules ends a restore through rules. A staging link has no failover, and has applied configs and committed offsets as it copied.
-// Its state is deleted, which releases the topics; otherwise the same command would resume this restore forever.
+// finishWithRules finishes a restore with --rules. A staging link has no failover, and has applied configs and committed
+// offsets as it copied. If there were no problems, its state topic is deleted, which releases the topics; otherwise the same
+// command would resume this restore forever.
 func (r *Restore) finishWithRules(ctx context.Context, res *Result) error {
 	res.Problems = append(res.Problems, r.checkRetention(ctx)...)
 	if len(r.groupPartitions) > 0 {

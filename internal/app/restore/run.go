@@ -18,33 +18,34 @@ import (
 	"lockstep/verify"
 )
 
-// Progress is how far a step is, in offsets of the archive.
+// Progress is the progress of the current step. Done and Total count offsets of the archive.
 type Progress struct {
 	Step               string
 	Done, Total, Bytes int64
-	Waits              string // for what, if that is known
+	Waits              string // why the step is waiting, if known
 }
 
-// Result is how a restore ended.
+// Result is the outcome of Run.
 type Result struct {
 	Copied   int64 `json:"copied"`   // records, by this run
 	Verified int64 `json:"verified"` // records
 	Promoted bool  `json:"promoted"`
-	// Problems are what went wrong besides Plan.Lacks.
+	// Problems are the failures that make the restore incomplete, besides Plan.Lacks.
 	Problems []string `json:"problems"`
 	// Warnings name configs and replicas that the target cannot have as they were archived, and records that rules could not read.
 	Warnings []string `json:"warnings"`
 	Complete bool     `json:"complete"`
 	// Finished says that no step is left. It differs from Promoted for a restore through rules, which is never promoted.
 	Finished bool `json:"finished"`
-	// SchemaVersions counts those of Plan.Schemas that the target's registry has now.
+	// SchemaVersions is how many of the needed schema versions the target's registry has now.
 	SchemaVersions int `json:"schema_versions,omitempty"`
-	// Damaged and Expired say that some of Problems are about unusable objects, and about those that expiry has deleted meanwhile.
+	// Damaged says that some of Problems are about unusable objects of the archive, and Expired that expiry deleted some of those
+	// during the restore.
 	Damaged bool `json:"damaged,omitempty"`
 	Expired bool `json:"expired,omitempty"`
 }
 
-// Progress may be called from any goroutine.
+// Progress returns the current progress. It may be called from any goroutine.
 func (r *Restore) Progress() Progress {
 	if f := r.progress.Load(); f != nil {
 		return (*f)()
@@ -54,7 +55,7 @@ func (r *Restore) Progress() Progress {
 
 func (r *Restore) setProgress(p Progress) { r.progress.Store(new(func() Progress { return p })) }
 
-// Recheck plans the changes to the target again, after a prompt.
+// Recheck repeats the checks of the target, which may have changed during a prompt.
 func (r *Restore) Recheck(ctx context.Context) error {
 	t, err := r.readTarget(ctx)
 	r.staleLinks = nil
@@ -64,7 +65,7 @@ func (r *Restore) Recheck(ctx context.Context) error {
 	return r.checkTarget(ctx, t)
 }
 
-// Run does what is left of the restore. After an error it can be planned and run again.
+// Run performs the remaining steps: copy, verify and promote. After an error the restore can be planned and run again.
 func (r *Restore) Run(ctx context.Context) (Result, error) {
 	res := Result{Problems: []string{}, Warnings: []string{}}
 	for _, t := range r.Plan.Topics {
@@ -95,7 +96,7 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	}
 	if relaxed := r.relaxed.Swap(nil); proceed() && relaxed != nil && len(*relaxed) > 0 {
 		var problem string
-		if _, problem, err = r.copyOnce(ctx); problem != "" && !r.hasProblems(&res) { // it applies the archived configs
+		if _, problem, err = r.copyOnce(ctx); problem != "" && !r.hasProblems(&res) { // this run replaces the lenient configs by the archived ones
 			res.Problems = append(res.Problems, problem)
 		}
 	}
@@ -105,7 +106,7 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	if proceed() && r.o.Rules == nil {
 		err = r.promote(ctx, runner, promotions, &res)
 	} else if proceed() {
-		closeOffline() // it reads the state topic
+		closeOffline() // offline reads the state topic, which is about to be deleted
 		err = r.finishWithRules(ctx, &res)
 	}
 	damage := r.server.Damage()
@@ -117,7 +118,7 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 
 func (r *Restore) hasProblems(res *Result) bool { return len(res.Problems)+len(r.server.Damage()) > 0 }
 
-// copy runs the link, and again as long as lenient configs let more of its lanes continue.
+// copy runs the link, and repeats that as long as lenient configs let more lanes continue.
 func (r *Restore) copy(ctx context.Context, res *Result) error {
 	for {
 		lanes, problem, err := r.copyOnce(ctx)
@@ -135,6 +136,7 @@ func (r *Restore) copy(ctx context.Context, res *Result) error {
 	}
 }
 
+// copyOnce runs the link once. A partial copy is returned as problem, not as an error.
 func (r *Restore) copyOnce(ctx context.Context) (lanes []model.LaneStatus, problem string, _ error) {
 	c, err := service.NewCopy(r.cfg, r.o.Log)
 	if err != nil {
@@ -142,11 +144,11 @@ func (r *Restore) copyOnce(ctx context.Context) (lanes []model.LaneStatus, probl
 	}
 	r.progress.Store(new(func() Progress { return r.copyProgress(c.Lanes()) }))
 	err = c.Run(ctx)
-	r.setProgress(r.Progress()) // lets go of the lanes
+	r.setProgress(r.Progress()) // freeze the progress, so that c can be garbage collected
 	switch lanes = c.Lanes(); {
 	case ctx.Err() != nil:
 		return lanes, "", context.Cause(ctx)
-	case model.IsRefused(err) && strings.Contains(err.Error(), "schemas.rewrite_"): // only an import shows that a registry allows none
+	case model.IsRefused(err) && strings.Contains(err.Error(), "schemas.rewrite_"): // only an attempt shows that a registry forbids imports
 		return lanes, "", schemaError(err)
 	case model.IsPartial(err):
 		return lanes, strings.NewReplacer("link "+r.Plan.Link+": ", "", r.Plan.Link+":", "").Replace(err.Error()), nil
@@ -172,7 +174,7 @@ func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
 	return p
 }
 
-// verify checks that every partition is copied to its end, and compares the records.
+// verify checks that every partition is copied up to its archived end offset, and compares the records unless NoVerify is set.
 func (r *Restore) verify(ctx context.Context, offline *standby.Offline, res *Result) error {
 	s, err := offline.Open(ctx, r.Plan.Link)
 	if err != nil {
@@ -221,7 +223,7 @@ func describeDifference(l verify.Lane) string {
 	return l.Error
 }
 
-// checkFailoverFindings takes from the failover's verdict what it says about configs, ACLs and quotas.
+// checkFailoverFindings plans the failover, and adds its findings about topic configs, replicas, ACLs and quotas to the result.
 func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Runner, res *Result) error {
 	plan, err := runner.PlanFailover(ctx, r.Plan.Link, model.FailoverOptions{})
 	for _, f := range plan.Findings {
@@ -229,7 +231,7 @@ func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Run
 		switch f.Kind {
 		case "configs_differ", "replicas_missing", "replicas_limited":
 		case "acls_differ", "quotas_differ", "sync_limited", "promotion_blocked":
-			if strings.Contains(f.Detail, model.WhyNotOpened) { // only a standby needs that; checkRetention judges the result
+			if strings.Contains(f.Detail, model.WhyNotOpened) { // only a standby needs unlimited retention; checkRetention checks the final value
 				continue
 			}
 			problem = f.Level != model.LevelNote
@@ -249,10 +251,11 @@ func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Run
 	return err
 }
 
-// forcedPrefix begins the stored reason of a promotion despite problems.
+// forcedPrefix starts the stored reason of a failover that ran despite problems.
 const forcedPrefix = "incomplete "
 
-// promote ends the link by a failover. The verdict is overridden: it judges a running standby, and the copy has just been checked.
+// promote runs or resumes the link's failover. It forces the failover, whose checks are meant for a running standby: the copy
+// has just been checked.
 func (r *Restore) promote(ctx context.Context, runner *standby.Runner, earlier []model.FailoverRun, res *Result) (err error) {
 	r.setProgress(Progress{Step: "placing groups and applying configs"})
 	request := api.FailoverRequest{Resume: len(earlier) > 0, Force: true, TakeOver: true, By: standby.Operator(), Reason: strings.TrimSuffix("restore: "+r.o.Reason, ": ")}

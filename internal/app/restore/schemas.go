@@ -16,17 +16,18 @@ import (
 	"lockstep/internal/schemas"
 )
 
-// Schemas says what a restore does in the target's registry.
+// Schemas describes the import into the target's schema registry.
 type Schemas struct {
 	Registry string `json:"registry"`
-	Versions int    `json:"versions"` // that the restore needs
-	Missing  int    `json:"missing"`  // of them, before the restore
+	Versions int    `json:"versions"` // schema versions that the restore needs
+	Missing  int    `json:"missing"`  // those that the registry lacks before the restore
 }
 
 // schemasTopic is where Confluent's registry, Karapace and Redpanda store their schemas by default.
 const schemasTopic = "_schemas"
 
-// readSchemas decides whether schemas are restored. It returns the topics without that of the registry, if they are.
+// readSchemas reads the archive's schemas and decides whether they are imported. If so, it removes schemasTopic from topics,
+// unless that is the only one.
 func (r *Restore) readSchemas(ctx context.Context, topics []string) (_ []string, err error) {
 	var listed bool
 	r.schemas, listed, err = r.o.Archive.Schemas(ctx, r.state)
@@ -67,7 +68,8 @@ func (r *Restore) readSchemas(ctx context.Context, topics []string) (_ []string,
 	return topics, nil
 }
 
-// serveSchemas gives the link's clusters the registries that it is to use.
+// serveSchemas serves the archived schemas as the source's registry, and sets the link's target cluster, with its registry
+// only if schemas are imported.
 func (r *Restore) serveSchemas() (err error) {
 	source, target := r.cfg.Clusters[r.link().Source], r.o.Target
 	if r.Plan.Schemas == nil {
@@ -108,10 +110,10 @@ func (r *Restore) checkSchemas(ctx context.Context) error {
 	return nil
 }
 
-// keysToFlags puts the flags of a restore in place of a link's keys.
+// keysToFlags replaces a link's configuration keys in a message by the flags of a restore.
 var keysToFlags = strings.NewReplacer("schemas.rewrite_values", "--rewrite-values", "schemas.rewrite_keys", "--rewrite-keys")
 
-// schemaError keeps the kind of err.
+// schemaError rewords an error of schema sync for a restore. A refusal stays a refusal.
 func schemaError(err error) error {
 	out := errors.New(keysToFlags.Replace(err.Error()) + "; --no-schemas restores only the records")
 	if model.IsRefused(err) {
@@ -120,7 +122,8 @@ func schemaError(err error) error {
 	return out
 }
 
-// reportSchemas adds the status of the link's schema sync to the result. With sync it runs one first, for a link that is not run again.
+// reportSchemas adds the status of the link's schema sync to the result. With sync it syncs the schemas first, for a link that
+// is not run again.
 func (r *Restore) reportSchemas(ctx context.Context, offline *standby.Offline, sync bool, res *Result) error {
 	if r.Plan.Schemas == nil {
 		return nil
@@ -142,7 +145,8 @@ func (r *Restore) reportSchemas(ctx context.Context, offline *standby.Offline, s
 	return nil
 }
 
-// endImports takes the subjects out of IMPORT mode that a killed restore has left there, before its state is deleted.
+// endImports ends the IMPORT mode in which a killed restore has left subjects. It must run before that restore's state topic
+// is deleted.
 func (r *Restore) endImports(ctx context.Context, link string) error {
 	offline := r.openOffline(ctx, link)
 	defer offline.Close()

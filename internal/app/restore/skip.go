@@ -10,7 +10,7 @@ import (
 	"lockstep/internal/when"
 )
 
-// Skip is a period whose records are left out.
+// Skip is a period whose records are not restored.
 type Skip struct{ From, To time.Time }
 
 // ParseSkip reads FROM..TO. It rejects relative times, with which the same command would not resume a restore.
@@ -38,7 +38,7 @@ func ParseSkip(text string, now time.Time) (Skip, error) {
 
 func (s Skip) String() string { return archive.TimeText(s.From) + ".." + archive.TimeText(s.To) }
 
-// selectRecords applies the options that change which records of the state are read.
+// selectRecords applies --include-expired and --skip to the archive's state.
 func (r *Restore) selectRecords(ctx context.Context, topics []string) error {
 	if r.o.IncludeExpired {
 		if err := r.o.Archive.History(ctx, r.state); archive.Unusable(err) && r.o.Force {

@@ -23,18 +23,18 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// targetState is what the target holds before a restore.
+// targetState holds the target's topics and earlier restores, as read before a restore.
 type targetState struct {
 	meta     kafka.Meta
 	restores map[string]earlierRestore // by link
 }
 
-// earlierRestore is a restore that has its state on the target.
+// earlierRestore is a restore whose state topic exists on the target.
 type earlierRestore struct {
 	claims   []string
-	nonEmpty []string // the topics that it has written, and that still have records
+	nonEmpty []string // the topics that the restore has written, and that still have records
 	finished bool
-	// schemaConflict says that it has ended at a conflict of schemas, before it claimed a topic.
+	// schemaConflict says that the restore stopped at a conflict of schemas, before it claimed a topic.
 	schemaConflict bool
 }
 
@@ -55,7 +55,7 @@ func (r *Restore) readTarget(ctx context.Context) (t targetState, err error) {
 	return t, nil
 }
 
-// openOffline opens the state of any restore on the target. The caller closes it.
+// openOffline gives access to the state topic of any restore on the target. The caller closes the result.
 func (r *Restore) openOffline(ctx context.Context, link string) *standby.Offline {
 	return standby.NewOffline(ctx, &config.Config{Clusters: map[string]config.Cluster{r.o.Target.Name: r.o.Target},
 		Links: []config.Link{{Name: link, Target: r.o.Target.Name}}}, r.o.Log)
@@ -81,7 +81,7 @@ func (r *Restore) readEarlierRestore(ctx context.Context, meta kafka.Meta, link 
 	return earlierRestore{claims, nonEmpty, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0, len(claims) == 0 && s.Schemas.Status().Refused > 0}, err
 }
 
-// nonEmptyTopics returns those of the topics that exist and are not empty, sorted.
+// nonEmptyTopics returns those of the topics that exist on the target and have records, sorted.
 func (r *Restore) nonEmptyTopics(ctx context.Context, meta kafka.Meta, topics []string) (out []string, _ error) {
 	var parts []kafka.Part
 	for _, topic := range topics {
@@ -101,7 +101,7 @@ func (r *Restore) nonEmptyTopics(ctx context.Context, meta kafka.Meta, topics []
 	return slices.Compact(out), nil
 }
 
-// unfinished returns the time of an interrupted restore whose link has this prefix.
+// unfinished returns the commit time of an interrupted restore that has written records, and whose link has this prefix.
 func (t targetState) unfinished(prefix string) (time.Time, bool) {
 	for _, link := range slices.Sorted(maps.Keys(t.restores)) {
 		if p, at, _ := parseLink(link); p == prefix && !t.restores[link].finished && len(t.restores[link].nonEmpty) > 0 {
@@ -118,7 +118,8 @@ func (r *Restore) targetTopics() (names []string) {
 	return names
 }
 
-// checkTarget refuses a restore that would mix its records with others, or could not place its groups.
+// checkTarget refuses a restore that would mix its records with others, or could not commit its groups' offsets. It sets
+// Plan.Resumes and staleLinks.
 func (r *Restore) checkTarget(ctx context.Context, t targetState) error {
 	topics, own := r.targetTopics(), t.restores[r.Plan.Link]
 	r.Plan.Resumes = len(own.nonEmpty) > 0
@@ -158,19 +159,19 @@ func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error 
 		if len(meta.Topics[topic].Parts) > 0 {
 			return nil
 		}
-		value, _, _ := r.dst.BrokerConfig(ctx, key) // a check that cannot run fails nothing
+		value, _, _ := r.dst.BrokerConfig(ctx, key) // the check passes if the config cannot be read
 		replicas, _ := strconv.Atoi(value)
 		if replicas <= len(meta.Brokers) {
 			return nil
 		}
-		if all, err := r.dst.AllBrokers(ctx); err != nil || replicas <= len(all) { // one may be restarting
+		if all, err := r.dst.AllBrokers(ctx); err != nil || replicas <= len(all) { // a broker may be restarting
 			r.notef("with %s=%s, %s may need its brokers that are down to create %s", key, value, r.Plan.Target, topic)
 			return nil
 		}
 		return fmt.Errorf("%s has %s, so it cannot create %s with %s=%s", r.Plan.Target, phrase.Count(len(meta.Brokers), "broker"), topic, key, value)
 	}
 	if why := checkReplicas("__transaction_state", "transaction.state.log.replication.factor"); why != nil {
-		if _, err := r.dst.TransactionCoordinator(ctx, r.Plan.Link); errors.Is(err, kerr.CoordinatorNotAvailable) { // the topic may only be hidden
+		if _, err := r.dst.TransactionCoordinator(ctx, r.Plan.Link); errors.Is(err, kerr.CoordinatorNotAvailable) { // the topic may exist, hidden by ACLs
 			return refusedf("%v, and a restore needs transactions; start more brokers, or set that config and transaction.state.log.min.isr to %d and restart",
 				why, len(meta.Brokers))
 		}
@@ -186,7 +187,8 @@ func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error 
 	return nil
 }
 
-// requireIdleGroups returns the restored groups that exist on the target. Kafka lets only members commit for a group that has any.
+// requireIdleGroups returns the restored groups that exist on the target. It refuses groups with members, for which Kafka
+// accepts commits only from those members.
 func (r *Restore) requireIdleGroups(ctx context.Context) (map[string]checkpoint.Group, error) {
 	if len(r.groupPartitions) == 0 {
 		return map[string]checkpoint.Group{}, nil
@@ -203,8 +205,8 @@ func (r *Restore) requireIdleGroups(ctx context.Context) (map[string]checkpoint.
 	return p.Groups, nil
 }
 
-// clearTarget removes what refers to records that are gone: the state of earlier restores, and the groups' committed offsets in the
-// empty topics, which a link would not overwrite.
+// clearTarget deletes state that refers to deleted records: the state topics of staleLinks, and the groups' committed offsets
+// in the empty topics, which a link would not overwrite.
 func (r *Restore) clearTarget(ctx context.Context) error {
 	for _, link := range r.staleLinks {
 		if err := r.endImports(ctx, link); err != nil {
@@ -230,6 +232,7 @@ func (r *Restore) clearTarget(ctx context.Context) error {
 	return err
 }
 
+// deleteTopic deletes a topic and waits until the target's metadata no longer lists it.
 func (r *Restore) deleteTopic(ctx context.Context, topic string) error {
 	if err := r.dst.DeleteTopic(ctx, topic); err != nil {
 		return err
