@@ -35,7 +35,8 @@ type alterer struct {
 // again together, and the changes of a topic that is rejected for another reason are retried one by one.
 func apply(ctx context.Context, c alterer, alters []*topicAlter) map[string]error {
 	for _, a := range alters {
-		a.errs, a.toSend = make([]error, len(a.changes)), make([]int, len(a.changes))
+		a.errs = make([]error, len(a.changes))
+		a.toSend = make([]int, len(a.changes))
 		for i := range a.toSend {
 			a.toSend[i] = i
 		}
@@ -45,10 +46,19 @@ func apply(ctx context.Context, c alterer, alters []*topicAlter) map[string]erro
 		for chunk := range slices.Chunk(remaining, topicsPerAlter) {
 			applyChunk(ctx, c, chunk)
 		}
-		remaining = slices.DeleteFunc(slices.Clone(remaining), func(a *topicAlter) bool { return !a.collectUnknownKeys(unknown) })
-		remaining = slices.DeleteFunc(remaining, func(a *topicAlter) bool { a.dropKeys(unknown); return len(a.toSend) == 0 })
+		var retry []*topicAlter
+		for _, a := range remaining {
+			if a.collectUnknownKeys(unknown) {
+				retry = append(retry, a)
+			}
+		}
+		for _, a := range retry {
+			a.dropKeys(unknown)
+		}
+		remaining = slices.DeleteFunc(retry, func(a *topicAlter) bool { return len(a.toSend) == 0 })
 	}
-	applyOneByOne(ctx, c, slices.DeleteFunc(slices.Clone(alters), func(a *topicAlter) bool { return len(a.toSend) < 2 || !kafka.Rejects(a.errs[a.toSend[0]]) }))
+	rejected := xslices.Filter(alters, func(a *topicAlter) bool { return len(a.toSend) > 1 && kafka.Rejects(a.errs[a.toSend[0]]) })
+	applyOneByOne(ctx, c, rejected)
 	return unknown
 }
 
@@ -83,10 +93,13 @@ func (a *topicAlter) dropKeys(unknown map[string]error) {
 // applyChunk sends one request and stores the results. It halves a request that the cluster rejects as a whole.
 func applyChunk(ctx context.Context, c alterer, alters []*topicAlter) {
 	errs, err := alter(ctx, c, alters)
-	if err == nil && len(alters) > 1 && !slices.ContainsFunc(alters, func(a *topicAlter) bool { return !mayBeRequestWide(errs[a.topic]) }) && !rejectedAlone(ctx, c, alters[0], errs[alters[0].topic]) {
-		applyChunk(ctx, c, alters[:len(alters)/2])
-		applyChunk(ctx, c, alters[len(alters)/2:])
-		return
+	allRejected := err == nil && !slices.ContainsFunc(alters, func(a *topicAlter) bool { return !mayBeRequestWide(errs[a.topic]) })
+	if allRejected && len(alters) > 1 {
+		if first := alters[0]; !rejectedAlone(ctx, c, first, errs[first.topic]) {
+			applyChunk(ctx, c, alters[:len(alters)/2])
+			applyChunk(ctx, c, alters[len(alters)/2:])
+			return
+		}
 	}
 	for _, a := range alters {
 		for _, n := range a.toSend {

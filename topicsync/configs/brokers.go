@@ -64,7 +64,8 @@ func topicDefaults(ctx context.Context, c *kafka.Cluster, broker int32) values {
 	if err != nil {
 		return nil
 	}
-	brokerConfigs, out := settingsOf(described, true).Effective, make(values)
+	brokerConfigs := settingsOf(described, true).Effective
+	out := make(values)
 	for key, name := range recordConfigs {
 		if value, ok := brokerConfigs[name]; ok {
 			out[key] = value
@@ -93,7 +94,10 @@ func awaitApplied(ctx context.Context, c *kafka.Cluster, ids []int32, changes ma
 	for _, id := range ids {
 		wg.Go(func() {
 			for topics := range slices.Chunk(slices.Sorted(maps.Keys(changes)), topicsPerDescribe) {
-				for !brokerHasApplied(ctx, c, id, topics, changes) && pause.For(ctx, appliedPoll) {
+				for !brokerHasApplied(ctx, c, id, topics, changes) {
+					if !pause.For(ctx, appliedPoll) {
+						break
+					}
 				}
 			}
 		})

@@ -22,7 +22,8 @@ func Write(ctx context.Context, c *kafka.Cluster, ss []Setting) []error {
 		a := byTopic[s.Topic]
 		if a == nil {
 			a = &topicAlter{topic: s.Topic}
-			byTopic[s.Topic], alters = a, append(alters, a)
+			byTopic[s.Topic] = a
+			alters = append(alters, a)
 		}
 		changeIndex[i] = len(a.changes)
 		a.changes = append(a.changes, change{key: s.Key, value: s.Value})

@@ -105,7 +105,8 @@ func (v values) forTarget(target values) values {
 	case !hasNew:
 		delete(out, KeyBeforeMax)
 		delete(out, KeyAfterMax)
-		if out[keyDifferenceMax] = before; before == "" || lowerLimit(before, after) {
+		out[keyDifferenceMax] = before
+		if before == "" || lowerLimit(before, after) {
 			out[keyDifferenceMax] = after
 		}
 	case !hasOld, !v.has(KeyBeforeMax):

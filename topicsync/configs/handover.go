@@ -24,7 +24,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) (ite
 		for _, t := range topics {
 			src, dst = append(src, t.Src), append(dst, t.Dst)
 		}
-		newSource, oldSource := Read(ctx, p.o.Target, src, nil, true), Read(ctx, p.o.Source, dst, nil, true)
+		newSource := Read(ctx, p.o.Target, src, nil, true)
+		oldSource := Read(ctx, p.o.Source, dst, nil, true)
 		records := make(map[string]Record)
 		for _, t := range topics {
 			m := topicHandover{Topic: t, oldSource: oldSource[t.Dst], newSource: newSource[t.Src], forwardSyncs: forwardSyncs, reverseSyncs: reverseSyncs, force: h.Back.Configs.Force}
@@ -103,10 +104,14 @@ func (m topicHandover) reverseRecord(rec Record) Record {
 		}
 	}
 	maps.DeleteFunc(written, func(_ string, b Base) bool { return b.Value == nil && !b.Pending })
-	rec.Written, rec.Source, rec.Inherited = written, m.newSource.Explicit, nil // without Inherited, a pass precedes the first record
+	rec.Written = written
+	rec.Source = m.newSource.Explicit
+	rec.Inherited = nil // without Inherited, a pass precedes the first record
 	rec.Returned = !slices.ContainsFunc(append([]string{KeyCleanup}, retentionKeys...), func(key string) bool {
 		old := valueOf(m.oldSource.Effective, key)
-		return m.reverseSyncs(key) && !equivalent(key, old, valueOf(m.newSource.Effective, key)) && !(m.syncedAtFailover(key) && equivalent(key, old, m.valueAtFailover(key)))
+		equalNow := equivalent(key, old, valueOf(m.newSource.Effective, key))
+		unchangedSinceSync := m.syncedAtFailover(key) && equivalent(key, old, m.valueAtFailover(key))
+		return m.reverseSyncs(key) && !equalNow && !unchangedSinceSync
 	})
 	return rec
 }

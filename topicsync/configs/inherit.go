@@ -82,7 +82,8 @@ func (m Mirror) inheritMinISR(want map[string]Want) {
 	if !m.setsMinISR {
 		fallback, _ = strconv.Atoi(m.target[KeyMinISR]) // 0 means unknown
 	}
-	n, why := min(source, m.Replicas), ""
+	n := min(source, m.Replicas)
+	why := ""
 	if m.srcReplicas == 0 || m.Replicas < m.srcReplicas {
 		n = min(source, m.Replicas-1)
 	}

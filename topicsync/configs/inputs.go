@@ -79,14 +79,24 @@ func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target 
 	s.adopted = handedOver || r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
 	s.recordRejected = r.trigger == afterRejectedRecord
 	s.lookupRejection = func(key string, value *string) string { return r.rejections.reason(t.Dst, key, value) }
-	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !r.ownsRetention(rec) && !rec.Returned, syncDisabled: !r.scope.Link.Configs.Sync,
-		rejections: r.rejections, topic: t.Dst, srcReplicas: cmp.Or(t.Replicas, rec.Replicas), setsMinISR: values(target.Explicit).has(KeyMinISR)}
+	s.mirror.existing = existing{
+		inherited:    seen.inherited,
+		target:       target.Effective,
+		fallback:     make(values),
+		foreign:      !r.ownsRetention(rec) && !rec.Returned,
+		syncDisabled: !r.scope.Link.Configs.Sync,
+		rejections:   r.rejections,
+		topic:        t.Dst,
+		srcReplicas:  cmp.Or(t.Replicas, rec.Replicas),
+		setsMinISR:   values(target.Explicit).has(KeyMinISR),
+	}
 	for key := range recordConfigs {
 		from := values(target.Effective)
 		if values(target.Explicit).has(key) {
-			if from = r.brokers.defaults; !rec.owns(key, target.Explicit) {
+			if !rec.owns(key, target.Explicit) {
 				continue
 			}
+			from = r.brokers.defaults
 		}
 		if value, ok := from[key]; ok {
 			s.mirror.fallback[key] = value
@@ -103,7 +113,9 @@ func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target 
 // mirror returns the Mirror of a topic, as a standby or as a promoted topic.
 func (r *pass) mirror(s topicState, promoted bool) Mirror {
 	m := Mirror{Link: r.scope.Link.Name, Exclude: r.exclude, Replicas: s.DstReplicas, MinISR: r.minISR, Promoted: promoted, existing: s.mirror.existing}
-	m.Open = !promoted && !m.syncDisabled && r.ownsRetention(s.record) && r.scope.Link.Configs.Retention == "open" && r.canTrim(s.Topic)
+	if !promoted && !m.syncDisabled && r.ownsRetention(s.record) && r.scope.Link.Configs.Retention == "open" {
+		m.Open = r.canTrim(s.Topic)
+	}
 	if promoted && m.syncDisabled { // only Lockstep's own standby values are replaced
 		m.Exclude = func(key string) bool { return key != KeyMinISR && !(isStandbyKey(key) && s.record.owns(key, s.target)) }
 	}

@@ -47,8 +47,10 @@ func (j *Journal) put(ctx context.Context, records map[string]Record) error {
 	changes := make(map[string]*Record, len(records))
 	for topic, r := range records {
 		was, _ := j.Of(topic)
-		r.V, r.N = recordVersion, was.N+1 // nodes of earlier versions ignore a record whose N is lower
-		records[topic], changes[topic] = r, &r
+		r.V = recordVersion
+		r.N = was.N + 1 // nodes of earlier versions ignore a record whose N is lower
+		records[topic] = r
+		changes[topic] = &r
 	}
 	return j.records.Put(ctx, changes)
 }

@@ -48,16 +48,18 @@ type plan struct {
 
 // recordChanged reports whether the plan's record differs from the journal's.
 func (p *plan) recordChanged(s topicState) bool {
-	return s.recordStale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) ||
-		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas || s.record.Limited != s.retentionLimited ||
-		!maps.EqualFunc(s.record.Written, p.record.Written, Base.equal) || !maps.Equal(s.record.Others, p.record.Others)
+	sourceChanged := s.record.Source == nil || !maps.Equal(s.record.Source, s.source) || !maps.Equal(s.record.Inherited, p.record.Inherited) ||
+		s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas
+	ownershipChanged := !maps.EqualFunc(s.record.Written, p.record.Written, Base.equal) || !maps.Equal(s.record.Others, p.record.Others)
+	return s.recordStale || sourceChanged || ownershipChanged || s.record.Limited != s.retentionLimited
 }
 
 // plan compares three values of each config: the wanted one, the target's, and the one that Lockstep last wrote. It does no I/O.
 func (s topicState) plan() plan {
 	want, left := s.mirror.Wanted(s.source)
 	p := plan{record: s.record}
-	p.record.Written, p.record.Source = maps.Clone(s.record.Written), s.source
+	p.record.Written = maps.Clone(s.record.Written)
+	p.record.Source = s.source
 	p.record.Inherited = s.mirror.inherited
 	p.record.Replicas = s.mirror.srcReplicas
 	p.record.Upstream = s.upstream
@@ -73,7 +75,9 @@ func (s topicState) plan() plan {
 			i.State, i.Why = drift.Excluded, "configs.exclude names it"
 			p.items = append(p.items, i)
 		case left[key].Why == whyNotShortened, left[key].Why == whyNotCompacted:
-			i.State, i.Side, i.Why = drift.Excluded, drift.Target, left[key].Why
+			i.State = drift.Excluded
+			i.Side = drift.Target
+			i.Why = left[key].Why
 			i.Remedy, i.Advice = s.setCommand(key, left[key].Value).Fields()
 			if i.Target != nil && !s.record.owns(key, s.target) {
 				i.State = drift.Kept

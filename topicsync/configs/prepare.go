@@ -57,7 +57,8 @@ func (r *pass) markForeignRecords(ctx context.Context, states []topicState) {
 	if len(parts) == 0 {
 		return
 	}
-	starts, ends := r.o.Target.ListOffsets(ctx, parts, kafka.AtStart, false), r.o.Target.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	starts := r.o.Target.ListOffsets(ctx, parts, kafka.AtStart, false)
+	ends := r.o.Target.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for _, p := range parts {
 		if starts[p].Err != nil || ends[p].Err != nil || starts[p].Offset < ends[p].Offset {
 			byDst[p.Topic].mirror.hasForeignRecords = true

@@ -155,6 +155,7 @@ func (j *Journal) recordOf(topic, dst string, id model.TopicID, explicit map[str
 	case r.DstID.Differs(id), r.Intent != nil && r.DstID.IsZero():
 		return Record{Dst: dst, DstID: id, Source: r.Source, Inherited: r.Inherited, Replicas: r.Replicas, Upstream: r.Upstream}
 	}
-	r.Intent, r.DstID = nil, cmp.Or(id, r.DstID)
+	r.Intent = nil
+	r.DstID = cmp.Or(id, r.DstID)
 	return r
 }

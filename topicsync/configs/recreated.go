@@ -43,7 +43,8 @@ func (r *pass) withoutReplacedMirrors(ctx context.Context, states []topicState) 
 	recorded := make(map[string]model.TopicID)
 	for _, s := range states {
 		if stored, _ := r.o.Journal.Of(s.Src); stored.Dst == s.Dst && stored.DstID.Differs(s.DstID) {
-			names, recorded[s.Dst] = append(names, s.Dst), stored.DstID
+			names = append(names, s.Dst)
+			recorded[s.Dst] = stored.DstID
 		}
 	}
 	if len(names) == 0 || r.trigger == beforeFirstRecord || r.scope.Promotes() {

@@ -30,7 +30,8 @@ func (s topicState) differences(p plan) (items []drift.Item) {
 
 // effectiveAfter returns the target topic's effective configs once p is applied, and the keys whose value cannot be predicted.
 func (s topicState) effectiveAfter(p plan) (target values, unknown map[string]bool) {
-	target, unknown = merged(s.mirror.target, nil), make(map[string]bool)
+	target = merged(s.mirror.target, nil)
+	unknown = make(map[string]bool)
 	for _, ch := range p.changes {
 		value := ch.value
 		if value == nil {
@@ -109,7 +110,8 @@ func (s topicState) logAppendTimeItem(p plan) (drift.Item, bool) {
 	i := s.item(key)
 	i.Source, i.Target = drift.Text(createTime), drift.Text(logAppendTime)
 	i = s.explain(i, p)
-	i.Source, i.Effect = valueOf(merged(s.source, s.mirror.inherited), key), "the target replaces the timestamps of copied records with its own time"
+	i.Source = valueOf(merged(s.source, s.mirror.inherited), key)
+	i.Effect = "the target replaces the timestamps of copied records with its own time"
 	return i, true
 }
 
@@ -153,7 +155,11 @@ func (r *pass) reportItems(s topicState, p plan) []drift.Item {
 	lasting := promoted.differences(promotion)
 	// LogAppendTime is not reported if this pass sets CreateTime, or promotes the topic.
 	stamp := p.find(KeyTimestampType)
-	if i, ok := s.logAppendTimeItem(p); ok && (r.scope.Promotes() && r.scope.DryRun() || !r.scope.Promotes() && (stamp.Does == "" || stamp.Err != nil)) {
+	resolved := stamp.Does != "" && stamp.Err == nil
+	if r.scope.Promotes() {
+		resolved = !r.scope.DryRun()
+	}
+	if i, ok := s.logAppendTimeItem(p); ok && !resolved {
 		lasting = append(slices.DeleteFunc(lasting, func(x drift.Item) bool { return x.Name == i.Name }), i)
 	}
 	if i, ok := s.unknownSourceItem(); ok {
@@ -172,7 +178,11 @@ func (r *pass) reportItems(s topicState, p plan) []drift.Item {
 		default:
 			i.Effect, i.Destroys = lasting[n].Effect, lasting[n].Destroys
 			if r.scope.Promotes() { // the config still differs after the change
-				i.State, i.Side, i.Why, i.Remedy, i.Advice = lasting[n].State, lasting[n].Side, lasting[n].Why, lasting[n].Remedy, lasting[n].Advice
+				i.State = lasting[n].State
+				i.Side = lasting[n].Side
+				i.Why = lasting[n].Why
+				i.Remedy = lasting[n].Remedy
+				i.Advice = lasting[n].Advice
 			}
 			lasting = slices.Delete(lasting, n, n+1)
 		}

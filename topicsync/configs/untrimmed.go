@@ -12,10 +12,12 @@ const whyGrows = "the mirror grows without limit, since Lockstep deletes nothing
 // withTrimRemedy rewrites a retention item of a mirror that grows without limit while its source deletes records. The remedy
 // is to let Lockstep trim the mirror.
 func (s topicState) withTrimRemedy(i drift.Item) drift.Item {
+	if i.Why != whyNotShortened || i.Does != "" || i.Name != KeyRetention && i.Name != KeyRetentionBytes {
+		return i
+	}
 	target := s.mirror.target
-	if i.Why != whyNotShortened || i.Does != "" || i.Name != KeyRetention && i.Name != KeyRetentionBytes ||
-		!target.deletes() || target.expires() || !merged(s.source, s.mirror.inherited).expires() ||
-		s.mirror.Exclude(KeyRetention) || s.mirror.Exclude(KeyRetentionBytes) {
+	outgrowsSource := target.deletes() && !target.expires() && merged(s.source, s.mirror.inherited).expires()
+	if !outgrowsSource || s.mirror.Exclude(KeyRetention) || s.mirror.Exclude(KeyRetentionBytes) {
 		return i
 	}
 	i.Why = whyGrows

@@ -103,7 +103,9 @@ func (u *upstreams) find(t drift.Topic, explicit map[string]string) (_ Record, s
 			continue
 		}
 		if slices.ContainsFunc(slices.Collect(maps.Keys(explicit)), func(key string) bool { return r.owns(key, explicit) }) {
-			best, stateTopic, ok = r, name, true
+			best = r
+			stateTopic = name
+			ok = true
 		}
 	}
 	return best.Record, stateTopic, ok
@@ -115,7 +117,8 @@ func (l *upstreamLog) read(ctx context.Context, c *kafka.Cluster, t kafka.TopicM
 		return t.Err
 	}
 	parts := logscan.PartsOf(t)
-	starts, ends := c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	starts := c.ListOffsets(ctx, parts, kafka.AtStart, false)
+	ends := c.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for _, p := range parts {
 		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
 			return err
@@ -160,7 +163,8 @@ func (l *upstreamLog) fetch(ctx context.Context, c *kafka.Cluster, reads map[kaf
 				return advanced, err
 			}
 		}
-		l.next[p.Partition], advanced = next, advanced || next > reads[p].Offset
+		l.next[p.Partition] = next
+		advanced = advanced || next > reads[p].Offset
 	}
 	return advanced, nil
 }

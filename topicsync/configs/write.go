@@ -63,7 +63,8 @@ func (r *pass) validate(ctx context.Context, states []topicState, plans []plan) 
 func altersOf(states []topicState, plans []plan) (alters []*topicAlter, planIndex []int) {
 	for i, p := range plans {
 		if len(p.changes) > 0 {
-			alters, planIndex = append(alters, &topicAlter{topic: states[i].Dst, changes: p.changes}), append(planIndex, i)
+			alters = append(alters, &topicAlter{topic: states[i].Dst, changes: p.changes})
+			planIndex = append(planIndex, i)
 		}
 	}
 	return alters, planIndex
@@ -152,11 +153,14 @@ func (p *plan) revertWritten(s topicState, key string) {
 }
 
 func (r *pass) logChanges(alters []*topicAlter) {
-	done, topics, first := 0, 0, ""
+	var done, topics int
+	var first string
 	for _, a := range alters {
 		n := xslices.Count(a.errs, func(err error) bool { return err == nil })
-		if done += n; n > 0 {
-			topics, first = topics+1, cmp.Or(first, a.topic)
+		done += n
+		if n > 0 {
+			topics++
+			first = cmp.Or(first, a.topic)
 		}
 	}
 	if done > 0 {

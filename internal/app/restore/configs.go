@@ -149,7 +149,8 @@ func (r *Restore) relaxConfigs(lanes []model.LaneStatus, res *Result) (changed b
 		if l.State != model.StateStopped || len(next) == len(relaxed[l.Topic]) {
 			continue
 		}
-		relaxed[l.Topic], changed = next, true
+		relaxed[l.Topic] = next
+		changed = true
 		if l.Reason == model.ReasonMissingKey {
 			res.Warnings = append(res.Warnings, fmt.Sprintf("%s has records without keys, which compaction will remove as on the source; to keep them, delete the topic and restore it with --topic-config %s",
 				l.Topic, phrase.ShellWord(l.Topic+":cleanup.policy=delete")))

@@ -59,7 +59,8 @@ func (r *Restore) compareDigests(ctx context.Context) (records int64, unconfirme
 		}
 		copied = append(copied, t)
 		for p := range int32(t.Partitions) {
-			srcParts, dstParts = append(srcParts, kafka.Part{Topic: t.Name, Partition: p}), append(dstParts, kafka.Part{Topic: t.As, Partition: p})
+			srcParts = append(srcParts, kafka.Part{Topic: t.Name, Partition: p})
+			dstParts = append(dstParts, kafka.Part{Topic: t.As, Partition: p})
 		}
 	}
 	d := &digester{codecs: codecs}
@@ -99,14 +100,17 @@ func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Par
 	}
 	finished := func(l *logDigest) bool { return l.err != nil || l.next >= l.end }
 	for pending := slices.DeleteFunc(slices.Clone(logs), finished); len(pending) > 0 && ctx.Err() == nil; pending = slices.DeleteFunc(pending, finished) {
-		requested, reads := pending[:min(len(pending), perFetch)], make(map[kafka.Part]kafka.Read)
+		requested := pending[:min(len(pending), perFetch)]
+		reads := make(map[kafka.Part]kafka.Read)
 		for _, l := range requested {
 			reads[l.part] = kafka.Read{Offset: l.next, MaxBytes: digestFetchBytes}
 		}
-		got, wait := c.ReadMany(ctx, reads, false), time.Second
+		got := c.ReadMany(ctx, reads, false)
+		wait := time.Second
 		for _, l := range requested {
 			if f, ok := got[l.part]; ok && !kafka.Transient(f.Err) {
-				l.err, wait = f.Err, 0
+				l.err = f.Err
+				wait = 0
 				if l.err == nil {
 					l.err = d.add(l, f)
 				}
@@ -122,7 +126,8 @@ var digestSeed = maphash.MakeSeed()
 func (d *digester) add(l *logDigest, f kafka.Fetched) error {
 	log := logscan.Log{Codecs: d.codecs, Isolation: logscan.Uncommitted}
 	next, err := log.Decode(f.Partition, l.next, func(r batch.Record) {
-		l.records, l.hash = l.records+1, maphash.Comparable(digestSeed, [2]uint64{l.hash, logscan.DigestOf(r).Fingerprint(true)})
+		l.records++
+		l.hash = maphash.Comparable(digestSeed, [2]uint64{l.hash, logscan.DigestOf(r).Fingerprint(true)})
 	})
 	if err != nil || next == l.next {
 		return cmp.Or(err, kafka.ErrEmpty)

@@ -74,7 +74,8 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	r.Plan = Plan{Link: fmt.Sprint(r.linkPrefix(), r.state.Time.UnixMilli()), Target: r.o.Target.Name, Commit: r.state.Number, At: r.state.Time,
 		Groups: []string{}, Notes: []string{}, Lacks: []string{}}
 	topics, err := r.selectTopics()
-	if err = cmp.Or(r.checkUnusableCommits(topics), err); err == nil {
+	err = cmp.Or(r.checkUnusableCommits(topics), err)
+	if err == nil {
 		topics, err = r.selectStagingTopics(topics)
 	}
 	if err == nil {
@@ -124,7 +125,8 @@ func (r *Restore) checkUnusableCommits(topics []string) error {
 }
 
 func (r *Restore) selectTopics() (selected []string, _ error) {
-	patterns, all := r.o.Topics, slices.Sorted(maps.Keys(r.state.Periods))
+	patterns := r.o.Topics
+	all := slices.Sorted(maps.Keys(r.state.Periods))
 	if len(patterns) == 0 {
 		patterns = []string{".*"}
 	}
@@ -134,7 +136,8 @@ func (r *Restore) selectTopics() (selected []string, _ error) {
 			return nil, fmt.Errorf("%w --topics %s: %w", ErrOptions, pattern, err)
 		}
 		_, isName := r.state.Periods[pattern] // dots in an exact topic name are not wildcards
-		before, hint := len(selected), "lockstep archive list shows the topics and their times"
+		before := len(selected)
+		hint := "lockstep archive list shows the topics and their times"
 		for _, name := range found {
 			_, exists := r.state.Topics[name]
 			switch periods := r.state.Periods[name]; {

@@ -103,7 +103,8 @@ func New(ctx context.Context, o Options) (*Restore, error) {
 
 // Close closes the clients and the server.
 func (r *Restore) Close() {
-	if r.dst.Close(); r.server != nil {
+	r.dst.Close()
+	if r.server != nil {
 		r.server.Close()
 	}
 	if r.stopSchemas != nil {
@@ -156,7 +157,8 @@ var flagOfKey = map[string]string{
 
 // configure builds the configuration of the link. Its clusters are placeholders until serve replaces them.
 func (r *Restore) configure(topics []string) (err error) {
-	o, all := r.o, config.Archive{Topics: config.ArchiveTopics{Include: []string{".*"}}}.Selection()
+	o := r.o
+	all := config.Archive{Topics: config.ArchiveTopics{Include: []string{".*"}}}.Selection()
 	var include, exclude []string
 	if len(o.Topics) == 0 && o.Rules != nil { // the staging link's patterns also keep other topics' schema subjects out of staging
 		include, exclude = slices.Clone(o.Rules.Topics.Include), slices.Clone(o.Rules.Topics.Exclude)

@@ -21,7 +21,8 @@ func (r *Restore) readOldestTimestamps(ctx context.Context, reader *archive.Read
 	starts, topicOf := make(map[archive.RunID]int64), make(map[archive.RunID]string)
 	for _, name := range topics {
 		for _, id := range r.state.Topics[name].Runs {
-			starts[id], topicOf[id] = r.startOffset(r.state.Runs[id]), name
+			starts[id] = r.startOffset(r.state.Runs[id])
+			topicOf[id] = name
 		}
 	}
 	times, err := reader.FirstTimes(ctx, starts)
@@ -72,7 +73,8 @@ func (r *Restore) harmfulRetention(topic string) map[string]string {
 func (r *Restore) checkRetention(ctx context.Context) (problems []string) {
 	got := r.dst.Cleanups(ctx, r.targetTopics())
 	for i, t := range r.Plan.Topics {
-		c, archived := got[t.As], r.retentionLimits(t.Name)
+		c := got[t.As]
+		archived := r.retentionLimits(t.Name)
 		switch {
 		case c.Err != nil:
 			problems = append(problems, c.Err.Error())

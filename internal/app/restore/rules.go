@@ -104,12 +104,14 @@ func (r *Restore) planRules() error {
 			repartitioned = append(repartitioned, t.Name)
 		}
 	}
-	for i, topics := range [][]string{unmasked, sliced, repartitioned} {
-		if what := [...]string{"restored unmasked", "start and stop_at do not apply, so all records up to that time are restored",
-			"repartition does not apply, so records stay in their partitions"}[i]; len(topics) > 0 {
+	note := func(what string, topics []string) {
+		if len(topics) > 0 {
 			r.notef("%s: %s", what, phrase.List(topics))
 		}
 	}
+	note("restored unmasked", unmasked)
+	note("start and stop_at do not apply, so all records up to that time are restored", sliced)
+	note("repartition does not apply, so records stay in their partitions", repartitioned)
 	return nil
 }
 

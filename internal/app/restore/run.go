@@ -94,9 +94,11 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	if proceed() {
 		err = r.verify(ctx, offline, &res)
 	}
-	if relaxed := r.relaxed.Swap(nil); proceed() && relaxed != nil && len(*relaxed) > 0 {
+	relaxed := r.relaxed.Swap(nil)
+	if proceed() && relaxed != nil && len(*relaxed) > 0 {
 		var problem string
-		if _, problem, err = r.copyOnce(ctx); problem != "" && !r.hasProblems(&res) { // this run replaces the lenient configs by the archived ones
+		_, problem, err = r.copyOnce(ctx) // this run replaces the lenient configs by the archived ones
+		if problem != "" && !r.hasProblems(&res) {
 			res.Problems = append(res.Problems, problem)
 		}
 	}
@@ -111,7 +113,8 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	}
 	damage := r.server.Damage()
 	res.Problems = slices.Insert(res.Problems, 0, xslices.Map(damage, error.Error)...)
-	res.Damaged, res.Expired = len(damage) > 0, errors.Is(errors.Join(damage...), archive.ErrExpired)
+	res.Damaged = len(damage) > 0
+	res.Expired = errors.Is(errors.Join(damage...), archive.ErrExpired)
 	res.Complete = err == nil && res.Finished && len(res.Problems)+len(r.Plan.Lacks) == 0
 	return res, err
 }
@@ -145,7 +148,8 @@ func (r *Restore) copyOnce(ctx context.Context) (lanes []model.LaneStatus, probl
 	r.progress.Store(new(func() Progress { return r.copyProgress(c.Lanes()) }))
 	err = c.Run(ctx)
 	r.setProgress(r.Progress()) // freeze the progress, so that c can be garbage collected
-	switch lanes = c.Lanes(); {
+	lanes = c.Lanes()
+	switch {
 	case ctx.Err() != nil:
 		return lanes, "", context.Cause(ctx)
 	case model.IsRefused(err) && strings.Contains(err.Error(), "schemas.rewrite_"): // only an attempt shows that a registry forbids imports
@@ -200,7 +204,8 @@ func (r *Restore) verify(ctx context.Context, offline *standby.Offline, res *Res
 		r.setProgress(Progress{Step: "comparing record by record", Done: p.Done, Total: p.Total, Bytes: p.Bytes})
 	}})
 	if errors.Is(err, verify.ErrTopics) { // a topic that was never copied
-		res.Problems, err = append(res.Problems, err.Error()), nil
+		res.Problems = append(res.Problems, err.Error())
+		err = nil
 	}
 	res.Verified += report.Records
 	for _, l := range report.Lanes {

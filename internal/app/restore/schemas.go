@@ -138,7 +138,8 @@ func (r *Restore) reportSchemas(ctx context.Context, offline *standby.Offline, s
 			return err
 		}
 	}
-	res.SchemaVersions, res.Warnings = status.Versions-status.Missing, append(res.Warnings, status.Warnings...)
+	res.SchemaVersions = status.Versions - status.Missing
+	res.Warnings = append(res.Warnings, status.Warnings...)
 	if err := schemas.Err(status); err != nil {
 		res.Problems = append(res.Problems, keysToFlags.Replace(err.Error()))
 	}

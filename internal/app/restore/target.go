@@ -78,7 +78,12 @@ func (r *Restore) readEarlierRestore(ctx context.Context, meta kafka.Meta, link 
 	runs := s.Runs.Runs()
 	nonEmpty, err := r.nonEmptyTopics(ctx, meta, slices.Collect(maps.Keys(written)))
 	claims := slices.Collect(maps.Values(s.Claims.Held()))
-	return earlierRestore{claims, nonEmpty, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0, len(claims) == 0 && s.Schemas.Status().Refused > 0}, err
+	return earlierRestore{
+		claims:         claims,
+		nonEmpty:       nonEmpty,
+		finished:       len(runs) > 0 && len(failover.OpenRuns(runs)) == 0,
+		schemaConflict: len(claims) == 0 && s.Schemas.Status().Refused > 0,
+	}, err
 }
 
 // nonEmptyTopics returns those of the topics that exist on the target and have records, sorted.
@@ -121,7 +126,8 @@ func (r *Restore) targetTopics() (names []string) {
 // checkTarget refuses a restore that would mix its records with others, or could not commit its groups' offsets. It sets
 // Plan.Resumes and staleLinks.
 func (r *Restore) checkTarget(ctx context.Context, t targetState) error {
-	topics, own := r.targetTopics(), t.restores[r.Plan.Link]
+	topics := r.targetTopics()
+	own := t.restores[r.Plan.Link]
 	r.Plan.Resumes = len(own.nonEmpty) > 0
 	for link, e := range t.restores {
 		prefix, at, _ := parseLink(link)
