@@ -108,20 +108,48 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 
 // checkUnusableCommits fails a restore that needs an unusable commit before anything is written, unless it is forced.
 func (r *Restore) checkUnusableCommits(topics []string) error {
-	o, loss := r.o, r.state.Loss()
-	needsAll := len(topics) == 0 || len(o.Topics) == 0 || o.ACLs || o.Quotas || o.Target.SchemaRegistry != nil && !o.NoSchemas
-	switch {
-	case loss == nil:
-	case !needsAll && !slices.ContainsFunc(topics, func(topic string) bool { return !r.state.Intact(topic) }):
+	loss := r.state.Loss()
+	if loss == nil {
+		return nil
+	}
+	intact := !slices.ContainsFunc(topics, func(topic string) bool { return !r.state.Intact(topic) })
+	switch r.o.onLoss(len(topics), len(r.state.Topics), intact) {
+	case lossUnaffected:
 		r.notef("these topics were created after a commit that is unusable, so the brokers' defaults for their configs may be missing: %v", loss)
-	case o.Force && len(topics) > 0:
+	case lossAccepted:
 		r.lackf("the records, committed offsets, configs and topics that some commits changed: %v", loss)
-	case o.Force || len(r.state.Topics) == 0:
+	case lossLeavesNothing:
 		return fmt.Errorf("no such topic is known without an unusable commit: %w", loss)
-	default:
+	case lossNeedsForce:
 		return fmt.Errorf("%w; --force restores all the rest", loss)
 	}
 	return nil
+}
+
+// lossVerdict says how an unusable commit affects a restore.
+type lossVerdict int
+
+const (
+	lossUnaffected    lossVerdict = iota // the selected topics do not need the commit
+	lossAccepted                         // the restore runs, and is incomplete
+	lossLeavesNothing                    // no topic can be restored, even with --force
+	lossNeedsForce
+)
+
+// onLoss decides how an unusable commit affects a restore. selected and known count the topics to restore and all topics in the
+// usable commits. intact says that no selected topic needs an unusable commit.
+func (o Options) onLoss(selected, known int, intact bool) lossVerdict {
+	wantsSchemas := o.Target.SchemaRegistry != nil && !o.NoSchemas
+	needsAllCommits := selected == 0 || len(o.Topics) == 0 || o.ACLs || o.Quotas || wantsSchemas
+	switch {
+	case !needsAllCommits && intact:
+		return lossUnaffected
+	case o.Force && selected > 0:
+		return lossAccepted
+	case o.Force || known == 0:
+		return lossLeavesNothing
+	}
+	return lossNeedsForce
 }
 
 func (r *Restore) selectTopics() (selected []string, _ error) {

@@ -38,7 +38,14 @@ func (r *Restore) readOldestTimestamps(ctx context.Context, reader *archive.Read
 // expiresSoon reports whether a retention, in milliseconds, would delete restored records of a topic too early.
 func (r *Restore) expiresSoon(topic string, retention int64) bool {
 	oldest, hasRecords := r.oldestTimestamp[topic]
-	return hasRecords && time.Now().UnixMilli()-max(oldest, 0) > retention-min(retention/2, minRecordLifetime.Milliseconds())
+	return hasRecords && expiresTooEarly(oldest, retention, time.Now().UnixMilli())
+}
+
+// expiresTooEarly reports whether a record has less time left than minRecordLifetime requires. All values are in milliseconds.
+// A record without a timestamp counts as one from 1970.
+func expiresTooEarly(timestamp, retention, now int64) bool {
+	age := now - max(timestamp, 0)
+	return age > retention-min(retention/2, minRecordLifetime.Milliseconds())
 }
 
 // retentionLimits returns the retention configs by which a topic deletes records: the archived ones, or those of --topic-config.
@@ -71,7 +78,7 @@ func (r *Restore) harmfulRetention(topic string) map[string]string {
 // checkRetention returns a problem for each topic whose final retention on the target deletes restored records: a policy may
 // have rejected unlimited retention. It also updates Topic.Unlimited in the plan.
 func (r *Restore) checkRetention(ctx context.Context) (problems []string) {
-	got := r.dst.Cleanups(ctx, r.targetTopics())
+	got := r.dst.Cleanups(ctx, r.Plan.targetTopics())
 	for i, t := range r.Plan.Topics {
 		c := got[t.As]
 		archived := r.retentionLimits(t.Name)

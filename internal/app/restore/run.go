@@ -231,7 +231,14 @@ func describeDifference(l verify.Lane) string {
 // checkFailoverFindings plans the failover, and adds its findings about topic configs, replicas, ACLs and quotas to the result.
 func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Runner, res *Result) error {
 	plan, err := runner.PlanFailover(ctx, r.Plan.Link, model.FailoverOptions{})
-	for _, f := range plan.Findings {
+	res.addFindings(plan.Findings, r.o.ACLs && len(r.state.Settings.ACLs) > 0)
+	return err
+}
+
+// addFindings adds the findings that concern a restore as problems or warnings. restoresACLs says that --acls is given and the
+// archive has ACLs.
+func (res *Result) addFindings(findings []model.Finding, restoresACLs bool) {
+	for _, f := range findings {
 		problem := f.Level == model.LevelUnsafe
 		switch f.Kind {
 		case "configs_differ", "replicas_missing", "replicas_limited":
@@ -241,9 +248,10 @@ func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Run
 			}
 			problem = f.Level != model.LevelNote
 		case "acls_off":
-			if problem = r.o.ACLs && len(r.state.Settings.ACLs) > 0; !problem {
+			if !restoresACLs {
 				continue
 			}
+			problem = true
 		default:
 			continue
 		}
@@ -253,7 +261,6 @@ func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Run
 			res.Warnings = append(res.Warnings, f.Detail)
 		}
 	}
-	return err
 }
 
 // forcedPrefix starts the stored reason of a failover that ran despite problems.

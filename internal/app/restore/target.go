@@ -116,8 +116,8 @@ func (t targetState) unfinished(prefix string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-func (r *Restore) targetTopics() (names []string) {
-	for _, t := range r.Plan.Topics {
+func (p Plan) targetTopics() (names []string) {
+	for _, t := range p.Topics {
 		names = append(names, t.As)
 	}
 	return names
@@ -126,36 +126,59 @@ func (r *Restore) targetTopics() (names []string) {
 // checkTarget refuses a restore that would mix its records with others, or could not commit its groups' offsets. It sets
 // Plan.Resumes and staleLinks.
 func (r *Restore) checkTarget(ctx context.Context, t targetState) error {
-	topics := r.targetTopics()
+	topics := r.Plan.targetTopics()
 	own := t.restores[r.Plan.Link]
 	r.Plan.Resumes = len(own.nonEmpty) > 0
-	for link, e := range t.restores {
-		prefix, at, _ := parseLink(link)
-		switch overlaps := slices.ContainsFunc(e.claims, func(topic string) bool { return slices.Contains(topics, topic) }); {
-		case len(e.nonEmpty) == 0 && (overlaps || e.schemaConflict || link == r.Plan.Link || len(e.claims) == 0 && prefix == r.linkPrefix()):
-			r.staleLinks = append(r.staleLinks, link)
-		case overlaps && !e.finished && link != r.Plan.Link:
-			return refusedf("an unfinished restore to %s uses these topics: repeat its command and rules with that time as --at, or delete %s on %s",
-				archive.TimeText(at), phrase.List(e.nonEmpty), r.Plan.Target)
-		}
+	stale, err := t.staleRestores(r.Plan, r.linkPrefix())
+	r.staleLinks = append(r.staleLinks, stale...)
+	if err != nil {
+		return err
 	}
 	nonEmpty, err := r.nonEmptyTopics(ctx, t.meta, slices.DeleteFunc(topics, func(topic string) bool { return slices.Contains(own.nonEmpty, topic) }))
 	if err != nil {
 		return err
 	}
-	if len(nonEmpty) > 0 {
-		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", r.Plan.Target, phrase.List(nonEmpty))
-	}
-	for _, topic := range r.Plan.Topics {
-		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !r.Plan.Resumes {
-			return refusedf("the empty topic %s has %d partitions and the archived one %d, so keys would change their partitions: delete it first", topic.As, has, topic.Partitions)
-		}
+	if err := t.checkTopics(r.Plan, nonEmpty); err != nil {
+		return err
 	}
 	if r.Plan.Resumes {
 		return nil
 	}
 	_, err = r.requireIdleGroups(ctx)
 	return err
+}
+
+// staleRestores returns the links of the earlier restores that have no records and whose state topics must be deleted. It refuses
+// the plan if another restore has records, is unfinished and claims one of the plan's topics. ownPrefix is the plan's linkPrefix.
+func (t targetState) staleRestores(p Plan, ownPrefix string) (stale []string, _ error) {
+	topics := p.targetTopics()
+	for link, e := range t.restores {
+		prefix, at, _ := parseLink(link)
+		overlaps := slices.ContainsFunc(e.claims, func(topic string) bool { return slices.Contains(topics, topic) })
+		earlierAttempt := link == p.Link || len(e.claims) == 0 && prefix == ownPrefix
+		switch {
+		case len(e.nonEmpty) == 0 && (overlaps || e.schemaConflict || earlierAttempt):
+			stale = append(stale, link)
+		case overlaps && !e.finished && link != p.Link:
+			return stale, refusedf("an unfinished restore to %s uses these topics: repeat its command and rules with that time as --at, or delete %s on %s",
+				archive.TimeText(at), phrase.List(e.nonEmpty), p.Target)
+		}
+	}
+	return stale, nil
+}
+
+// checkTopics refuses a plan whose target topics have other records or too many partitions. nonEmpty are those of the topics that
+// have records and that this restore has not written.
+func (t targetState) checkTopics(p Plan, nonEmpty []string) error {
+	if len(nonEmpty) > 0 {
+		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", p.Target, phrase.List(nonEmpty))
+	}
+	for _, topic := range p.Topics {
+		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !p.Resumes {
+			return refusedf("the empty topic %s has %d partitions and the archived one %d, so keys would change their partitions: delete it first", topic.As, has, topic.Partitions)
+		}
+	}
+	return nil
 }
 
 // checkCoordinators refuses a target that cannot create one of Kafka's internal topics, as a single broker with the default configs
