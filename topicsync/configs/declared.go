@@ -14,17 +14,17 @@ const whyReverted = "another client reverted it to the source's value"
 // the source topic does not set.
 func (s topicState) reverted(key string) bool {
 	_, written := s.record.Written[key]
-	return written && !s.record.owns(key, s.target) && equivalent(key, valueOf(s.target, key), valueOf(s.source, key))
+	return written && !s.record.owns(key, s.dstExplicit) && equivalent(key, valueOf(s.dstExplicit, key), valueOf(s.srcExplicit, key))
 }
 
 // matchesSource reports whether a config has the same effective value on both clusters.
 func (s topicState) matchesSource(key string) bool {
-	return s.mirror.target.has(key) && equivalent(key, valueOf(s.mirror.target, key), valueOf(merged(s.source, s.mirror.inherited), key))
+	return s.mirror.dstEffective.has(key) && equivalent(key, valueOf(s.mirror.dstEffective, key), valueOf(merged(s.srcExplicit, s.mirror.inherited), key))
 }
 
 // replacesTimestamps reports whether key is message.timestamp.type and the target topic has LogAppendTime.
 func (s topicState) replacesTimestamps(key string) bool {
-	return key == KeyTimestampType && s.mirror.target[key] == logAppendTime
+	return key == KeyTimestampType && s.mirror.dstEffective[key] == logAppendTime
 }
 
 // acceptsRevert reports whether a config was reverted to the source's effective value, and records are still copied unchanged.
@@ -35,10 +35,10 @@ func (s topicState) acceptsRevert(key string) bool {
 // overridesDeclared reports whether an exact copy requires overwriting a config that another client set to the source's value.
 // The promotion restores that value.
 func (s topicState) overridesDeclared(key string) bool {
-	if s.reverted(key) && same(valueOf(s.record.Source, key), valueOf(s.source, key)) {
+	if s.reverted(key) && same(valueOf(s.record.Source, key), valueOf(s.srcExplicit, key)) {
 		return s.recordRejected && (isBound(key) || isSizeLimit(key))
 	}
-	return isTimestampKey(key) && values(s.target).has(key) && !s.record.owns(key, s.target) && s.matchesSource(key) && (s.reverse || !s.mirror.hasForeignRecords)
+	return isTimestampKey(key) && values(s.dstExplicit).has(key) && !s.record.owns(key, s.dstExplicit) && s.matchesSource(key) && (s.reverse || !s.mirror.hasForeignRecords)
 }
 
 // recordReverts marks the configs that have the source's value in place of Lockstep's. A promotion would have written that
@@ -47,7 +47,7 @@ func (p *plan) recordReverts(s topicState) {
 	for key, b := range p.record.Written {
 		b.Reverted = !b.Pending && s.reverted(key) && s.matchesSource(key)
 		if b.Reverted && s.mirror.Promoted {
-			b = Base{Value: valueOf(s.target, key)}
+			b = Base{Value: valueOf(s.dstExplicit, key)}
 		}
 		p.record.Written[key] = b
 	}

@@ -146,8 +146,8 @@ func (s topicState) otherClientsConfigs(p plan) map[string]string {
 		return s.record.Others
 	}
 	out := make(map[string]string)
-	for key, value := range s.target {
-		if !p.record.owns(key, s.target) && !p.record.Written[key].Pending {
+	for key, value := range s.dstExplicit {
+		if !p.record.owns(key, s.dstExplicit) && !p.record.Written[key].Pending {
 			out[key] = value
 		}
 	}

@@ -21,8 +21,8 @@ const (
 // existing holds a Mirror's inputs from an existing target topic and from the source's broker defaults. It is zero for a topic
 // that is about to be created.
 type existing struct {
-	inherited values // the source topic's inherited configs; nil: unknown
-	target    values // the target topic's effective configs
+	inherited    values // the source topic's inherited configs; nil: unknown
+	dstEffective values // the target topic's effective configs
 	// fallback holds the values that the target topic's recordConfigs have if Lockstep does not set them. A key is missing if its
 	// value is unknown, or if another client has set it.
 	fallback          values
@@ -47,10 +47,10 @@ func (e existing) rejection(key, value string) string {
 
 // withDefaults returns the source's explicit configs, and those of its broker defaults that the target topic has to set.
 func (m Mirror) withDefaults(explicit map[string]string) map[string]string {
-	if m.target == nil {
+	if m.dstEffective == nil {
 		return explicit
 	}
-	all := merged(explicit, m.inherited).forTarget(m.target)
+	all := merged(explicit, m.inherited).forTarget(m.dstEffective)
 	out := maps.Clone(all)
 	maps.DeleteFunc(out, func(key, value string) bool {
 		_, isRecordConfig := recordConfigs[key]
@@ -60,11 +60,11 @@ func (m Mirror) withDefaults(explicit map[string]string) map[string]string {
 		case values(explicit).has(key):
 			return false
 		}
-		return !isRecordConfig || !m.target.has(key) || !m.mustSetDefault(key, value, all)
+		return !isRecordConfig || !m.dstEffective.has(key) || !m.mustSetDefault(key, value, all)
 	})
 	// If the source's retention was never stored, the target's default could delete records that the source retains.
 	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
-		if m.Promoted && !all.has(key) && m.target[key] == Forever && m.fallback[key] != Forever {
+		if m.Promoted && !all.has(key) && m.dstEffective[key] == Forever && m.fallback[key] != Forever {
 			out[key] = Forever
 		}
 	}
@@ -80,7 +80,7 @@ func (m Mirror) inheritMinISR(want map[string]Want) {
 	}
 	fallback := m.MinISR
 	if !m.setsMinISR {
-		fallback, _ = strconv.Atoi(m.target[KeyMinISR]) // 0 means unknown
+		fallback, _ = strconv.Atoi(m.dstEffective[KeyMinISR]) // 0 means unknown
 	}
 	n := min(source, m.Replicas)
 	why := ""
@@ -114,27 +114,27 @@ func (m Mirror) mustSetDefault(key, value string, source values) bool {
 // keepTimestamps adds the configs by which a standby keeps the timestamps of copied records, whatever the target's defaults
 // are or become.
 func (m Mirror) keepTimestamps(want map[string]Want, source values) {
-	if m.target.has(KeyTimestampType) && !m.Exclude(KeyTimestampType) {
+	if m.dstEffective.has(KeyTimestampType) && !m.Exclude(KeyTimestampType) {
 		w := Want{Value: createTime, State: drift.Pending}
 		if source[KeyTimestampType] == logAppendTime {
 			w.State, w.Why = drift.Staged, m.whyNotSynced(KeyTimestampType)
 		}
 		want[KeyTimestampType] = w
 	}
-	if m.target.has(keyDifferenceMax) && m.fallback[keyDifferenceMax] != unbounded && !m.Exclude(keyDifferenceMax) {
+	if m.dstEffective.has(keyDifferenceMax) && m.fallback[keyDifferenceMax] != unbounded && !m.Exclude(keyDifferenceMax) {
 		want[keyDifferenceMax] = Want{Value: unbounded, State: drift.Opened, Why: whyUnbounded}
 	}
 }
 
 // retainIfNotCompacted gives unlimited retention to the mirror of a compacted topic if the target rejects compaction.
 func (m Mirror) retainIfNotCompacted(want map[string]Want, source values) {
-	if !source.compacts() || source.deletes() || !m.target.deletes() || m.Exclude(KeyCleanup) {
+	if !source.compacts() || source.deletes() || !m.dstEffective.deletes() || m.Exclude(KeyCleanup) {
 		return
 	}
 	rejected := m.rejection(KeyCleanup, source[KeyCleanup]) != ""
 	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
 		// A promotion runs in a process that has cached no rejection, so it keeps the standby's unlimited retention.
-		if !m.Exclude(key) && (rejected && m.rejection(key, Forever) == "" || m.Promoted && m.target[key] == Forever) {
+		if !m.Exclude(key) && (rejected && m.rejection(key, Forever) == "" || m.Promoted && m.dstEffective[key] == Forever) {
 			want[key] = Want{Value: Forever, State: drift.Pending, Why: whyCannotCompact}
 		}
 	}
@@ -152,14 +152,14 @@ func (m Mirror) protectExistingRecords(want map[string]Want, left map[string]Lef
 			return w.Value
 		}
 		if m.Exclude(key) {
-			return m.target[key]
+			return m.dstEffective[key]
 		}
 		return m.fallback[key]
 	}
 	next := values{KeyCleanup: nextValue(KeyCleanup)}
-	startsDeleting := next.deletes() && m.target.has(KeyCleanup) && !m.target.deletes()
+	startsDeleting := next.deletes() && m.dstEffective.has(KeyCleanup) && !m.dstEffective.deletes()
 	switch {
-	case m.hasForeignRecords && next.compacts() && !m.target.compacts():
+	case m.hasForeignRecords && next.compacts() && !m.dstEffective.compacts():
 		skip(KeyCleanup, next[KeyCleanup], whyNotCompacted)
 	case startsDeleting && (m.Exclude(KeyRetention) || m.Exclude(KeyRetentionBytes)):
 		skip(KeyCleanup, next[KeyCleanup], whyNotShortened)
@@ -169,7 +169,7 @@ func (m Mirror) protectExistingRecords(want map[string]Want, left map[string]Lef
 		}
 	}
 	for _, key := range retentionKeys {
-		if value := nextValue(key); lowerLimit(value, m.target[key]) {
+		if value := nextValue(key); lowerLimit(value, m.dstEffective[key]) {
 			skip(key, value, whyNotShortened)
 		}
 	}

@@ -40,7 +40,7 @@ func (r *pass) read(ctx context.Context, topics []drift.Topic) []topicState {
 			continue
 		}
 		state := r.newTopicState(ctx, t, source[t.Src], target[t.Dst])
-		if state.source == nil { // a promotion without stored source configs: nothing to change, and a retry cannot help
+		if state.srcExplicit == nil { // a promotion without stored source configs: nothing to change, and a retry cannot help
 			i, _ := state.unknownSourceItem()
 			r.items = append(r.items, i)
 			continue
@@ -72,7 +72,7 @@ func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target 
 		seen = r.resolveSource(ctx, t, source, rec)
 	}
 	stored, ok := r.o.Journal.Of(t.Src)
-	s := topicState{Topic: t, record: rec, source: seen.explicit, upstream: seen.upstream, target: target.Explicit, bootstrapServer: r.brokers.address}
+	s := topicState{Topic: t, record: rec, srcExplicit: seen.explicit, upstream: seen.upstream, dstExplicit: target.Explicit, bootstrapServer: r.brokers.address}
 	s.recordStale = !ok || stored.DstID != rec.DstID || stored.Intent != nil || handedOver
 	s.overwrite = r.scope.Link.Configs.Force || r.scope.Order != nil && r.scope.Order.Takeover && r.scope.Order.Covers(t.Src)
 	s.reverse = r.scope.Link.ReverseOf != ""
@@ -81,7 +81,7 @@ func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target 
 	s.lookupRejection = func(key string, value *string) string { return r.rejections.reason(t.Dst, key, value) }
 	s.mirror.existing = existing{
 		inherited:    seen.inherited,
-		target:       target.Effective,
+		dstEffective: target.Effective,
 		fallback:     make(values),
 		foreign:      !r.ownsRetention(rec) && !rec.Returned,
 		syncDisabled: !r.scope.Link.Configs.Sync,
@@ -117,7 +117,9 @@ func (r *pass) mirror(s topicState, promoted bool) Mirror {
 		m.Open = r.canTrim(s.Topic)
 	}
 	if promoted && m.syncDisabled { // only Lockstep's own standby values are replaced
-		m.Exclude = func(key string) bool { return key != KeyMinISR && !(isStandbyKey(key) && s.record.owns(key, s.target)) }
+		m.Exclude = func(key string) bool {
+			return key != KeyMinISR && !(isStandbyKey(key) && s.record.owns(key, s.dstExplicit))
+		}
 	}
 	return m
 }

@@ -121,7 +121,7 @@ func (m Mirror) capMinISR(want map[string]Want) {
 // liftStandbyLimits adds a standby's unbounded timestamps and, with Open, its unlimited retention.
 func (m Mirror) liftStandbyLimits(want map[string]Want) {
 	for _, key := range []string{KeyBeforeMax, KeyAfterMax} {
-		if !m.Exclude(key) && (m.target.has(key) || !m.target.has(keyDifferenceMax)) { // Kafka before 3.6 has only the old key
+		if !m.Exclude(key) && (m.dstEffective.has(key) || !m.dstEffective.has(keyDifferenceMax)) { // Kafka before 3.6 has only the old key
 			want[key] = Want{Value: unbounded, State: drift.Opened, Why: whyUnbounded}
 		}
 	}

@@ -74,8 +74,8 @@ func (p *Part) run(ctx context.Context, s drift.Scope, why trigger) (*pass, erro
 	for topics := range slices.Chunk(s.Topics, topicsPerCompare) {
 		select {
 		case p.compareLock <- struct{}{}:
-			if again := r.compare(ctx, topics, true); len(again) > 0 {
-				r.compare(ctx, again, false)
+			if replan := r.compare(ctx, topics, true); len(replan) > 0 {
+				r.compare(ctx, replan, false)
 			}
 			<-p.compareLock
 		case <-ctx.Done():

@@ -12,10 +12,10 @@ import (
 // topicState is the input for planning one topic: its configs on both clusters, its journal record and the link's options.
 type topicState struct {
 	drift.Topic
-	record         Record
-	source, target map[string]string // explicit configs
-	mirror         Mirror
-	overwrite      bool // also overwrite other clients' values
+	record                   Record
+	srcExplicit, dstExplicit map[string]string // explicit configs
+	mirror                   Mirror
+	overwrite                bool // also overwrite other clients' values
 	// lookupRejection returns the target's reason for rejecting a change, or "" if none is cached. It may be nil.
 	lookupRejection func(key string, value *string) string
 	// recordStale says that the journal's record is missing or out of date, and must be stored even if no config changes.
@@ -48,7 +48,7 @@ type plan struct {
 
 // recordChanged reports whether the plan's record differs from the journal's.
 func (p *plan) recordChanged(s topicState) bool {
-	sourceChanged := s.record.Source == nil || !maps.Equal(s.record.Source, s.source) || !maps.Equal(s.record.Inherited, p.record.Inherited) ||
+	sourceChanged := s.record.Source == nil || !maps.Equal(s.record.Source, s.srcExplicit) || !maps.Equal(s.record.Inherited, p.record.Inherited) ||
 		s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas
 	ownershipChanged := !maps.EqualFunc(s.record.Written, p.record.Written, Base.equal) || !maps.Equal(s.record.Others, p.record.Others)
 	return s.recordStale || sourceChanged || ownershipChanged || s.record.Limited != s.retentionLimited
@@ -56,17 +56,17 @@ func (p *plan) recordChanged(s topicState) bool {
 
 // plan compares three values of each config: the wanted one, the target's, and the one that Lockstep last wrote. It does no I/O.
 func (s topicState) plan() plan {
-	want, left := s.mirror.Wanted(s.source)
+	want, left := s.mirror.Wanted(s.srcExplicit)
 	p := plan{record: s.record}
 	p.record.Written = maps.Clone(s.record.Written)
-	p.record.Source = s.source
+	p.record.Source = s.srcExplicit
 	p.record.Inherited = s.mirror.inherited
 	p.record.Replicas = s.mirror.srcReplicas
 	p.record.Upstream = s.upstream
 	p.record.Limited = s.retentionLimited
 	for _, key := range sortedKeys(want, s.record.Written, left) {
 		w, wanted := want[key]
-		i := drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key, Source: valueOf(s.source, key), Target: valueOf(s.target, key)}
+		i := drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key, Source: valueOf(s.srcExplicit, key), Target: valueOf(s.dstExplicit, key)}
 		switch {
 		case wanted:
 			i.Wanted, i.Why = drift.Text(w.Value), w.Why
@@ -79,7 +79,7 @@ func (s topicState) plan() plan {
 			i.Side = drift.Target
 			i.Why = left[key].Why
 			i.Remedy, i.Advice = s.setCommand(key, left[key].Value).Fields()
-			if i.Target != nil && !s.record.owns(key, s.target) {
+			if i.Target != nil && !s.record.owns(key, s.dstExplicit) {
 				i.State = drift.Kept
 			}
 			p.items = append(p.items, i)
@@ -117,7 +117,7 @@ func (p *plan) addWanted(s topicState, i drift.Item, w Want) {
 	// An operator's unlimited retention is not trimmed, so it differs from Lockstep's although the value is the same.
 	untrimmed := i.Name == KeyRetention && w.State == drift.Opened && equivalent(i.Name, i.Target, i.Wanted) && !(ours && base.matches(i.Target))
 	// Kafka reports a default for a config that was removed. Redpanda accepts some, such as min.insync.replicas, and never reports them.
-	unreported := len(s.mirror.target) > 0 && !s.mirror.target.has(i.Name) && i.Target == nil
+	unreported := len(s.mirror.dstEffective) > 0 && !s.mirror.dstEffective.has(i.Name) && i.Target == nil
 	switch {
 	case untrimmed && overwrite:
 		i.Does = "take over " + KeyRetention + ", and delete from the mirror what the source has deleted"
@@ -165,7 +165,7 @@ const (
 
 // blocksWrites reports whether a value would raise min.insync.replicas above a partition's ISR, as while new replicas catch up.
 func (s topicState) blocksWrites(minISR string) bool {
-	return s.DstInSync > 0 && lowerLimit(strconv.Itoa(s.DstInSync), minISR) && lowerLimit(s.mirror.target[KeyMinISR], minISR)
+	return s.DstInSync > 0 && lowerLimit(strconv.Itoa(s.DstInSync), minISR) && lowerLimit(s.mirror.dstEffective[KeyMinISR], minISR)
 }
 
 // keptItem marks an item as set or deleted by another client, and so not overwritten.

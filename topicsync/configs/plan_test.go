@@ -55,7 +55,7 @@ func TestPlan_ThreeWays(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			never := func(k string) bool { return k != key || tc.exclude } // nothing but the key
-			s := topicState{Topic: drift.Topic{Src: "a", Dst: "a"}, record: Record{Dst: "a", Written: tc.base}, source: tc.source, target: tc.theirs,
+			s := topicState{Topic: drift.Topic{Src: "a", Dst: "a"}, record: Record{Dst: "a", Written: tc.base}, srcExplicit: tc.source, dstExplicit: tc.theirs,
 				overwrite: tc.overwrite, mirror: Mirror{Link: "dr", Exclude: never}}
 			if tc.refused {
 				s.lookupRejection = func(string, *string) string { return "not here" }
@@ -95,7 +95,7 @@ type world struct {
 }
 
 func (w *world) subject() topicState {
-	return topicState{Topic: drift.Topic{Src: "a", Dst: "b"}, record: w.record, source: w.source, target: w.theirs, mirror: w.mirror, overwrite: w.force,
+	return topicState{Topic: drift.Topic{Src: "a", Dst: "b"}, record: w.record, srcExplicit: w.source, dstExplicit: w.theirs, mirror: w.mirror, overwrite: w.force,
 		lookupRejection: func(key string, _ *string) string {
 			if w.known[key] {
 				return "refused"

@@ -44,8 +44,8 @@ func (r *pass) markForeignRecords(ctx context.Context, states []topicState) {
 	byDst := make(map[string]*topicState)
 	for n := range states {
 		s := &states[n]
-		startsCompacting := !s.mirror.target.compacts() && merged(s.source, s.mirror.inherited).compacts()
-		overridden := slices.ContainsFunc(slices.Collect(maps.Keys(s.target)), s.overridesDeclared)
+		startsCompacting := !s.mirror.dstEffective.compacts() && merged(s.srcExplicit, s.mirror.inherited).compacts()
+		overridden := slices.ContainsFunc(slices.Collect(maps.Keys(s.dstExplicit)), s.overridesDeclared)
 		if s.record.Made || !startsCompacting && !overridden || r.o.Copied != nil && r.o.Copied(s.Topic) {
 			continue
 		}

@@ -19,7 +19,7 @@ func (r *pass) withoutRecreated(ctx context.Context, states []topicState) []topi
 	}
 	var changed []drift.Topic
 	for _, s := range states {
-		if s.SrcID.IsZero() && s.record.Source != nil && !maps.Equal(s.record.Source, s.source) {
+		if s.SrcID.IsZero() && s.record.Source != nil && !maps.Equal(s.record.Source, s.srcExplicit) {
 			changed = append(changed, s.Topic)
 		}
 	}

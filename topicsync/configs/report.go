@@ -12,13 +12,13 @@ import (
 // differences returns an item for every effective config of the source topic that the target topic will not have after the
 // promotion plan p is applied.
 func (s topicState) differences(p plan) (items []drift.Item) {
-	source := merged(s.source, s.mirror.inherited).withoutOldBound()
+	source := merged(s.srcExplicit, s.mirror.inherited).withoutOldBound()
 	target, unknown := s.effectiveAfter(p)
 	for _, key := range slices.Sorted(maps.Keys(source)) {
 		i := s.item(key)
 		i.Source, i.Target = valueOf(source, key), valueOf(target, key)
 		// A default that exists only in the source's Kafka version was not chosen by an operator, and cannot be set on the target.
-		onlyInSourceVersion := i.Target == nil && !values(s.source).has(key)
+		onlyInSourceVersion := i.Target == nil && !values(s.srcExplicit).has(key)
 		if unknown[key] || onlyInSourceVersion || equivalent(key, i.Source, i.Target) {
 			continue
 		}
@@ -30,7 +30,7 @@ func (s topicState) differences(p plan) (items []drift.Item) {
 
 // effectiveAfter returns the target topic's effective configs once p is applied, and the keys whose value cannot be predicted.
 func (s topicState) effectiveAfter(p plan) (target values, unknown map[string]bool) {
-	target = merged(s.mirror.target, nil)
+	target = merged(s.mirror.dstEffective, nil)
 	unknown = make(map[string]bool)
 	for _, ch := range p.changes {
 		value := ch.value
@@ -90,7 +90,7 @@ func (s topicState) explain(i drift.Item, p plan) drift.Item {
 		i.State = drift.Excluded
 		i.Why = planned.Why
 		i.Remedy = ""
-	case values(s.target).has(i.Name):
+	case values(s.dstExplicit).has(i.Name):
 		i.State, i.Why = drift.Kept, "only the target sets it"
 	default:
 		i.State, i.Why = drift.Default, "the brokers' defaults differ"
@@ -104,13 +104,13 @@ func (s topicState) explain(i drift.Item, p plan) drift.Item {
 func (s topicState) logAppendTimeItem(p plan) (drift.Item, bool) {
 	const key = KeyTimestampType
 	base, ours := s.record.Written[key]
-	if s.mirror.target[key] != logAppendTime || ours && base.matches(valueOf(s.target, key)) {
+	if s.mirror.dstEffective[key] != logAppendTime || ours && base.matches(valueOf(s.dstExplicit, key)) {
 		return drift.Item{}, false
 	}
 	i := s.item(key)
 	i.Source, i.Target = drift.Text(createTime), drift.Text(logAppendTime)
 	i = s.explain(i, p)
-	i.Source = valueOf(merged(s.source, s.mirror.inherited), key)
+	i.Source = valueOf(merged(s.srcExplicit, s.mirror.inherited), key)
 	i.Effect = "the target replaces the timestamps of copied records with its own time"
 	return i, true
 }
@@ -203,7 +203,7 @@ func (s topicState) writtenOrAdopted(p plan) map[string]Base {
 	}
 	written := make(map[string]Base)
 	for key, b := range p.record.Written {
-		if !b.Pending && p.record.owns(key, s.target) {
+		if !b.Pending && p.record.owns(key, s.dstExplicit) {
 			written[key] = b
 		}
 	}
@@ -223,7 +223,7 @@ func (r *pass) shouldReport(s topicState, i drift.Item) bool {
 	case i.Why == whyReverted:
 		return r.scope.Full
 	case i.State == drift.Excluded:
-		return r.scope.Full && r.scope.Link.Configs.Sync && !equivalent(i.Name, i.Source, valueOf(s.mirror.target, i.Name))
+		return r.scope.Full && r.scope.Link.Configs.Sync && !equivalent(i.Name, i.Source, valueOf(s.mirror.dstEffective, i.Name))
 	}
 	return r.scope.Full || i.State != drift.Opened
 }
@@ -238,7 +238,7 @@ func (s topicState) hasNoEffect(i drift.Item) bool {
 	if next == nil && i.Does != "" {
 		next = valueOf(s.mirror.fallback, i.Name)
 	}
-	return next != nil && equivalent(i.Name, next, valueOf(s.mirror.target, i.Name)) && (i.State != drift.Staged || i.Does != "")
+	return next != nil && equivalent(i.Name, next, valueOf(s.mirror.dstEffective, i.Name)) && (i.State != drift.Staged || i.Does != "")
 }
 
 // withEffective fills in broker defaults where a topic does not set an item's config.
@@ -247,7 +247,7 @@ func (s topicState) withEffective(i drift.Item) drift.Item {
 		i.Source = valueOf(s.mirror.inherited, i.Name)
 	}
 	if i.Target == nil {
-		i.Target = valueOf(s.mirror.target, i.Name)
+		i.Target = valueOf(s.mirror.dstEffective, i.Name)
 	}
 	return i
 }

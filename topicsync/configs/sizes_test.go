@@ -26,7 +26,7 @@ func TestWanted_DefaultOfDecompressedLimit(t *testing.T) {
 			return v
 		}
 		m := Mirror{Exclude: func(string) bool { return false }, Promoted: c.promoted,
-			existing: existing{inherited: configs(c.source), target: configs(c.target), fallback: configs(c.target)}}
+			existing: existing{inherited: configs(c.source), dstEffective: configs(c.target), fallback: configs(c.target)}}
 		if want, _ := m.Wanted(nil); want[key].Value != c.want {
 			t.Errorf("%s: the mirror gets %q, want %q", name, want[key].Value, c.want)
 		}

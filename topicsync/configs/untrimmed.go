@@ -15,8 +15,8 @@ func (s topicState) withTrimRemedy(i drift.Item) drift.Item {
 	if i.Why != whyNotShortened || i.Does != "" || i.Name != KeyRetention && i.Name != KeyRetentionBytes {
 		return i
 	}
-	target := s.mirror.target
-	outgrowsSource := target.deletes() && !target.expires() && merged(s.source, s.mirror.inherited).expires()
+	target := s.mirror.dstEffective
+	outgrowsSource := target.deletes() && !target.expires() && merged(s.srcExplicit, s.mirror.inherited).expires()
 	if !outgrowsSource || s.mirror.Exclude(KeyRetention) || s.mirror.Exclude(KeyRetentionBytes) {
 		return i
 	}
