@@ -13,7 +13,7 @@ import (
 type topicState struct {
 	drift.Topic
 	record                   Record
-	srcExplicit, dstExplicit map[string]string // explicit configs
+	srcExplicit, dstExplicit map[string]string
 	mirror                   Mirror
 	overwrite                bool // also overwrite other clients' values
 	// lookupRejection returns the target's reason for rejecting a change, or "" if none is cached. It may be nil.

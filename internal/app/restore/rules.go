@@ -127,8 +127,8 @@ func warnOfRuleCounts(lanes []model.LaneStatus, res *Result) {
 }
 
 // finishWithRules finishes a restore with --rules. A staging link has no failover, and has applied configs and committed
-// offsets as it copied. If there were no problems, its state topic is deleted, which releases the topics; otherwise the same
-// command would resume this restore forever.
+// offsets as it copied. If there were no problems, the state topic is deleted, which releases the topics. As long as the state
+// topic exists, the same command resumes this restore.
 func (r *Restore) finishWithRules(ctx context.Context, res *Result) error {
 	res.Problems = append(res.Problems, r.checkRetention(ctx)...)
 	if len(r.groupPartitions) > 0 {
