@@ -14,7 +14,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// nodeBackend shows a running node.
+// nodeBackend implements the API for a running node.
 type nodeBackend struct {
 	api.ClusterKeeper
 	api.FailoverKeeper
@@ -35,7 +35,7 @@ func (b *nodeBackend) running(name string) (*running, error) {
 	return nil, api.NotFound("lockstep status lists the links", "no link %q", name)
 }
 
-// link returns a link that can be asked; one that could not even be made has nothing to tell.
+// link returns the named link, or an error if it is not configured or could not be constructed.
 func (b *nodeBackend) link(name string) (*link, error) {
 	r, err := b.running(name)
 	if err != nil {
@@ -81,8 +81,7 @@ func (b *nodeBackend) Gaps(_ context.Context, name string) ([]api.Gap, error) {
 	return apiview.Gaps(l.View), nil
 }
 
-// Translate brings the stored map up to the present before it answers: the running lane knows more than the state
-// topic, which is up to a second old.
+// Translate flushes the lanes' progress before it translates, because the offset map in the state topic is up to a second old.
 func (b *nodeBackend) Translate(ctx context.Context, name string, req api.TranslateRequest) ([]api.Offset, error) {
 	r, err := b.running(name)
 	if err != nil {
@@ -122,7 +121,7 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	}
 	steps, err := r.link.order(ctx, o)
 	if err != nil && ctx.Err() != nil {
-		return nil, err // the time was over, or nobody waits for the answer
+		return nil, err // the request timed out, or the client has gone
 	}
 	if err != nil {
 		return nil, api.Refused("nothing was done; lockstep status shows links and lanes", "%v", err)
@@ -130,7 +129,7 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	return steps, nil
 }
 
-// order has an order carried out by whoever cares for its subjects.
+// order passes an operator's command to the component that executes it.
 func (l *link) order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	switch {
 	case o.Kind == model.OrderSync:
@@ -172,13 +171,13 @@ func (b *nodeBackend) Joined(context.Context) error {
 	return b.n.member.Joined()
 }
 
-// ready returns what keeps the link from its work, nil once its first pass is done.
+// ready returns why the link is not ready; nil after its first pass over the topics.
 func (r *running) ready() error {
 	switch {
 	case r.failed():
 		return fmt.Errorf("link %s is stopped: %w", r.cfg.Name, r.err)
 	case r.failedOver.Load() != nil:
-		return nil // it watches, which is its work
+		return nil // its only task is to watch the old source
 	case r.link.ready.Load(), !r.link.placement.Leads() && r.link.owned():
 		return nil
 	}
@@ -192,7 +191,7 @@ func (r *running) ready() error {
 	return fmt.Errorf("link %s has not started yet: %s", r.cfg.Name, why)
 }
 
-// stoppedError answers what only a link at work can do.
+// stoppedError is the response to a request that needs a running link.
 func stoppedError(r *running) error {
 	return &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeNotReady, Message: fmt.Sprintf("link %q is stopped: %v", r.cfg.Name, r.err),
 		Hint: "lockstep status shows more"}

@@ -1,3 +1,4 @@
 // Package service is what lockstep run runs: it starts and stops links, reloads the configuration and serves the API.
 // It knows no terminal, flags or exit codes; an error that means "refused" or "partly done" is a model.OutcomeError.
+// Start with node.go. links.go supervises the links, and link.go runs one.
 package service

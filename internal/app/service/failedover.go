@@ -23,14 +23,14 @@ import (
 	"lockstep/replicator"
 )
 
-// failedOver is a link whose target has taken over. It copies nothing, and watches the old source: whoever writes there still would
-// have two clusters live at once.
+// failedOver is the state of a link whose target was promoted. The link copies nothing, and watches the old source: a producer
+// that still writes there causes a split brain.
 type failedOver struct {
 	stop   offsetsync.Stop
-	turned func() bool // a failback has turned the link round since, or is about to
+	turned func() bool // reports whether a failback has reversed the direction, or is about to
 }
 
-// errFailoverUndone ends the watch of a link whose failover was undone: it starts again.
+// errFailoverUndone ends watchOldSource when the failover was undone, so that the link is restarted.
 var errFailoverUndone = errors.New("the failover was undone")
 
 // failoverStop returns the stop that ended a link, nil if something else did.
@@ -58,7 +58,7 @@ func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) erro
 	followed := l.View.Start(following)
 	l.followed.Store(true)
 	wg.Go(func() {
-		_ = followed() // whatever ends it is shown by the next start
+		_ = followed() // the link's next start reports a lasting error
 		for pause.For(following, watchEvery) {
 			_ = l.View.Run(following)
 		}
@@ -83,7 +83,7 @@ func lifted(view *offsetsync.View, stop offsetsync.Stop) bool {
 	return slices.ContainsFunc(view.Stops(), func(s offsetsync.Stop) bool { return s.ID == stop.ID && s.Lifted })
 }
 
-// revive starts links again whose failover was undone.
+// revive restarts the links whose failover was undone.
 func (s *links) revive(ctx, hard context.Context, how Mode) {
 	cfgs, list := s.config(), s.now()
 	next := byName(cfgs.Links)
@@ -103,7 +103,7 @@ func (s *links) revive(ctx, hard context.Context, how Mode) {
 	}
 }
 
-// withhold makes a way back begin its life ended: it copies nothing before a failback releases it.
+// withhold stores the initial stop of a reverse link, so that the link copies nothing until a failback releases it.
 func (l *link) withhold(ctx context.Context) error {
 	if l.cfg.ReverseOf == "" {
 		return nil
@@ -114,13 +114,13 @@ func (l *link) withhold(ctx context.Context) error {
 	return l.View.Barrier(ctx)
 }
 
-// rests reports whether a link copies nothing because the other direction does; false where it was simply failed over.
+// rests reports whether the link is idle because the other direction copies, as opposed to merely failed over.
 func (a *failedOver) rests() bool { return a.stop.ID == failback.BirthStop || a.turned() }
 
-// watchEvery is how often the old source is looked at.
+// watchEvery is how often the old source is checked for new records.
 const watchEvery = 2 * time.Second
 
-// watchMovedTopics watches the source for writers to topics that were failed over while the link goes on, until ctx ends.
+// watchMovedTopics watches the source for writes to topics that were failed over without the rest of the link, until ctx ends.
 func (l *link) watchMovedTopics(ctx context.Context) {
 	w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name)
 	for moved := l.Moved(); pause.For(ctx, watchEvery); {
@@ -139,21 +139,23 @@ func (l *link) watchMovedTopics(ctx context.Context) {
 	}
 }
 
-// lookForIntruder looks once at what a stop has ended, and tells of the first record only.
+// lookForIntruder checks once whether a producer has written to the source topics that a stop covers. Only the first such
+// record is reported.
 func (l *link) lookForIntruder(ctx context.Context, w *failover.Watch, stop offsetsync.Stop) {
 	if l.intruder.Load() != nil {
 		return
 	}
 	i, err := w.Look(ctx, stop)
 	if err != nil || i == nil {
-		return // a source that does not answer is what a failover is for
+		return // an unreachable source is normal after a failover
 	}
 	l.intruder.Store(i)
 	l.log.Error("split_brain: stop that producer; its records are on no other cluster", "topic", i.Topic, "partition", i.Partition, "offset", i.Offset, "at", i.At)
 }
 
-// countLosses counts what the link's failovers have lost. A known loss is counted again, since producers may still deliver
-// records from before the failover, but ever more seldom, since that reads them. It stays known if the source fails again.
+// countLosses counts the records that the link's failovers have lost. A known loss is recounted, since producers may still
+// deliver records from before the failover, but at growing intervals, since counting reads them. The count is retained if the
+// source fails again.
 func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
 	var losses []api.Loss
 	for _, stop := range slices.Backward(l.View.Stops()) {
@@ -169,14 +171,14 @@ func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
 		}
 		losses = append(losses, loss)
 		if len(stop.Topics) == 0 {
-			break // it includes the earlier waves
+			break // a failover of the whole link includes the earlier waves
 		}
 	}
 	losses = slices.DeleteFunc(losses, func(loss api.Loss) bool { return loss.Run == "" }) // the target did not respond
 	l.losses.Store(&losses)
 }
 
-// recountAfter returns how long a count stands that was made when the failover had the given age.
+// recountAfter returns how long a count stays valid. age is the time from the failover to that count.
 func recountAfter(loss api.Loss, age time.Duration) time.Duration {
 	switch {
 	case loss.Records != nil:
@@ -259,7 +261,7 @@ func (c failoverCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// takesNoOrders returns why a link that has failed over, or is idle, does nothing for an operator.
+// takesNoOrders returns the error with which a failed-over or idle link rejects operators' commands; nil for other links.
 func (r *running) takesNoOrders() error {
 	switch over := r.failedOver.Load(); {
 	case over == nil:

@@ -20,7 +20,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// newGroups prepares what keeps the link's consumer groups. It has to come before the view runs.
+// newGroups sets up the link's group sync. It must be called before the view starts to read the state topic.
 func (l *link) newGroups(cfg config.Link) error {
 	cfg = l.Sinks.Apply(cfg)
 	set, err := groupSettings(cfg.Groups)
@@ -45,7 +45,7 @@ func groupSettings(g config.Groups) (checkpoint.Settings, error) {
 		RewindHold: time.Duration(g.RewindHold)}, err
 }
 
-// retuneGroups takes over changed settings.
+// retuneGroups applies a changed configuration to group sync and to the topic selection.
 func (l *link) retuneGroups(cfg config.Link) error {
 	cfg = l.Sinks.Apply(cfg)
 	set, err := groupSettings(cfg.Groups)
@@ -59,14 +59,14 @@ func (l *link) retuneGroups(cfg config.Link) error {
 
 func (l *link) setSelection(cfg config.Link) { l.selection.Store(&cfg) }
 
-// selects tells the target's name of a topic that the link copies.
+// selects returns a topic's name on the target, and whether the link selects the topic.
 func (l *link) selects(topic string) (dst string, ok bool) {
 	cfg := l.selection.Load()
 	ok, _ = cfg.Selects(topic)
 	return cfg.TargetTopic(topic), ok
 }
 
-// atWork says why nothing can be done for an operator yet.
+// atWork returns an error unless this instance owns the link and has started it, as operators' commands require.
 func (l *link) atWork() error {
 	if !l.owned() {
 		return errors.New("this instance does not own the link, or not yet")
@@ -77,7 +77,7 @@ func (l *link) atWork() error {
 	return nil
 }
 
-// acceptGroups puts groups where they stand on the source, for an operator.
+// acceptGroups executes lockstep groups accept: it syncs the groups to their current committed offsets on the source.
 func (l *link) acceptGroups(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	if err := l.atWork(); err != nil {
 		return nil, err
@@ -85,10 +85,10 @@ func (l *link) acceptGroups(ctx context.Context, o model.Order) ([]model.OrderSt
 	return l.groups.Accept(ctx, o.Groups, o.DryRun)
 }
 
-// syncGroupsOnce puts the groups right after everything was copied. Nothing that is left to do by itself stays undone.
+// syncGroupsOnce syncs the groups after run --once has copied the records. It retries, and fails if groups remain undone.
 func (l *link) syncGroupsOnce(ctx context.Context) error {
 	defer l.groups.CloseLanes()
-	l.manager.Flush(ctx) // what was copied is translated up to its end
+	l.manager.Flush(ctx) // so that the offset map covers every copied record
 	for range onceAttempts {
 		if err := l.groups.Once(ctx); err != nil && ctx.Err() != nil {
 			return err
@@ -110,10 +110,10 @@ func (l *link) syncGroupsOnce(ctx context.Context) error {
 	return fmt.Errorf("the offsets of %s could not be synced: lockstep's log names them", phrase.GroupedCount(len(undone), "group"))
 }
 
-// onceAttempts is how often run --once looks at the groups until nothing is pending.
+// onceAttempts is the most passes of group sync that run --once makes.
 const onceAttempts = 5
 
-// undone are groups whose positions could not be written, for a reason that lies with neither groups nor operators.
+// undone returns the groups whose offsets could not be committed, for a reason other than a consumer's or an operator's action.
 func (l *link) undone() (out []checkpoint.Summary) {
 	for _, s := range l.groups.Last().Summaries(nil) {
 		switch s.State {
@@ -125,7 +125,7 @@ func (l *link) undone() (out []checkpoint.Summary) {
 	return out
 }
 
-// sameSource makes sure that the cluster which answers as the source is the one that was copied from.
+// sameSource checks that the source is reachable and has the cluster id that the link has copied from.
 func (l *link) sameSource(ctx context.Context) error {
 	id, err := l.src.ID(ctx)
 	if err != nil {
@@ -139,7 +139,7 @@ func (l *link) sameSource(ctx context.Context) error {
 
 var errOtherSource = errors.New("the link copied from another cluster")
 
-// holdsGroups says what keeps the link from its groups.
+// holdsGroups returns why group sync is suspended, if it is: the source was replaced, or the link is paused or superseded.
 func (l *link) holdsGroups() (h checkpoint.Hold) {
 	if r, _ := l.manager.Replaced(); r != nil {
 		h.Source = r.Detail
@@ -155,20 +155,19 @@ func (l *link) holdsGroups() (h checkpoint.Hold) {
 	return h
 }
 
-// groupLanes tells the link's lanes for its groups: the maps as they are stored, and what the manager knows of both
-// logs. Only lanes that this process has opened count: before that nobody has looked whether their topics are still the
-// same.
+// groupLanes gives group sync the link's lanes: their stored offset maps, and the offsets of both logs from their status. A
+// lane gets its map only once it has been opened, since the opening checks that its topics were not recreated.
 type groupLanes struct {
 	l         *link
 	opposites *checkpoint.Opposites
 
-	// What the last result of Lanes was made from. The syncer calls from one goroutine at a time.
-	selection *config.Link // nil when opposite links had a part in it
+	// The inputs of the last call of Lanes, for Unchanged. The syncer calls from one goroutine at a time.
+	selection *config.Link // nil if the result included lanes of opposite links
 	version   uint64
 	inputs    []laneInput
 }
 
-// laneInput is what groupLane reads of a lane's status.
+// laneInput holds the fields of a lane's status that groupLane reads.
 type laneInput struct {
 	lane                               model.Lane
 	dstTopic                           string
@@ -215,11 +214,11 @@ func (g *groupLanes) Close() { g.opposites.Close() }
 // Lanes implements checkpoint.Lanes.
 func (g *groupLanes) Lanes() map[checkpoint.Key]checkpoint.Lane {
 	g.selection, g.version, g.inputs = g.l.selection.Load(), g.l.View.LanesVersion(), g.inputs[:0]
-	// The figures first: what is opened in between is in the map, and counts from the next look on.
+	// Read the status before the maps: a lane that opens in between is in the map already, and counts from the next pass.
 	n, status := g.l.placement.Lanes()
 	out := make(map[checkpoint.Key]checkpoint.Lane, n)
 	topic, selected := "", false
-	for s := range status { // in order: each topic is asked about once
+	for s := range status { // sorted, so hasLanes is called once per topic
 		g.inputs = append(g.inputs, inputOf(&s))
 		if s.Topic != topic {
 			topic = s.Topic
@@ -241,7 +240,7 @@ func groupLane(s *model.LaneStatus, m offsetsync.Mapped) checkpoint.Lane {
 	if s.Reason != model.ReasonNone {
 		lane.Waits = fmt.Sprintf("its lane is %s: %s", s.State, s.Reason)
 	}
-	if s.Opening == 0 || m.Map == nil || s.Opening > m.Opening { // the last: the map is that of the log before, for a moment
+	if s.Opening == 0 || m.Map == nil || s.Opening > m.Opening { // last case: the view briefly has the previous opening's map
 		return lane
 	}
 	lane.Map, lane.Opening, lane.SrcID, lane.Held = m.Map, m.Opening, m.Identity.Src, heldFor(s)
@@ -252,7 +251,7 @@ func groupLane(s *model.LaneStatus, m offsetsync.Mapped) checkpoint.Lane {
 	return lane
 }
 
-// heldFor picks the reasons for which the source's offsets do not mean what the map says.
+// heldFor returns the lane's reason if it makes the offset map unfit for translation, else ReasonNone.
 func heldFor(s *model.LaneStatus) model.Reason {
 	switch s.Reason {
 	case model.ReasonRecreated, model.ReasonSourceDeleted, model.ReasonSourceReplaced, model.ReasonSourceTruncated, model.ReasonDiverged, model.ReasonPlanLost, model.ReasonTargetLost,
@@ -262,7 +261,7 @@ func heldFor(s *model.LaneStatus) model.Reason {
 	return model.ReasonNone
 }
 
-// alarmListener shows the alarms no group while groups.alarms is off, which also ends those that are raised.
+// alarmListener forwards passes to the alarms. While groups.alarms is off it removes all groups, which also clears raised alarms.
 type alarmListener struct{ l *link }
 
 // Passed implements checkpoint.Listener.
@@ -273,7 +272,7 @@ func (a alarmListener) Passed(p checkpoint.Pass) {
 	a.l.alarms.Passed(p)
 }
 
-// listeners are told of every pass over the groups.
+// listeners returns the receivers of each pass of group sync.
 func (l *link) listeners() []checkpoint.Listener {
 	out := []checkpoint.Listener{alarmListener{l}}
 	if l.mirror != nil {
@@ -282,7 +281,7 @@ func (l *link) listeners() []checkpoint.Listener {
 	return out
 }
 
-// groupView shows the groups of a running link.
+// groupView returns the link's groups for the API.
 func (l *link) groupView() apiview.Groups {
 	hold, pass := l.holdsGroups(), l.groups.Last()
 	if _, ok := l.FailedOver(); ok {
@@ -291,8 +290,8 @@ func (l *link) groupView() apiview.Groups {
 	return apiview.Groups{Link: l.cfg.Name, Pass: l.withLateCommits(pass), Ages: l, Alarms: l.alarms, Paused: hold.Writes != "", Now: time.Now()}
 }
 
-// groupOffsets tells where groups stand: on the source as the service saw it last, on the target as it is now. A service
-// that has not seen the source yet knows what the state topic was told.
+// groupOffsets returns the committed offsets to translate: the source's as of the last pass or, in reverse, the target's
+// current ones. Before the first pass, the source's offsets come from the state topic.
 func (l *link) groupOffsets(ctx context.Context, req api.TranslateRequest) ([]apiview.GroupOffset, error) {
 	cfg := l.selection.Load()
 	filter, err := cfg.Groups.Filter()

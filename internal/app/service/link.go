@@ -31,10 +31,11 @@ import (
 	"lockstep/topicsync/trim"
 )
 
-// link is one configured link of a running node.
+// link connects the components of one configured link on a node: the replicator, topic sync, group sync and the state topic.
+// newLink constructs them, and run runs them.
 type link struct {
 	standby.State
-	cfg          config.Link // as it began; what may change while it runs is kept by who uses it
+	cfg          config.Link // at the link's start; reloaded values are held by their users
 	log          *slog.Logger
 	src          *kafka.Cluster
 	dstID        string // the target's cluster id when the link began
@@ -62,7 +63,7 @@ type link struct {
 	firstRefresh *Refresh              // see Mode.Refresh
 	period       model.Period          // see Mode.Period
 	ready        atomic.Bool           // the first pass over the topics is done
-	waits        atomic.Pointer[error] // why it is not, as far as that is known
+	waits        atomic.Pointer[error] // why the link cannot start yet, if known
 	neverRan     atomic.Bool           // while it waits: the target has no state topic
 
 	selection atomic.Pointer[config.Link]       // which topics are selected now
@@ -80,7 +81,7 @@ type link struct {
 	abandoned  map[string]bool // the mirrors that Abandon has handled
 }
 
-// newLink prepares a link of a configuration. It asks no broker.
+// newLink constructs a link. It sends no requests.
 func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, err error) {
 	l := &link{cfg: cfg, log: n.log.With("link", cfg.Name), clients: n.clients, firstRefresh: how.Refresh, period: how.Period,
 		verifying: make(chan struct{}, 1), requested: make(chan func(context.Context))}
@@ -130,7 +131,7 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 	return l, nil
 }
 
-// retune takes over settings that change while lanes copy.
+// retune applies the configuration changes that need no restart of the link.
 func (l *link) retune(cfg config.Link, all []config.Link) error {
 	tuning, err := tuningOf(cfg)
 	if err != nil {
@@ -154,7 +155,7 @@ func tuningOf(cfg config.Link) (replicator.Tuning, error) {
 	return t, err
 }
 
-// close frees what the link holds, also one that was made in part only.
+// close releases the link's clients. The link may be partly constructed.
 func (l *link) close() {
 	if l.StateLog != nil {
 		l.StateLog.Close()
@@ -163,13 +164,13 @@ func (l *link) close() {
 	l.clients.Give(l.Dst)
 }
 
-// run reads the state, takes the link and copies until ctx ends.
+// run reads the state topic, claims the link and copies until ctx ends.
 func (l *link) run(ctx, hard context.Context, once bool) error {
 	if err := l.prepare(ctx, once); err != nil || ctx.Err() != nil {
 		return l.wrap(err)
 	}
-	// The view ends after the copying, which needs it to the last. Without it the copying ends: whoever does not see the
-	// state topic does not see either that the link became another one's.
+	// The view stops after the copying, which needs it to the end. If the view fails, the copying stops too: without the state
+	// topic, this instance would not notice that another has claimed the link.
 	following, stopFollowing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopFollowing()
 	copying, stopCopying := context.WithCancel(ctx)
@@ -205,8 +206,7 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 	return nil
 }
 
-// prepare checks both clusters and the state topic. A service waits for clusters that do not answer; with once it gives
-// up.
+// prepare checks both clusters and the state topic. It waits for unreachable clusters, unless once is set.
 func (l *link) prepare(ctx context.Context, once bool) error {
 	var nextRead time.Time
 	for said := ""; ; {
@@ -240,7 +240,8 @@ func (l *link) prepare(ctx context.Context, once bool) error {
 	}
 }
 
-// tookOver returns the stop of a link that a failover has ended: that is to be known although its source does not answer.
+// tookOver returns an error that carries the stop if the link was failed over. It reads only the target, so that a failover is
+// noticed while the source is unreachable.
 func (l *link) tookOver(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
@@ -250,7 +251,7 @@ func (l *link) tookOver(ctx context.Context) error {
 		return nil
 	}
 	followed := l.View.Start(ctx)
-	defer func() { _ = followed() }() // a state that cannot be read says nothing
+	defer func() { _ = followed() }() // an unreadable state topic is no sign of a failover
 	defer cancel()                    // first, or followed would wait for the timeout
 	if l.View.Barrier(ctx) == nil {
 		if err := l.manager.Superseded(); failoverStop(err) != nil {
@@ -260,18 +261,18 @@ func (l *link) tookOver(ctx context.Context) error {
 	return nil
 }
 
-// retryEvery is the pause between two looks at a cluster that does not answer.
+// retryEvery is the delay between attempts to reach a cluster.
 const retryEvery = 2 * time.Second
 
 func (l *link) wrap(err error) error {
 	var owned *replicator.OwnedError
-	if err == nil || errors.As(err, &owned) { // which names the link
+	if err == nil || errors.As(err, &owned) { // an OwnedError names the link already
 		return err
 	}
 	return fmt.Errorf("link %s: %w", l.cfg.Name, err)
 }
 
-// copy runs the copy plane and the topics side by side.
+// copy runs the replicator and, once this instance owns the link, the link's other tasks.
 func (l *link) copy(until, hard context.Context, once bool) error {
 	if err := l.View.Barrier(until); err != nil {
 		if until.Err() != nil {
@@ -296,7 +297,7 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 		defer stop()
 		err := l.manager.Run(until, hard)
 		if errors.Is(err, context.Canceled) && until.Err() != nil {
-			return nil // stopped before the link was ours
+			return nil // stopped before the link was claimed
 		}
 		return refusedIf[*replicator.OwnedError](err)
 	})
@@ -318,15 +319,15 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 		noting.Go(func() { l.watchMovedTopics(until) })
 		err := l.attend(until)
 		if err != nil {
-			stop() // copying without anybody who watches the topics would look well, whatever became of them
+			stop() // without topic sync the link would seem healthy, whatever happened to its topics
 		}
 		return clusterChanged(err)
 	})
 	return g.Wait()
 }
 
-// attend does until ctx ends what a link needs besides copying: on a node that works alone all of it, in a cluster only as
-// long as this node leads.
+// attend runs the link's tasks other than copying until ctx ends. Every node watches the Kafka clusters; keep runs only on a
+// single node or on the leader.
 func (l *link) attend(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.watchClusters(ctx) })
@@ -334,7 +335,8 @@ func (l *link) attend(ctx context.Context) error {
 	return g.Wait()
 }
 
-// keep keeps topics, groups, settings and what readers of MirrorMaker 2 need in step until ctx ends.
+// keep runs the leader's tasks until ctx ends: the sync of topics, groups, topic configs, schemas and MirrorMaker 2's topics,
+// and the periodic checks.
 func (l *link) keep(ctx context.Context) error {
 	l.ready.Store(false)
 	l.syncer.Reset(l.dstID)
@@ -360,7 +362,7 @@ func (l *link) keep(ctx context.Context) error {
 	return l.keepTopics(ctx)
 }
 
-// clusterChanged marks as refused the end of a link whose clusters are not those that it started with.
+// clusterChanged marks err as refused if it says that a cluster was replaced while the link ran.
 func clusterChanged(err error) error {
 	if errors.Is(err, topicsync.ErrClusterChanged) {
 		return model.Refused(fmt.Errorf("%w; the next start checks source and target again", err))
@@ -376,7 +378,8 @@ func refusedIf[E error](err error) error {
 	return err
 }
 
-// check makes sure that both sides answer and are two clusters, and notes which one the target is.
+// check verifies that source and target are reachable and are different clusters. It records the target's cluster id, and
+// checks which requests the brokers support.
 func (l *link) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
@@ -409,7 +412,7 @@ func (l *link) refuseSameID(ctx context.Context) error {
 
 // Offer implements topicsync.Lanes.
 func (l *link) Offer(ctx context.Context, _ string, ready []topicsync.Ready) error {
-	defer l.keeper.Wake() // what belongs to new topics follows at once
+	defer l.keeper.Wake() // sync the configs and ACLs of new topics at once
 	return l.placement.Offer(ctx, ready)
 }
 
@@ -418,7 +421,7 @@ func (l *link) Gone(ctx context.Context, lanes []model.Lane, why model.Reason) {
 	l.placement.Gone(ctx, lanes, why)
 }
 
-// leaveTime bounds how long lanes may take to end.
+// leaveTime bounds how long Leave waits for lanes to stop.
 const leaveTime = 20 * time.Second
 
 // Leave implements topicsync.Lanes.
@@ -428,13 +431,13 @@ func (l *link) Leave(ctx context.Context, topics []string) {
 	l.placement.Leave(ctx, topics)
 }
 
-// limits reads what a target topic accepts now.
+// limits reads a target topic's current limits on batches.
 func (l *link) limits(ctx context.Context, topic string) (batch.Limits, error) {
 	limits, errs := topicsync.ReadLimits(ctx, l.Dst, []string{topic})
 	return limits[topic].Batch(), errs[topic]
 }
 
-// remake has a target topic made again for an operator's order.
+// remake requests that a topic's mirror be recreated, on an operator's command.
 func (l *link) remake(topic string) {
 	ctx, cancel := context.WithTimeout(context.Background(), standby.RequestTimeout)
 	defer cancel()
@@ -450,7 +453,7 @@ func (l *link) refusal(topic string) replicator.Refusal {
 	return replicator.Refusal{Reason: r.Reason, Detail: r.Detail, DstTopic: mirror}
 }
 
-// owned reports whether the link is ours to copy.
+// owned reports whether this instance has claimed the link.
 func (l *link) owned() bool {
 	select {
 	case <-l.manager.Owned():

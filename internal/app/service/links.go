@@ -17,11 +17,11 @@ import (
 	"lockstep/topicsync"
 )
 
-// links are the links of a running process. One goroutine, in run, starts and ends them; anybody may look.
+// links supervises the links of a process. Only the goroutine in run starts and stops them; any goroutine may read the list.
 type links struct {
 	n       *Node
 	changes chan *renewal
-	ended   chan struct{} // holds an element when a link has ended since it was last looked at
+	ended   chan struct{} // signals run that a link has ended
 
 	mu    sync.Mutex     // guards the fields below
 	list  []*running     // in the order of the configuration
@@ -29,11 +29,11 @@ type links struct {
 	rules ruleSets       // of cfg
 }
 
-// running is one configured link: at work, or stopped by itself.
+// running is one configured link under supervision. It stays listed after it has failed, so that status shows the error.
 type running struct {
-	cfg   config.Link // as it began
-	link  *link       // nil when it could not be made
-	noted bool        // its end has been told; used by links.run only
+	cfg   config.Link // at the link's start
+	link  *link       // nil if newLink failed
+	noted bool        // its exit has been reported; used by links.run only
 
 	failedOver atomic.Pointer[failedOver] // set once the target has taken over
 	assessed   cachedAssessment           // guarded by overviews.mu
@@ -43,12 +43,12 @@ type running struct {
 	traffic        traffic // guarded by overviews.mu
 
 	stop context.CancelFunc
-	done chan struct{} // closed when it has ended; then the fields below are set
+	done chan struct{} // closed when the link has ended, after the fields below are set
 	err  error
 	at   time.Time
 }
 
-// renewal is a changed configuration on its way to the links.
+// renewal passes a reloaded configuration to links.run.
 type renewal struct {
 	cfg   *config.Config
 	rules ruleSets
@@ -60,7 +60,7 @@ func newLinks(n *Node) *links {
 	return &links{n: n, changes: make(chan *renewal), ended: make(chan struct{}, 1)}
 }
 
-// now returns the links as they are at this moment.
+// now returns a copy of the list of links.
 func (s *links) now() []*running {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,7 +73,7 @@ func (s *links) configure(cfg *config.Config, rules ruleSets) {
 	s.cfg, s.rules = cfg, rules
 }
 
-// config returns the configuration in force.
+// config returns the active configuration.
 func (s *links) config() *config.Config {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,8 +86,8 @@ func (s *links) set(list []*running) {
 	s.list = list
 }
 
-// ownStatus returns the figures of every link with the lanes of this node. A lane that went to another node is not shown
-// twice.
+// ownStatus returns the status of every link with the lanes of this node. A lane that moved to another node is omitted, so
+// that it is not reported twice.
 func (s *links) ownStatus() []replicator.LinkStatus {
 	var out []replicator.LinkStatus
 	for _, r := range s.now() {
@@ -110,12 +110,11 @@ func (s *links) ownLanes(name string) []model.LaneStatus {
 	return nil
 }
 
-// names returns the names of the links.
 func (s *links) names() []string {
 	return xslices.Map(s.now(), func(r *running) string { return r.cfg.Name })
 }
 
-// groups returns the consumer groups of every link.
+// groups returns the consumer groups of the links that this node syncs.
 func (s *links) groups() []checkpoint.LinkGroups {
 	var out []checkpoint.LinkGroups
 	for _, r := range s.now() {
@@ -126,7 +125,7 @@ func (s *links) groups() []checkpoint.LinkGroups {
 	return out
 }
 
-// topics returns the topics of every link.
+// topics returns the topics of the links that this node syncs.
 func (s *links) topics() []topicsync.LinkTopics {
 	var out []topicsync.LinkTopics
 	for _, r := range s.now() {
@@ -152,7 +151,7 @@ func (r *running) over() bool {
 	}
 }
 
-// make prepares the links that a process starts with. It asks no broker.
+// make constructs the links that a process starts with. It sends no requests.
 func (s *links) make(cfg *config.Config, rules ruleSets, how Mode) error {
 	var list []*running
 	s.configure(cfg, rules)
@@ -170,8 +169,8 @@ func (s *links) make(cfg *config.Config, rules ruleSets, how Mode) error {
 	return nil
 }
 
-// run starts the links and copies until ctx ends, or with once until everything present has been copied. A link that
-// cannot start, or ends without being told to, is shown as stopped while others or archives run. Changes are taken over as they come.
+// run starts the links and copies until ctx ends or, with how.Once, until all existing records are copied. A link that fails
+// is shown as stopped while other links or archives run. run also applies reloaded configurations.
 func (s *links) run(ctx, hard context.Context, how Mode) error {
 	for _, r := range s.now() {
 		s.begin(ctx, hard, how.Once, r)
@@ -191,7 +190,7 @@ func (s *links) run(ctx, hard context.Context, how Mode) error {
 	}
 }
 
-// begin lets a link work in a goroutine of its own.
+// begin runs a link in a new goroutine.
 func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 	ctx, r.stop = context.WithCancel(ctx)
 	go func() {
@@ -220,10 +219,10 @@ func (r *running) close(err error) {
 	close(r.done)
 }
 
-// judge looks at links that ended by themselves. over says that no link runs any more.
+// judge logs each failed link once. If no link runs any more, over is true and err joins their errors.
 func (s *links) judge(ctx context.Context) (over bool, err error) {
 	if ctx.Err() != nil {
-		return false, nil // they were asked to end
+		return false, nil // the process is shutting down
 	}
 	over = true
 	var all []error
@@ -247,7 +246,7 @@ func (s *links) judge(ctx context.Context) (over bool, err error) {
 	return true, errors.Join(all...)
 }
 
-// endAll ends every link and waits for all of them. The error tells which did not end cleanly.
+// endAll stops every link and waits for all of them. It returns the errors that were not reported yet.
 func (s *links) endAll() error {
 	list := s.now()
 	end(list)
@@ -260,7 +259,7 @@ func (s *links) endAll() error {
 	return errors.Join(errs...)
 }
 
-// end asks links to end, all at once, and waits until they have.
+// end stops the links concurrently and waits for them.
 func end(rs []*running) {
 	for _, r := range rs {
 		if r.stop != nil {
@@ -274,7 +273,7 @@ func end(rs []*running) {
 	}
 }
 
-// close frees what the links hold; all have ended, or were never begun.
+// close releases the links' clients. No link may be running.
 func (s *links) close() {
 	for _, r := range s.now() {
 		s.free(r)

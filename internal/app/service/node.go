@@ -35,7 +35,7 @@ import (
 
 // Node is one running process: its clients, its links and its listeners.
 type Node struct {
-	cfg       *config.Config // as it started; the reloader has the active one
+	cfg       *config.Config // at the start; the reloader has the active one
 	rules     ruleSets       // of cfg
 	log       *slog.Logger
 	opts      Options
@@ -56,7 +56,7 @@ type Node struct {
 	identity  string         // of the cluster that member belongs to
 }
 
-// Options are what a node needs besides its configuration.
+// Options are a node's inputs besides its configuration.
 type Options struct {
 	Version  string
 	Logger   *slog.Logger
@@ -70,7 +70,7 @@ type Mode struct {
 	Period                      model.Period // --from and --to, with Once
 }
 
-// New takes the data directory. It asks no broker.
+// New creates a node and locks its data directory. It sends no requests to brokers.
 func New(set *Settings, o Options) (*Node, error) {
 	cfg := set.First
 	rules, err := openRules(cfg)
@@ -148,8 +148,8 @@ func (n *Node) owner() string {
 	return n.home.ID
 }
 
-// start opens the listeners and prepares every link. Nothing is copied yet. A member of a cluster finds the others first; its
-// links come later.
+// start opens the listeners and constructs the links, without running them. A cluster node starts its member instead, and
+// workTogether constructs its links.
 func (n *Node) start(ctx context.Context, how Mode) (listeners, error) {
 	ls, err := n.listen(ctx)
 	if err != nil {
@@ -166,7 +166,7 @@ func (n *Node) start(ctx context.Context, how Mode) (listeners, error) {
 	return ls, nil
 }
 
-// apply puts a changed configuration in force; it returns when every link has taken it over, or ctx has ended.
+// apply activates a changed configuration. It returns when every link has applied it, or if ctx ends before they begin to.
 func (n *Node) apply(ctx context.Context, next *config.Config, rules ruleSets, what []config.Change) error {
 	n.opts.SetLevel(next.Log)
 	n.budget.SetLimit(heldBytes(next))
@@ -232,8 +232,8 @@ func (l listeners) close() error {
 	return err
 }
 
-// Run serves and copies until ctx ends, or with how.once until everything present now has been copied. hard ends at once. What
-// comes from asked has the configuration read again; with how.once nothing has.
+// Run serves the API and copies until ctx ends or, with how.Once, until all existing records are copied. Cancelling hard cuts
+// the clean shutdown short. A signal on asked reloads the configuration, except with how.Once.
 func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
 	ls, err := n.start(ctx, how)
 	if err != nil {
@@ -254,7 +254,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 	return errors.Join(err, serving.Wait())
 }
 
-// serve answers requests until ctx ends.
+// serve starts the API and metrics servers, which run until ctx ends.
 func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 	b := &nodeBackend{n: n, ClusterKeeper: noCluster{}}
 	b.FailoverKeeper = runKeeper{b, model.KindFailover}
@@ -274,7 +274,7 @@ func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 	return serving
 }
 
-// work copies until ctx ends, and takes changes of the configuration over.
+// work runs the links, archives and snapshots, and reloads the configuration, until ctx ends.
 func (n *Node) work(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
 	if how.Once {
 		return n.workOnce(ctx, hard, how)
@@ -311,8 +311,8 @@ func (n *Node) whileLeader(ctx context.Context, task func(context.Context)) {
 	n.member.WhileLeader(ctx, task)
 }
 
-// workTogether does a member's part: it waits for the cluster, copies the lanes that it is given, and hands them over before
-// it ends.
+// workTogether is work for a cluster node: it waits for the cluster, copies the lanes assigned to this node, and hands them
+// over before it returns.
 func (n *Node) workTogether(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
 	m := n.member
 	id, err := m.Identity(ctx)

@@ -10,16 +10,16 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// fate is what a changed configuration means for the links, by their names.
+// fate lists the links' names by the action that a changed configuration requires.
 type fate struct {
 	end   []string // not configured any more
-	again []string // end cleanly and start again: a change asks for it, or the link had stopped by itself
-	keep  []string // go on
+	again []string // restart: a change requires it, or the link had failed
+	keep  []string // keep running
 	start []string // new
 }
 
-// fates decides. stopped tells for each existing link whether it has stopped without being told to. A change of rules
-// leaves the link running: only the lanes concerned are reopened.
+// fates decides the action for each link. stopped has an entry for each existing link, true if the link no longer runs. A
+// change of rules leaves the link running: only the lanes concerned are reopened.
 func fates(stopped map[string]bool, next []config.Link, changes []config.Change) (f fate) {
 	configured := make(map[string]bool, len(next))
 	for _, l := range next {
@@ -43,8 +43,8 @@ func fates(stopped map[string]bool, next []config.Link, changes []config.Change)
 	return f
 }
 
-// take brings the links in line with a changed configuration. What ends has ended before anything else begins, so that a
-// topic may move from one link to another.
+// take applies a changed configuration to the links. Links and lanes stop before any others start, so that a topic can move
+// from one link to another.
 func (s *links) take(ctx, hard context.Context, how Mode, c *renewal) {
 	defer close(c.done)
 	s.configure(c.cfg, c.rules)
@@ -53,7 +53,7 @@ func (s *links) take(ctx, hard context.Context, how Mode, c *renewal) {
 	for _, r := range s.now() {
 		there[r.cfg.Name], stopped[r.cfg.Name] = r, r.over()
 	}
-	how.TakeOver = false // was asked for at the start
+	how.TakeOver = false // the flag applies only to the start of the process
 	f := fates(stopped, c.cfg.Links, c.what)
 	for _, name := range f.keep { // first, since ending links takes time; a key file may have changed without any setting
 		there[name].link.manager.SetRules(c.rules[name])
@@ -77,11 +77,11 @@ func (s *links) take(ctx, hard context.Context, how Mode, c *renewal) {
 	}
 }
 
-// endThese ends links that go or start again, and shows them no more.
+// endThese stops the links that are removed or restarted, and drops them from the list.
 func (s *links) endThese(there map[string]*running, f fate, next map[string]config.Link) {
 	for _, name := range f.again {
 		if r := there[name]; r.link != nil && r.cfg.Target == next[name].Target {
-			r.link.manager.KeepClaim() // whoever stands by is not to take a link that is only started again
+			r.link.manager.KeepClaim() // a waiting instance must not claim the link during its restart
 		}
 	}
 	rs := xslices.Map(slices.Concat(f.end, f.again), func(name string) *running { return there[name] })
@@ -99,11 +99,11 @@ func (s *links) endThese(there map[string]*running, f fate, next map[string]conf
 	}
 }
 
-// narrowTime bounds how long a change waits for lanes to end.
+// narrowTime bounds how long a reload waits for the lanes of excluded topics to stop.
 const narrowTime = 30 * time.Second
 
-// retune lets links that go on have their new settings. First every link gives up the topics that it does not select any
-// more, then each takes what it selects now.
+// retune applies the new configuration to the links that keep running. Every link releases the topics that it no longer
+// selects before any link adds new ones.
 func (s *links) retune(ctx context.Context, there map[string]*running, names []string, c *renewal) {
 	if !slices.ContainsFunc(c.what, func(c config.Change) bool { return c.Link != "" }) {
 		return
@@ -128,7 +128,7 @@ func (s *links) retune(ctx context.Context, there map[string]*running, names []s
 	}
 }
 
-// remake makes a link of a changed configuration. One that cannot be made is shown as stopped.
+// remake constructs a link without starting it. If that fails, the result is a stopped link with the error.
 func (s *links) remake(cfg config.Link, all *config.Config, how Mode) *running {
 	r := &running{cfg: cfg, done: make(chan struct{})}
 	l, err := s.n.newLink(cfg, all, how)

@@ -19,14 +19,14 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// reloader watches the configuration file and puts in force what changed in it.
+// reloader watches the configuration file and applies its changes.
 type reloader struct {
 	set   *Settings
 	look  func() fileContent
 	apply func(context.Context, *config.Config, ruleSets, []config.Change) error
-	// agreed tells other nodes of a changed configuration, and reports whether it may be put in force. nil: nobody is asked.
+	// agreed proposes a changed configuration to the other nodes, and reports whether it may be applied. It is nil on a single node.
 	agreed func(digest map[string]string) bool
-	// local applies what needs no agreement of other nodes.
+	// local applies the settings that need no agreement of other nodes.
 	local func(loaded *config.Config)
 	log   *slog.Logger
 	now   func() time.Time
@@ -61,10 +61,10 @@ func newReloader(set *Settings, apply func(context.Context, *config.Config, rule
 	return r
 }
 
-// pollEvery is how often the file is looked at.
+// pollEvery is how often the file is read.
 const pollEvery = 2 * time.Second
 
-// run watches until ctx ends: the file by itself, and when it is asked to.
+// run polls the file until ctx ends. A signal on asked reloads it at once.
 func (r *reloader) run(ctx context.Context, asked <-chan os.Signal) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -87,9 +87,8 @@ func (r *reloader) watch(ctx context.Context, ticks <-chan time.Time, asked <-ch
 	}
 }
 
-// poll looks at the file. New content is taken over when it is seen for the second time: at the first it may be half
-// written, and half a configuration can be one without faults. After a failure the same content is tried again, since
-// what it lacked may be a file that it names.
+// poll reads the file, and applies new content once two polls in a row have seen it: the file may be half written, and half a
+// configuration can be valid. Content that failed is retried, since the cause may be a missing file that it names.
 func (r *reloader) poll(ctx context.Context) {
 	if info, err := os.Stat(r.set.source.File); r.set.source.File == "" && len(r.set.properties)+len(r.set.keys) == 0 || err == nil && !info.Mode().IsRegular() {
 		return
@@ -103,7 +102,7 @@ func (r *reloader) poll(ctx context.Context) {
 	r.take(ctx, seen, false)
 }
 
-// take loads the configuration and puts in force what can be without a restart.
+// take loads the configuration and applies the changes that need no restart of the process.
 func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 	r.tried = seen.version()
 	loaded, err := r.set.load(seen)
@@ -160,7 +159,7 @@ func (r *reloader) warn(cfg *config.Config) {
 	r.warned = cfg.Warnings
 }
 
-// wait leaves what is in force as it is until all nodes have the same file: it is looked at again.
+// wait makes the next poll retry content that the other nodes do not have yet. The old configuration stays active.
 func (r *reloader) wait(seen fileContent) {
 	r.tried = ""
 	if r.waiting != seen.version() {
@@ -169,7 +168,7 @@ func (r *reloader) wait(seen fileContent) {
 	}
 }
 
-// loaded notes success.
+// loaded records a successful load in the status and metrics. waits are the changes that need a restart.
 func (r *reloader) loaded(seen fileContent, waits []config.Change) {
 	r.success.Set(float64(r.now().Unix()))
 	s := api.ConfigStatus{File: r.set.source.File, Hash: seen.hash, LoadedAt: r.now().UTC()}
@@ -181,14 +180,14 @@ func (r *reloader) loaded(seen fileContent, waits []config.Change) {
 	r.status = s
 }
 
-// refuse notes faults, once for each time that somebody did something about them.
+// refuse records and logs a failed load. The same errors as last time are reported again only if the reload was requested.
 func (r *reloader) refuse(seen fileContent, err error, asked bool) {
 	f := &api.ConfigFailure{At: r.now().UTC(), Hash: seen.hash, Faults: faultsOf(err)}
 	r.mu.Lock()
 	was := r.status.Failed
 	known := !asked && was != nil && slices.Equal(was.Faults, f.Faults)
 	if !known {
-		r.failed.Inc() // before anybody can read of it
+		r.failed.Inc() // before Status can show the failure
 		r.status.Failed = f
 	}
 	r.mu.Unlock()
@@ -209,18 +208,18 @@ func faultsOf(err error) []string {
 	return xslices.Map(bad.Faults, config.Fault.String)
 }
 
-// Status tells which configuration is in force, and what is in the way of a newer one.
+// Status returns which configuration is active, and why a newer one is not.
 func (r *reloader) Status() api.ConfigStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.status
 }
 
-// Settings are where a running service has its configuration from: what is in the file can be read again, variables and
-// flags stay as they were given.
+// Settings are the sources of a running service's configuration. The file can be reloaded; environment variables and flags
+// keep their initial values.
 type Settings struct {
 	source  config.Source // without the file's text
-	content fileContent   // what first was made from
+	content fileContent   // the content that First was loaded from
 	First   *config.Config
 
 	properties []string        // the properties files of the configuration that was loaded last
@@ -238,8 +237,7 @@ func LoadSettings(source config.Source) (*Settings, error) {
 	return s, err
 }
 
-// load makes a configuration from what was seen of the file. It does not read the file itself, which may be another one
-// by now.
+// load builds a configuration from seen. It does not read the configuration file again, which may have changed since.
 func (s *Settings) load(seen fileContent) (*config.Config, error) {
 	if seen.err != nil {
 		return nil, &config.Errors{Faults: []config.Fault{{Place: config.Place{File: s.source.File}, What: "cannot be read: " + seen.err.Error()}}}
@@ -296,8 +294,8 @@ func (s *Settings) readFile() fileContent {
 	return newFileContent(input.ReadFile(s.source.File, input.MaxConfig))
 }
 
-// fileContent is the configuration file's content at one moment. It goes by content: a file that is replaced by a link to
-// another folder, as Kubernetes does it, changes no time stamp that could be relied on.
+// fileContent is the configuration file's content at one moment. Changes are detected by hash: modification times are
+// unreliable when a symlink is switched to another directory, as Kubernetes does.
 type fileContent struct {
 	text []byte
 	hash string // of the text; "" where there is no file, or it could not be read

@@ -15,13 +15,14 @@ import (
 	"lockstep/replicator"
 )
 
-// safety answers whether a failover would be safe now, by the plan's judgement and from what this node knows without a request.
+// safety reports whether a failover would be safe now. It applies the failover plan's checks to this node's cached state, and
+// sends no requests.
 func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) {
 	if !r.cfg.Allows().Failover {
 		return api.SafetyNotApplicable(), nil
 	}
 	l := r.link
-	if l != nil && !l.placement.Leads() { // it was asked because no leader is reachable
+	if l != nil && !l.placement.Leads() { // a follower serves the request only if no leader is reachable
 		return api.Safety{Answer: "unknown", Because: []string{"no leader is reachable, and this node knows only its own lanes; lockstep failover plan " + r.cfg.Name + " checks without one"}}, nil
 	}
 	if l == nil || !l.ready.Load() || len(s.Lanes) == 0 && l.Inventory.Stored().Topics == nil {
@@ -63,7 +64,7 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 	return out, found
 }
 
-// noteSource stores, as long as this node copies, what it sees of the source: when both are gone that tells what was lost.
+// noteSource periodically stores the source's offsets, which show the loss if the source and this node fail together.
 func (l *link) noteSource(ctx context.Context) {
 	for wait := time.Second; l.cfg.Allows().Failover && pause.For(ctx, wait); {
 		wait = l.noteLanes(ctx)
@@ -74,8 +75,8 @@ func (l *link) noteSource(ctx context.Context) {
 func (l *link) noteLanes(ctx context.Context) time.Duration {
 	n, own := l.manager.Lanes()
 	lanes := slices.AppendSeq(make([]model.LaneStatus, 0, n), own)
-	lanes = slices.DeleteFunc(lanes, func(s model.LaneStatus) bool { return s.State == model.StateClosed }) // others may have them now
-	// Lanes notice a network that drops every packet late, so the source is asked.
+	lanes = slices.DeleteFunc(lanes, func(s model.LaneStatus) bool { return s.State == model.StateClosed }) // other nodes may have them now
+	// Lanes are slow to notice a network that drops every packet, so probe the source.
 	reachable := l.sourceWithin(ctx, time.Second) == nil
 	if err := l.Seen.Note(ctx, l.node.ID, lanes, reachable, time.Now().UTC()); err != nil && ctx.Err() == nil {
 		l.log.Debug("cannot store the last known source offsets", "error", err)
@@ -83,7 +84,7 @@ func (l *link) noteLanes(ctx context.Context) time.Duration {
 	return failover.NoteEvery(lanes)
 }
 
-// noteOnce stores at the end of run --once what a running link stores all the time for the failover verdict.
+// noteOnce stores the inputs of the failover verdict at the end of run --once. A service stores them continuously.
 func (l *link) noteOnce(ctx context.Context) {
 	if !l.ready.Load() || !l.cfg.Allows().Failover {
 		return
@@ -128,7 +129,7 @@ func (l *link) storeInventory(ctx context.Context, groups checkpoint.Pass) error
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	inv := l.Inventory.Stored().WithTopics(l.syncer.Topics(), time.Now().UTC().Truncate(time.Second)).WithGroups(groups)
-	// Asked afterwards: errors that were seen because the source is failing must not replace what it had.
+	// Probe the source afterwards: errors caused by a failing source must not replace the stored inventory.
 	if err := l.sourceWithin(ctx, 3*time.Second); err != nil {
 		l.facts.sourceErr.Store(&err)
 		return err

@@ -13,19 +13,19 @@ import (
 	"lockstep/snapshot"
 )
 
-// snapshots has a running service take snapshots as it is configured: in a cluster of several processes the one that leads.
+// snapshots takes the scheduled snapshots. In a cluster, only the leader runs it.
 type snapshots struct {
 	n   *Node
 	cfg *taskConfig
 
-	keeper atomic.Pointer[snapshot.Keeper] // nil while none is taken here
+	keeper atomic.Pointer[snapshot.Keeper] // nil while this node takes no snapshots
 }
 
 func newSnapshots(n *Node) *snapshots {
 	return &snapshots{n: n, cfg: newTaskConfig(n.cfg)}
 }
 
-// retune takes over a changed configuration.
+// retune applies a configuration whose clusters or snapshot settings have changed.
 func (s *snapshots) retune(next *config.Config, what []config.Change) {
 	if slices.ContainsFunc(what, func(c config.Change) bool { return c.Cluster != "" || strings.HasPrefix(c.Key, "snapshots.") }) {
 		s.cfg.set(next)
@@ -52,7 +52,7 @@ func (s *snapshots) work(ctx context.Context, cfg *config.Config) {
 	k.Run(ctx)
 }
 
-// status tells how it stands with the clusters that this process takes snapshots of.
+// status returns the snapshot status of each Kafka cluster; nil while this node takes no snapshots.
 func (s *snapshots) status() []snapshot.Status {
 	k := s.keeper.Load()
 	if k == nil {

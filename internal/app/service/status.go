@@ -23,7 +23,7 @@ import (
 type linkFacts struct {
 	figures  replicator.LinkStatus // with the lanes of all nodes
 	lanes    []api.Lane            // the same lanes
-	details  api.Link              // what does not depend on the link's state: names, groups, problems, the failover verdict
+	details  api.Link              // the fields that do not depend on the link's state: names, groups, problems, the failover verdict
 	stop     *offsetsync.Stop      // set once the target has taken over
 	reversed bool                  // with stop: the link in the other direction copies
 	intruder *failover.Intruder    // the first record written to the source after a failover
@@ -130,8 +130,8 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 	return f
 }
 
-// ownStatus returns the link's figures with the lanes of this node. Those of a link that has ended copy nothing, whatever they
-// did last.
+// ownStatus returns the link's status with the lanes of this node. The lanes of a failed or failed-over link are shown as
+// stopped or closed, whatever their last state was.
 func (r *running) ownStatus() replicator.LinkStatus { return r.ownStatusInto(nil) }
 
 func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkStatus) {
@@ -145,7 +145,7 @@ func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkSta
 	}
 	if r.failedOver.Load() != nil {
 		clearSpeed(&s)
-		s.Seal, s.Reason = replicator.SealWay(r.link.View), model.ReasonNone // what held it before does not matter any more
+		s.Seal, s.Reason = replicator.SealWay(r.link.View), model.ReasonNone // a reason from before the failover no longer applies
 		for i := range s.Lanes {
 			l := &s.Lanes[i]
 			l.State = model.StateClosed
@@ -177,10 +177,10 @@ const (
 	deposedRemedy = "none if that instance should own the link; to run the link here again, stop that instance, then send this process SIGHUP"
 )
 
-// failed reports whether the link stopped by itself.
+// failed reports whether the link has ended with an error.
 func (r *running) failed() bool { return r.over() && r.err != nil }
 
-// status returns the link's figures, with the lanes of all nodes.
+// status returns the link's status with the lanes of all nodes.
 func (r *running) status() replicator.LinkStatus { return r.withOthers(r.ownStatus()) }
 
 func (r *running) withOthers(s replicator.LinkStatus) replicator.LinkStatus {
@@ -198,7 +198,7 @@ func clearSpeed(s *replicator.LinkStatus) {
 	}
 }
 
-// stopReason is the word for why a link stopped as a whole.
+// stopReason classifies the error that stopped a link.
 func stopReason(err error) model.Reason {
 	var owned *replicator.OwnedError
 	var newer *offsetsync.NewerFormatError
@@ -217,7 +217,7 @@ func stopReason(err error) model.Reason {
 	return model.ReasonRefused
 }
 
-// waitsLong is after how long a topic that should be over its wait is shown as a problem.
+// waitsLong is how long a topic may wait before it is shown as a problem.
 const waitsLong = 10 * time.Second
 
 // problems picks the topics that should be copied and are not.
@@ -257,7 +257,7 @@ func countAlarms(as []checkpoint.Alarm) (n api.AlarmCounts) {
 	return n
 }
 
-// groupsUnread says why nothing is known of the groups of a link, "" when something is.
+// groupsUnread returns why the link's groups have not been read; "" once they have.
 func groupsUnread(p checkpoint.Pass) string {
 	switch {
 	case !p.At.IsZero():

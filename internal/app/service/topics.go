@@ -22,8 +22,8 @@ import (
 	"lockstep/topicsync/trim"
 )
 
-// newTopics prepares what keeps the link's topics, their settings and what belongs to them in step. It has to come before
-// the view runs.
+// newTopics sets up the trimmer and the sync of topics, topic configs, ACLs and quotas. It must be called before the view
+// starts to read the state topic.
 func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) {
 	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.Dst, Maps: heldMaps{trim.Durable{View: l.View}, l.groups.Last}, Topics: l.trimmable,
 		Made: l.Configs.Made, Opened: l.Configs.Opened, Logger: l.log})
@@ -36,8 +36,7 @@ func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) 
 	l.keeper = topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: l.scope, Held: l.holdsSettings, Logger: l.log})
 }
 
-// holdsSettings says what keeps the link from writing on the target, "" for nothing: it is paused, or not ours, or its
-// source is another one than it was.
+// holdsSettings returns why the link must not change the target, or "": the link is paused or superseded, or its source was replaced.
 func (l *link) holdsSettings() string {
 	h := l.holdsGroups()
 	return cmp.Or(h.Writes, h.Source)
@@ -56,7 +55,7 @@ func (l *link) Prepare(ctx context.Context, s drift.Scope) map[string]error {
 	return l.configSync.Prepare(ctx, s)
 }
 
-// syncConfigs syncs the configs of one source topic, as far as a pass would. It returns only errors that a retry can end.
+// syncConfigs syncs the configs of one source topic, as far as a pass would. It returns only retriable errors.
 func (l *link) syncConfigs(ctx context.Context, topic string) error {
 	s, ok := l.scope()
 	if !ok {
@@ -80,10 +79,10 @@ func (l *link) trimmable() []drift.Topic {
 	}
 	s.Topics = l.withoutFinished(s.Topics)
 	unwatched := l.namedTopics(s.Topics, func(lane *model.LaneStatus) bool { return lane.State != model.StateCopying })
-	return slices.DeleteFunc(s.Topics, func(t drift.Topic) bool { return unwatched[t.Src] }) // only a lane that copies would notice a new topic
+	return slices.DeleteFunc(s.Topics, func(t drift.Topic) bool { return unwatched[t.Src] }) // only a copying lane would notice a recreated topic
 }
 
-// syncTopics makes the target like the source now, for an operator.
+// syncTopics executes lockstep topics sync.
 func (l *link) syncTopics(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	if err := l.atWork(); err != nil {
 		return nil, err
@@ -112,7 +111,7 @@ func (l *link) syncTopics(ctx context.Context, o model.Order) ([]model.OrderStep
 	return syncSteps(l.cfg.Name, r), nil
 }
 
-// syncSteps tells what an order for topics does, or why it does nothing about something that differs.
+// syncSteps converts the report of a topic sync to steps: the action taken on each difference, or the reason for none.
 func syncSteps(link string, r topicsync.Report) []model.OrderStep {
 	var steps []model.OrderStep
 	for _, i := range r.Items() {
@@ -151,9 +150,12 @@ func subjectOf(link string, i drift.Item) string {
 	return s + " " + string(i.Kind)
 }
 
-// scope is what the topic loop saw, without topics that a failover has ended: what belongs to them is the target's own now. Copies
-// whose source topics are gone are nobody else's, and stay as they are; so do those of a topic that was created again, until
-// somebody has accepted the new one.
+// scope returns the topics of the last pass whose configs and ACLs are synced. These mirrors are listed as orphans, and left
+// unchanged:
+//   - those that were failed over, which belong to the target now;
+//   - those whose source topic is gone, which must not count as foreign topics;
+//   - those whose topic was or may have been recreated, until an operator accepts the new one or a lane rules that out;
+//   - those that are being refreshed.
 func (l *link) scope() (drift.Scope, bool) {
 	s, ok := l.syncer.Scope()
 	s.Link = l.Sinks.Apply(s.Link)
@@ -177,14 +179,14 @@ func (l *link) scope() (drift.Scope, bool) {
 	return s, ok
 }
 
-// madeAgain reports whether a source topic is another one than was copied.
+// madeAgain reports whether a source topic was recreated: its topic id differs from the one that was copied.
 func (l *link) madeAgain(t drift.Topic) bool {
 	st, copied := l.View.Lane(model.Lane{Link: l.cfg.Name, Topic: t.Src})
 	was := st.Opening.Identity.Src
 	return copied && was.Differs(t.SrcID)
 }
 
-// namedTopics returns those of the topics that were copied without an id on one side, and of which a lane matches.
+// namedTopics returns the topics that were copied without a topic id on source or target, and have a lane that matches.
 func (l *link) namedTopics(topics []drift.Topic, match func(*model.LaneStatus) bool) map[string]bool {
 	named, out := make(map[string]bool), make(map[string]bool)
 	for _, t := range topics {
@@ -212,8 +214,8 @@ func (l *link) mayBeRecreated(s *model.LaneStatus) bool {
 	return s.Opening == 0 && l.View.Mapped(s.Lane).Map != nil
 }
 
-// keepTopics keeps the target's topics as the source's are, except while the source is another one than was copied from:
-// what it has must not get mixed with that.
+// keepTopics runs topic sync until ctx ends. It pauses while the source is replaced, so that the new source's topics do not
+// get mixed with the old one's mirrors.
 func (l *link) keepTopics(ctx context.Context) error {
 	defer l.syncer.Close()
 	l.continuous = true
@@ -223,7 +225,7 @@ func (l *link) keepTopics(ctx context.Context) error {
 			if !replaced.Rewound {
 				l.syncer.Reset(l.dstID) // watchClusters may have noticed it before a pass did
 			}
-			l.ready.Store(true) // there is nothing to wait for: an operator has to look
+			l.ready.Store(true) // startup is over; only an operator can resolve this
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -271,13 +273,13 @@ func (l *link) syncUntil(ctx context.Context, changed <-chan struct{}) error {
 		return nil
 	}
 	if !replaced {
-		return err // it is the target
+		return err // the target was replaced
 	}
 	l.syncer.Reset(l.dstID)
 	return nil
 }
 
-// copyOnceFrom is copyOnce from the source that was copied from before; another one is refused.
+// copyOnceFrom is copyOnce, but rejects a source that was replaced.
 func (l *link) copyOnceFrom(ctx context.Context) error {
 	defer l.syncer.Close()
 	if r, _ := l.manager.Replaced(); r != nil {
@@ -285,7 +287,7 @@ func (l *link) copyOnceFrom(ctx context.Context) error {
 	}
 	err := l.copyOnce(ctx)
 	if errors.Is(err, topicsync.ErrClusterChanged) {
-		_, _ = l.manager.LookAtSource(ctx) // what it says is asked for right below
+		_, _ = l.manager.LookAtSource(ctx) // Replaced returns the result below
 	}
 	if r, _ := l.manager.Replaced(); r != nil {
 		return l.refuseReplaced(r.Detail)

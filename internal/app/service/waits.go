@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	// requestStall is how long a request waits without progress. It is below the 30 seconds of a client, which so learns the cause.
+	// requestStall is how long a request waits without progress. It is below the client's timeout of 30 seconds, so that the
+	// client receives the cause.
 	requestStall = 20 * time.Second
-	// runStall is the same for a failover. It may outlive its request, but must not resume by itself hours later.
+	// runStall is the same for a failover, which may outlive its request, but must not resume unattended hours later.
 	runStall = 10 * time.Minute
 )
 

@@ -9,14 +9,14 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Groups shows the groups of a pass.
+// Groups converts one pass of group sync to the API's types.
 type Groups struct {
 	Link string
 	Pass checkpoint.Pass
 	Ages checkpoint.Ages
-	// Alarms of the groups, nil where nobody watches them.
+	// Alarms is nil if no service monitors the groups.
 	Alarms *checkpoint.Alarms
-	// Paused says that the link is paused, which is then what keeps positions from being written.
+	// Paused is set if the link is paused. The pause, not groups.sync, is then the reason why no offsets are committed.
 	Paused bool
 	Now    time.Time
 }
@@ -119,7 +119,7 @@ func (v Groups) position(group checkpoint.Summary, r checkpoint.Row) api.GroupPo
 	return p
 }
 
-// GroupHistory shows where a group stood. Of a moment only positions and states are kept.
+// GroupHistory returns a group's past committed offsets. The history holds only offsets and states, so other fields stay empty.
 func GroupHistory(h *checkpoint.History, link, group string) ([]api.GroupMoment, error) {
 	var out []api.GroupMoment
 	for _, m := range h.Of(group) {

@@ -11,7 +11,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Topics shows the topics of a link, and what the newest pass found of what belongs to them.
+// Topics converts a link's topics, and the differences that the latest pass of topic sync found, to the API's types.
 type Topics struct {
 	Link   string
 	Topics []topicsync.TopicStatus
@@ -79,7 +79,7 @@ func replicationByTopic(lanes []api.Lane) map[string]*api.TopicReplication {
 	return out
 }
 
-// count adds an item that differs. What a pass has just done does not differ any more.
+// count adds a difference to c, unless the pass has just removed that difference.
 func count(c *api.Counts, i drift.Item) {
 	if i.Done {
 		return
@@ -91,7 +91,7 @@ func count(c *api.Counts, i drift.Item) {
 	c.ByState[string(i.State)]++
 }
 
-// Kept tells how things of each kind are kept in step.
+// Kept returns the sync status of each kind of resource, such as topic configs, ACLs and quotas.
 func Kept(r topicsync.Report) (out []api.Kept) {
 	for _, kind := range slices.Sorted(maps.Keys(r.Outcomes)) {
 		o := r.Outcomes[kind]
@@ -104,7 +104,7 @@ func Kept(r topicsync.Report) (out []api.Kept) {
 	return out
 }
 
-// Diff gives a comparison the form that is shown.
+// Diff converts a comparison of source and target to the API's type.
 func Diff(link string, r topicsync.Report) api.Diff {
 	d := api.Diff{Kinds: Kept(r)}
 	for _, i := range r.Items() {
@@ -114,7 +114,7 @@ func Diff(link string, r topicsync.Report) api.Diff {
 	return d
 }
 
-// CheckTopics refuses names that a link does not copy.
+// CheckTopics returns an error if the link does not copy one of the named topics.
 func CheckTopics(link string, scope drift.Scope, names []string) error {
 	if unknown := NotCopied(scope, names); len(unknown) > 0 {
 		return api.NotFound("lockstep topics list --all shows the topics, and why one is not copied", "link %q copies no topic %q to its target", link, unknown[0])
@@ -122,7 +122,7 @@ func CheckTopics(link string, scope drift.Scope, names []string) error {
 	return nil
 }
 
-// NotCopied returns those of the names that are no topics which both sides have.
+// NotCopied returns the topics that are not in scope, which holds the link's topics that exist on both clusters.
 func NotCopied(scope drift.Scope, topics []string) (unknown []string) {
 	known := xslices.Set(scope.Topics, func(t drift.Topic) string { return t.Src })
 	for _, t := range topics {

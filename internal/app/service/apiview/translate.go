@@ -14,10 +14,10 @@ import (
 	"lockstep/offsetsync"
 )
 
-// LaneReader returns what is known of a lane, false when nothing is.
+// LaneReader returns a lane's stored state, or false if there is none.
 type LaneReader func(model.Lane) (offsetsync.LaneState, bool, error)
 
-// Translate answers each position of a request, and those of groups, from the lanes' states.
+// Translate translates the request's offsets, then the given committed offsets of groups, with the lanes' offset maps.
 func Translate(link string, req api.TranslateRequest, stands []GroupOffset, lane LaneReader) ([]api.Offset, error) {
 	out := make([]api.Offset, 0, len(req.Offsets)+len(stands))
 	for _, p := range req.Offsets {
@@ -69,16 +69,15 @@ func translated(link string, p api.Position, reverse bool, st offsetsync.LaneSta
 // GroupOffset is a committed offset of a group on the cluster from which it is translated.
 type GroupOffset struct {
 	group, dstGroup string
-	key             checkpoint.Key // of the source; on the target's side too, but for topics that are not the link's
-	next            int64          // -1: it could not be read
+	key             checkpoint.Key // by the source's topic name, also in reverse, unless the topic is not the link's
+	next            int64          // the committed offset; -1 if it could not be read
 	copied          bool           // the topic is one of the link's
-	from            string         // a From… word
+	from            string         // one of the api.From… constants
 	at              time.Time
 	inverse         *checkpoint.Lane // set where the topic is an opposite link's mirror
 }
 
-// LaneKeys are the partitions of a link, by their names on the side from which positions come, and what they are called
-// on the source.
+// LaneKeys maps a link's partitions from their names on the cluster whose offsets are translated to their names on the source.
 type LaneKeys map[checkpoint.Key]checkpoint.Key
 
 // LinkKeys returns the partitions that the state topic knows.
@@ -95,7 +94,7 @@ func LinkKeys(view *offsetsync.View, reverse bool) LaneKeys {
 	return out
 }
 
-// OffsetsOfPass tells where the groups asked for stood on the source when the service looked last.
+// OffsetsOfPass returns the requested groups' committed offsets on the source, as of a pass of group sync.
 func OffsetsOfPass(link string, p checkpoint.Pass, req api.TranslateRequest) ([]GroupOffset, error) {
 	if p.At.IsZero() {
 		return nil, notYetLooked(p.Err)
@@ -136,7 +135,7 @@ func offsetsOfRows(rows []checkpoint.Row, lanes map[checkpoint.Key]checkpoint.La
 	return out
 }
 
-// elsewhere are positions of a group in topics that the link does not copy.
+// elsewhere returns a group's committed offsets in topics that the link does not copy.
 func elsewhere(group string, rows []checkpoint.Row, offsets map[checkpoint.Key]checkpoint.Committed, at time.Time) (out []GroupOffset) {
 	have := xslices.Set(rows, func(r checkpoint.Row) checkpoint.Key { return r.Key })
 	for k, c := range offsets {
@@ -147,8 +146,8 @@ func elsewhere(group string, rows []checkpoint.Row, offsets map[checkpoint.Key]c
 	return out
 }
 
-// OffsetsOfCluster tells where groups stand on a cluster that was looked at now. names are those on the source, and rename
-// what they are called on the target.
+// OffsetsOfCluster returns the committed offsets in p, which was just read from a cluster. names are the groups' names on the
+// source, and rename gives their names on the target.
 func OffsetsOfCluster(link string, p checkpoint.Picture, req api.TranslateRequest, names []string, rename func(string) string, lanes LaneKeys, at time.Time) ([]GroupOffset, error) {
 	var out []GroupOffset
 	for _, name := range names {
@@ -192,7 +191,7 @@ func (l LaneKeys) of(k checkpoint.Key) checkpoint.Key {
 	return k
 }
 
-// OffsetsOfBases tells where groups stood on the source when the target was last given a position of theirs.
+// OffsetsOfBases returns the source offsets from which the requested groups' last commits on the target were translated.
 func OffsetsOfBases(link string, all map[string]map[checkpoint.Key]checkpoint.Base, req api.TranslateRequest, rename func(string) string) ([]GroupOffset, error) {
 	var out []GroupOffset
 	for _, name := range WantedGroups(req, slices.Collect(maps.Keys(all))) {
@@ -207,7 +206,7 @@ func OffsetsOfBases(link string, all map[string]map[checkpoint.Key]checkpoint.Ba
 	return sorted(out), nil
 }
 
-// WantedGroups are the groups asked for, in order; all are those that are known.
+// WantedGroups returns the requested groups, sorted and without duplicates. all lists every known group.
 func WantedGroups(req api.TranslateRequest, all []string) []string {
 	names := slices.Clone(req.Groups)
 	if req.AllGroups {
@@ -232,7 +231,7 @@ func notYetLooked(why error) error {
 	return &api.Error{Status: 503, Code: api.CodeNotReady, Message: msg, Hint: "wait, or see lockstep status"}
 }
 
-// translated answers a group's position from the lane's state.
+// translated translates the committed offset with its lane's offset map.
 func (s GroupOffset) translated(link string, reverse bool, lane LaneReader) (api.Offset, error) {
 	p := api.Position{Topic: s.key.Topic, Partition: s.key.Partition, Offset: s.next}
 	var st offsetsync.LaneState

@@ -8,7 +8,8 @@ import (
 	"lockstep/internal/model"
 )
 
-// OfSentences returns the causes of a plan that needs no other facts, as a failback's. Without findings, its sentences count.
+// OfSentences returns the causes of a plan that needs no other facts, such as a failback's. If the plan has no findings, they
+// are made from its Because and Notes.
 func OfSentences(plan model.FailoverPlan) []model.Cause {
 	if kind := string(plan.Kind); plan.Findings == nil {
 		plan.Findings = append(FromTexts(kind, model.LevelUnsafe, plan.Because), FromTexts(kind, model.LevelNote, plan.Notes)...)
@@ -16,8 +17,8 @@ func OfSentences(plan model.FailoverPlan) []model.Cause {
 	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true, Findings: plan.Findings})
 }
 
-// OfFailover returns the causes of a failover's plan. f has the findings, and what the picture lacks: the link's brokers and pauses, an
-// unfinished run, and the state of a link that has failed over.
+// OfFailover returns the causes of a failover's plan. f has the findings, and the facts that the observed state p lacks: the
+// link's brokers and pauses, an unfinished run, and the state of a link that has failed over.
 func OfFailover(f Facts, p *failover.Picture) []model.Cause {
 	f.plan = true
 	if p.Target.Err != nil {

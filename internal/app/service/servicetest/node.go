@@ -35,7 +35,7 @@ type Node struct {
 
 	nodeKeys, clusterKeys string // YAML that makes it a member of a cluster
 
-	mu     sync.Mutex // guards log
+	mu     sync.Mutex // guards logged
 	logged strings.Builder
 }
 
@@ -72,7 +72,7 @@ func Start(t testing.TB, links string) *Node {
 	return StartBetween(t, src, dst, links)
 }
 
-// StartBetween is startNode with the test's own clusters.
+// StartBetween is Start with the test's own clusters.
 func StartBetween(t testing.TB, src, dst kafkatest.Target, links string) *Node {
 	t.Helper()
 	return start(t, src, dst, links, "", "")
@@ -127,7 +127,7 @@ func (p *Node) Run(links string) {
 	p.Service = n
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	hard, kill := context.WithCancel(context.WithoutCancel(ctx)) // the test's own ends before its clean-ups, and what is under way is to be answered
+	hard, kill := context.WithCancel(context.WithoutCancel(ctx)) // t.Context ends before the cleanups, and requests in flight must complete
 	go func() { ended <- n.Run(ctx, hard, p.asked, service.Mode{}) }()
 	p.Kill = func() { kill(); stop() }
 	p.Stop = sync.OnceFunc(func() {
@@ -150,7 +150,7 @@ func (p *Node) writeConfig(links string) {
 	}
 }
 
-// Reload writes the file and has it read.
+// Reload writes the configuration file and signals the node to reload it.
 func (p *Node) Reload(links string) {
 	p.t.Helper()
 	p.writeConfig(links)
