@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// missing reports what is required and was not given, or was given as nothing.
+// missing reports the required keys that are absent or empty.
 func (l *loader) missing() {
 	needsLinks := !l.source.ClustersOnly && l.ok(path{"archives"}) && !l.hasEntries(path{"archives"})
 	l.schema.walk(func(n *node) {
@@ -28,7 +28,7 @@ func (l *loader) missing() {
 	})
 }
 
-// hasEntries reports whether there is any entry below clusters or links, good or bad.
+// hasEntries reports whether any entry was given below p, valid or not.
 func (l *loader) hasEntries(p path) bool {
 	for key := range l.places {
 		if strings.HasPrefix(key, p.key()+delim) {
@@ -56,7 +56,7 @@ func (l *loader) absent(n *node, p path) string {
 	return ""
 }
 
-// check looks at everything that needs more than one value or something outside of the configuration.
+// check runs the checks that involve several values, or inputs outside the configuration such as files.
 func (l *loader) check() {
 	l.checkAPI()
 	l.checkListeners()
@@ -100,8 +100,7 @@ func (l *loader) checkListeners() {
 	}
 }
 
-// sameListener reports whether the two addresses cannot be listened to at the same time: same port, and equal hosts or
-// one of them every address.
+// sameListener reports whether two listen addresses conflict: they have the same port, and equal hosts or a wildcard host.
 func sameListener(a, b string) bool {
 	hostA, portA, _ := splitAddress(a)
 	hostB, portB, _ := splitAddress(b)
@@ -109,7 +108,7 @@ func sameListener(a, b string) bool {
 	return portA == portB && (hostA == hostB || slices.Contains(every, hostA) || slices.Contains(every, hostB))
 }
 
-// checkFile makes sure that a file is there; whether it holds a certificate is seen by who uses it.
+// checkFile checks that a file is readable and not empty. Its content is validated where it is used.
 func (l *loader) checkFile(at path, file string) {
 	content, err := input.ReadRegular(file, input.MaxPEM)
 	wrong := ""
@@ -154,7 +153,7 @@ func (l *loader) checkLink(i int) {
 	}
 }
 
-// checkEnd reports a source or target that is no cluster. known is false also when that was reported before.
+// checkEnd reports a name that is not under clusters. known is also false if the key or the cluster has a fault already.
 func (l *loader) checkEnd(at path, name string) (known bool) {
 	if !l.ok(at) {
 		return false
@@ -168,8 +167,8 @@ func (l *loader) checkEnd(at path, name string) (known bool) {
 	return false
 }
 
-// sharedBroker returns an address that both clusters have. Behind a proxy that goes by the TLS server name, one
-// address can lead to two clusters, so that clusters with different names for it do not count.
+// sharedBroker returns a broker address that both clusters have, or "". Clusters with different TLS server names share none,
+// since a proxy that routes by server name can serve both at one address.
 func sharedBroker(a, b Cluster) string {
 	if a.TLS != nil && b.TLS != nil && a.TLS.ServerName != b.TLS.ServerName {
 		return ""
@@ -188,8 +187,8 @@ func sameAddress(a, b string) bool {
 	return errA == nil && errB == nil && portA == portB && strings.EqualFold(hostA, hostB)
 }
 
-// checkLinkNames refuses equal names, and names whose state topics a broker takes for the same: it keeps dots and
-// underscores apart in topics but not in the names of its metrics.
+// checkLinkNames rejects equal names, and names that differ only in dots and underscores. Their state topics would collide,
+// since Kafka's metric names do not distinguish those characters.
 func (l *loader) checkLinkNames() {
 	first := map[string]int{}
 	for i, link := range l.config.Links {

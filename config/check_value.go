@@ -22,7 +22,7 @@ const maxName = 100
 // maxSeparator keeps the names of MirrorMaker 2's topics below Kafka's limit, with the longest names of clusters.
 const maxSeparator = 20
 
-// quote shows a value of the operator's in a message, cut when it is long.
+// quote quotes a configured value for a message, and truncates a long one.
 func quote(text string) string {
 	const longest = 80
 	if r := []rune(text); len(r) > longest {
@@ -33,7 +33,7 @@ func quote(text string) string {
 
 func hasControl(text string) bool { return strings.ContainsFunc(text, unicode.IsControl) }
 
-// legal reports whether every character may stand in a Kafka topic name.
+// legal reports whether every character is allowed in a Kafka topic name.
 func legal(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return !legalRune(r) })
 }
@@ -47,7 +47,7 @@ func legalTopic(name string) bool {
 	return name != "" && name != "." && name != ".." && len(name) <= MaxTopicName && legal(name)
 }
 
-// checkName serves nodes, clusters and links: all of them become part of topic names, ids or metric labels.
+// checkName checks the name of a node, cluster or link. These become part of topic names, ids or metric labels.
 func checkName(text string) string {
 	switch {
 	case !legal(text):
@@ -58,7 +58,7 @@ func checkName(text string) string {
 	return ""
 }
 
-// checkSeparator serves names of topics that MirrorMaker 2 would make.
+// checkSeparator checks mirrormaker.separator, which becomes part of topic names.
 func checkSeparator(text string) string {
 	switch {
 	case !legal(text):
@@ -153,8 +153,7 @@ func checkInclude(text string) string {
 	return ""
 }
 
-// checkRename demands exactly one {topic}: without it all topics would become one, and with one of them two source
-// topics never become one target topic.
+// checkRename requires exactly one {topic}, which guarantees that different source topics get different target names.
 func checkRename(text string) string {
 	rest := strings.Replace(text, topicVariable, "", 1)
 	switch {
@@ -186,7 +185,7 @@ func checkGroupRename(text string) string {
 	return ""
 }
 
-// checkSecret judges the form only. Its messages never contain the text, since it may be the secret itself.
+// checkSecret checks only the syntax. Its messages never contain the text, which may be the secret itself.
 func checkSecret(text string) string {
 	name, fromEnv := strings.CutPrefix(text, "env:")
 	path, fromFile := strings.CutPrefix(text, "file:")

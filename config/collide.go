@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// CollisionKind says in which way topics meet.
+// CollisionKind classifies a Collision.
 type CollisionKind string
 
 // The kinds.
@@ -29,9 +29,9 @@ type Hop struct {
 // Collision is a set of copies that must not run together.
 type Collision struct {
 	Kind    CollisionKind `json:"kind"`
-	Cluster string        `json:"cluster"` // where they meet
+	Cluster string        `json:"cluster"` // where the copies collide
 	Topic   string        `json:"topic"`   // the topic that they would write there
-	Hops    []Hop         `json:"hops"`    // for a cycle in the order of the way, else by link and topic
+	Hops    []Hop         `json:"hops"`    // for a cycle in copy order, else by link and topic
 	Remedy  string        `json:"remedy"`  // what to change
 }
 
@@ -51,7 +51,7 @@ func (c Collision) Involves(link, topic string) bool {
 	return slices.ContainsFunc(c.Hops, func(h Hop) bool { return h.Link == link && h.Topic == topic })
 }
 
-// String returns one sentence: what meets where, and what to change.
+// String returns one sentence with the collision and its remedy.
 func (c Collision) String() string {
 	hops := make([]string, 0, len(c.Hops))
 	for _, h := range c.Hops {
@@ -87,7 +87,7 @@ func Collisions(links []Link, topicsBySourceCluster map[string][]string) []Colli
 	return all
 }
 
-// atOnce returns sets of links that may copy at the same time: of a link and its way back only one does.
+// atOnce returns the sets of links that may copy at the same time. A link and its reverse link never do.
 func atOnce(links []Link) [][]Link {
 	forth := slices.DeleteFunc(slices.Clone(links), func(l Link) bool { return l.ReverseOf != "" })
 	sets := [][]Link{forth}
@@ -113,21 +113,21 @@ func collisionsOf(links []Link, topicsBySourceCluster map[string][]string) []Col
 // spot is a topic on a cluster.
 type spot struct{ cluster, topic string }
 
-// ways follows topics through links.
+// ways is a depth-first search of the paths along which links copy a topic from cluster to cluster.
 type ways struct {
 	from      map[string][]Link // by source cluster
-	seen      map[spot]bool     // false while the way that is followed now leads through it
+	seen      map[spot]bool     // false while the spot is on the current path
 	writers   map[spot][]Hop    // by the key of the topic that they write
 	byPattern map[string]bool   // the links with topics.renames
 	cycles    []Collision
 	circles   map[Hop]bool // last hops of the cycles that were found
 
-	visited int  // spots from the present start
-	over    bool // a name that grows for ever was found; nothing more is asked of the present start
+	visited int  // spots visited since start
+	over    bool // an endlessly growing name was found, which ends the search from this start
 }
 
-// maxSpots bounds what one topic may become by ways that take a link twice: names that grow in two ways at once
-// double with every round.
+// maxSpots bounds the search from one topic along paths that use a link twice: if a name can grow in two ways, the number of
+// names doubles with every round.
 const maxSpots = 1000
 
 // start follows one topic of a source cluster.
@@ -136,7 +136,7 @@ func (w *ways) start(at spot) {
 	w.follow(at, nil)
 }
 
-// step is the last hop of a way and what came before it.
+// step is a path, as a linked list from its last hop.
 type step struct {
 	Hop
 	before *step
@@ -163,8 +163,8 @@ func (w *ways) key(at spot) spot {
 	return at
 }
 
-// follow visits everything that a topic becomes; way is how it came here. It ends, because a name that grows with each
-// round becomes too long for Kafka.
+// follow visits every copy of a topic; way is the path that led to the topic. The recursion ends, because a name that grows
+// with each round becomes too long for Kafka.
 func (w *ways) follow(at spot, way *step) {
 	if _, before := w.seen[at]; before {
 		return
@@ -172,7 +172,7 @@ func (w *ways) follow(at spot, way *step) {
 	w.seen[at] = false
 	w.visited++
 	for _, l := range w.from[at.cluster] {
-		// In a mesh of clusters a topic takes more ways than can be followed. MirrorMaker 2's default policy ends each of them.
+		// A mesh of clusters has too many paths to search. MirrorMaker 2's default policy keeps each of them finite.
 		if w.over || w.visited > maxSpots && l.MirrorMaker.Policy == PolicyDefault || !l.asksFor(at.topic) {
 			continue
 		}
@@ -182,8 +182,8 @@ func (w *ways) follow(at spot, way *step) {
 	w.seen[at] = true
 }
 
-// take follows one hop. A circle is closed when it leads to a topic that the way came through, or when a name has
-// grown too long by passing one link again and again.
+// take follows one hop. It records a cycle if the hop leads to a topic on the current path, or if a name has grown too long by
+// passing one link repeatedly.
 func (w *ways) take(hop Hop, next spot, way *step) {
 	longer := &step{hop, way}
 	tooLong := len(next.topic) > MaxTopicName
@@ -205,7 +205,7 @@ func (w *ways) take(hop Hop, next spot, way *step) {
 	w.follow(next, longer)
 }
 
-// since returns the hops of the way from a topic on.
+// since returns the hops of a path, starting at the topic from.
 func since(way *step, from spot) []Hop {
 	var hops []Hop
 	for s := way; s != nil; s = s.before {
@@ -231,7 +231,7 @@ func firstRound(way *step) []Hop {
 	return nil
 }
 
-// cycle keeps a circle that was not found before.
+// cycle records a cycle, unless one with the same last hop is known.
 func (w *ways) cycle(hops []Hop) {
 	if last := hops[len(hops)-1]; !w.circles[last] {
 		w.circles[last] = true
@@ -242,7 +242,7 @@ func (w *ways) cycle(hops []Hop) {
 func newCycle(way []Hop) Collision {
 	last, cuts, cluster := way[len(way)-1], way, way[0].Cluster
 	if way[0].Link == last.Link && len(way) > 1 {
-		cuts = way[1:] // leaving out the first would be not to copy the topic at all
+		cuts = way[1:] // excluding the first hop would not copy the topic at all
 		cluster = cuts[0].Cluster
 	}
 	ways := make([]string, 0, len(cuts))

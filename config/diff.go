@@ -13,17 +13,17 @@ import (
 
 // Change is one difference between two configurations.
 type Change struct {
-	// Key is the place: limits.buffer_bytes, clusters.primary.brokers, links[dr].on_gap. A link goes by its name and
-	// not by its number, so that reordering links is no change.
+	// Key is the key's path: limits.buffer_bytes, clusters.primary.brokers, links[dr].on_gap. A link is identified by name, not by
+	// index, so that reordering links is no change.
 	Key string
 	// Old and New are the values as they are printed, secrets as [redacted]; "" where there was or is none.
 	Old, New string
 	Link     string // the link that it concerns; "" if none
 	Cluster  string // the cluster that it concerns; "" if none
-	Reload   Reload // how it is taken over
+	Reload   Reload // how it is applied
 }
 
-// String returns one line: key, old and new value, and how the change is taken over.
+// String returns one line: key, old and new value, and how the change is applied.
 func (c Change) String() string {
 	return fmt.Sprintf("%s: %s → %s (%s)", c.Key, cmp.Or(c.Old, "(none)"), cmp.Or(c.New, "(none)"), c.Reload)
 }
@@ -48,7 +48,7 @@ func (c Cluster) Equal(o Cluster) bool {
 	return c.Name == o.Name && len(d.changes) == 0
 }
 
-// differ walks two configurations along the table. at is a change that names the place where it stands.
+// differ compares two configurations along the tree of keys. In its methods, at is a Change prefilled for the current key.
 type differ struct{ changes []Change }
 
 func (d *differ) section(n *node, at Change, old, next reflect.Value) {
@@ -75,7 +75,7 @@ func (d *differ) section(n *node, at Change, old, next reflect.Value) {
 	}
 }
 
-// optional compares sections that mean something by being there.
+// optional compares a section whose presence enables a feature, such as tls.
 func (d *differ) optional(n *node, at Change, old, next reflect.Value) {
 	switch {
 	case old.IsNil() && next.IsNil():
@@ -147,7 +147,7 @@ func archivesByName(archives []Archive) (byName map[string]Archive, names []stri
 	return byName, names
 }
 
-// whole notes something that came or went as a whole.
+// whole records a cluster, link or archive that was added or removed.
 func (d *differ) whole(at Change, before, now bool, old, next string) {
 	if before {
 		at.Old = old
@@ -185,7 +185,7 @@ func union(a, b []string) []string {
 	return out
 }
 
-// same reports whether two values of one key mean the same: a list without entries is one, however it is kept.
+// same reports whether two values of one key are equal. A nil list equals an empty one.
 func same(a, b any) bool {
 	switch x := a.(type) {
 	case Secret:

@@ -2,23 +2,22 @@ package config
 
 import "time"
 
-// Drill says how often a link rehearses its failover by itself.
+// Drill is the schedule of a link's automatic failover rehearsals.
 type Drill struct {
 	Every Duration `yaml:"every" json:"every"` // 0 is never
 }
 
-// What a drill makes on the target lives for seconds.
+// The prefixes of a drill's topics and groups, which exist on the target for seconds.
 const (
-	// DrillTopics begins the names of the topics that drills write to, and of the transactional ids that they use.
+	// DrillTopics is the prefix of the topics that drills write to, and of their transactional ids.
 	DrillTopics = "lockstep.drill."
-	// DrillGroups begins the names of the copies of consumer groups. No link takes them for groups that somebody uses.
+	// DrillGroups is the prefix of a drill's copies of consumer groups. No link syncs such groups.
 	DrillGroups = "lockstep-drill-"
 )
 
 // leastDrill is the shortest time between two drills.
 const leastDrill = 10 * time.Minute
 
-// drillKeys are the keys of a link's drills.
 func drillKeys() []Key {
 	return []Key{
 		{Path: "links[].drill", Reload: ReloadLive, Type: TypeSection,

@@ -10,7 +10,7 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// envPrefix begins every environment variable that is a setting; envLevel stands between its levels.
+// envPrefix starts every environment variable that is a setting; envLevel separates the levels of its key.
 const (
 	envPrefix = "LOCKSTEP_"
 	envLevel  = "__"
@@ -20,7 +20,7 @@ const (
 // underscore for a dot or hyphen, which a variable's name cannot have.
 type names struct {
 	clusters []string
-	entries  map[string][]string // of links and of archives, by their position; "" has no name
+	entries  map[string][]string // of links and of archives, by index; "" for an unnamed entry
 }
 
 // envReader turns environment variables into values.
@@ -40,7 +40,7 @@ func (r *reader) readEnv(environ []string, known names) *env.Env {
 	})
 }
 
-// variable returns the path key and the value of a variable; an empty key when it is not a setting, or at fault.
+// variable returns the path key and the value of a variable. The key is empty if the variable is not a setting, or is invalid.
 func (e *envReader) variable(name, text string) (string, any) {
 	place := Place{Name: name}
 	words := strings.Split(strings.ToLower(strings.TrimPrefix(name, envPrefix)), envLevel)
@@ -108,7 +108,7 @@ func (e *envReader) segment(n *node, word string) (string, Fault) {
 		return e.clusterSegment(n.child("*"), word)
 	case TypeSeq:
 		if i, err := strconv.ParseUint(word, 10, 16); err == nil {
-			return index(int(i)), Fault{} // it may be that of a new entry
+			return index(int(i)), Fault{} // the index may add an entry
 		}
 		if n.innerList() {
 			return "", Fault{What: quote(word) + " is not a number", Allowed: "an entry's number from 0"}
@@ -119,7 +119,7 @@ func (e *envReader) segment(n *node, word string) (string, Fault) {
 	}
 }
 
-// clusterSegment finds the file's cluster of that name; none is a new cluster in small letters.
+// clusterSegment returns the file's cluster that word names. Without a match, word names a new cluster, in lower case.
 func (e *envReader) clusterSegment(child *node, word string) (string, Fault) {
 	found := alike(word, e.names.clusters)
 	switch {
@@ -170,7 +170,7 @@ func envWord(name string) string {
 	return strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name))
 }
 
-// switchOn takes "{}" for a section that means something by being there, such as tls.
+// switchOn accepts "{}" to enable an optional section, such as tls. Any other value for a section is a fault.
 func (r *reader) switchOn(n *node, at path, text string, place Place) {
 	if n.Optional && text == "{}" {
 		r.note(at, place)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxNodes bounds the places that aliases and merge keys may multiply a small file into.
+	// maxNodes bounds the YAML nodes that aliases and merge keys may expand a small file into.
 	maxNodes = 200_000
 	// maxEntries bounds the clusters and the links: some checks compare each with every other.
 	maxEntries = 1000
@@ -30,8 +30,7 @@ type fileReader struct {
 	nodes int // visited so far
 }
 
-// readFile takes a YAML file's bytes. ok is false when they are not YAML at all, or were not read to their end, so that
-// nothing can be said about what is missing.
+// readFile parses a YAML file. ok is false if data is not YAML or was not read to its end, so that missing keys cannot be determined.
 func (r *reader) readFile(name string, data []byte) (l layer, ok bool) {
 	text, err := input.Text(data)
 	if err != nil {
@@ -265,7 +264,7 @@ func kind(y *yaml.Node) string {
 	}
 }
 
-// target follows aliases to the node that they stand for.
+// target resolves YAML aliases.
 func target(y *yaml.Node) *yaml.Node {
 	for y.Kind == yaml.AliasNode {
 		y = y.Alias
@@ -275,8 +274,8 @@ func target(y *yaml.Node) *yaml.Node {
 
 func isNull(y *yaml.Node) bool { return y.Kind == yaml.ScalarNode && y.ShortTag() == "!!null" }
 
-// plainScalar reports whether a node is one value whose text counts as it stands. Numbers and times do too, so that
-// a rack may be called 1.
+// plainScalar reports whether a node is a scalar whose text is used literally. That includes numbers and times, so that a rack
+// may be called 1.
 func plainScalar(y *yaml.Node) bool {
 	if y.Kind != yaml.ScalarNode {
 		return false

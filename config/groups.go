@@ -9,19 +9,19 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// groupVariable stands in groups.rename for the source group's name.
+// groupVariable is the placeholder in groups.rename for the source group's name.
 const groupVariable = "{group}"
 
-// ownGroups begins the names that are lockstep's own.
+// ownGroups is the prefix of Lockstep's own groups.
 const ownGroups = "lockstep."
 
-// GroupFilter decides which consumer groups a link keeps on the target, and under which names.
+// GroupFilter decides which consumer groups a link syncs to the target, and under which names.
 type GroupFilter struct {
 	include, exclude []*regexp.Regexp
 	pipelines        []*regexp.Regexp
 	excludes         []string // the texts that exclude was made from
 	rename           string
-	forwardRename    string // of a reverse link: its patterns are for the names from which this template made the source's
+	forwardRename    string // on a reverse link: the forward link's groups.rename, which is undone before patterns are matched
 	connectSinks     bool
 	sinks            sinkSet
 }
@@ -57,7 +57,7 @@ func compileAll(key string, patterns []string) ([]*regexp.Regexp, error) {
 	return out, nil
 }
 
-// Excludes says why a source group is left out; "" is that it is not. groups.exclude wins over groups.include.
+// Excludes returns why a source group is excluded, or "". groups.exclude wins over groups.include.
 func (f *GroupFilter) Excludes(group string) string {
 	original, ok := invert(f.forwardRename, groupVariable, group)
 	switch {

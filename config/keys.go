@@ -25,14 +25,14 @@ const (
 	TypeSecret   Type = "secret"
 )
 
-// Key is one row of the table that all of this package follows.
+// Key defines one configuration key. It is a row of the table that Keys returns.
 type Key struct {
-	// Path is the place in the file: "*" stands for a name of the operator's choice, "[]" for an entry of a list.
+	// Path locates the key in the file: "*" is a name of the operator's choice, "[]" an entry of a list.
 	Path      string
 	Type      Type
 	Default   string // as in an environment variable; sections have none
-	Required  bool   // has no default; always to be given where its section is
-	Optional  bool   // a section that means something by being there; left out it is off
+	Required  bool   // has no default, and must be given wherever its section is
+	Optional  bool   // a section whose presence enables a feature
 	Unit      string
 	Help      string // what it does, in one sentence
 	Advice    string // when to set or change it; every key with a value has it
@@ -40,12 +40,12 @@ type Key struct {
 	Allowed   string // for people, where Type and Values do not say it
 	Example   string // what the reference shows instead of the default
 	Min, Max  int64  // for numbers and sizes; of a duration in nanoseconds
-	Reload    Reload // how a changed value is taken over; "" is as in the section around it
+	Reload    Reload // how a changed value is applied; "" inherits from the enclosing section
 	addresses bool   // the value holds host:port, and is not shown if it has a login in it
 	pairs     bool   // a list of name=value, which a file may also write as a section
 
-	check func(text string) string // what is wrong with a text, or with one entry of a list of texts; "" is nothing
-	// mayBeEmpty says that an empty text is a value of its own, although the default is another.
+	check func(text string) string // validates a text, or one entry of a list; returns the problem or ""
+	// mayBeEmpty allows an empty text as a value, although the default is not empty.
 	mayBeEmpty bool
 	multiline  bool // the text may have line breaks and tabs
 	Single     bool // a list of one entry may be written as that entry
@@ -55,7 +55,7 @@ const patternsAllowed = "a list of RE2 patterns, each for whole names"
 
 const namesAllowed = "letters, digits, dots, underscores and hyphens, at most 100 characters"
 
-// Keys returns the table, sections before what is in them. Every key of the product has exactly one row.
+// Keys returns the table, each section before its keys. Every key of the product has exactly one row.
 func Keys() []Key {
 	var rows []Key
 	for _, part := range [][]Key{nodeKeys(), apiKeys(), processKeys(), memberKeys(), clusterKeys(), linkKeys(), syncKeys(), renameKeys(), ruleKeys(), repartitionKeys(), schemasKeys(), groupKeys(), mirrorMakerKeys(), limitKeys(), mergeKeys(), failoverKeys(), drillKeys(), verifyKeys(), archiveKeys(), snapshotKeys()} {
@@ -201,7 +201,6 @@ func syncKeys() []Key {
 	}
 }
 
-// groupKeys are the keys of a link's consumer groups.
 func groupKeys() []Key {
 	return []Key{
 		{Path: "links[].groups", Reload: ReloadLive, Type: TypeSection,
@@ -240,7 +239,6 @@ func groupKeys() []Key {
 	}
 }
 
-// mirrorMakerKeys are the keys of what a link writes for MirrorMaker 2's readers.
 func mirrorMakerKeys() []Key {
 	return []Key{
 		{Path: "links[].mirrormaker", Type: TypeSection,

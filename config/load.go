@@ -51,9 +51,8 @@ func Load(s Source) (*Config, error) {
 	return l.config, nil
 }
 
-// Listen returns the api.listen of a configuration that may have faults: whoever asks a running service needs nothing else
-// of it, and the service goes on with the configuration from before them. It is the default where none can be read. ok is
-// false when there is no such file.
+// Listen returns api.listen, or its default if none can be read, even if the configuration has faults: a client needs only the
+// address, and the service still runs with its last valid configuration. ok is false if the file cannot be read.
 func Listen(s Source) (addr string, ok bool) {
 	a, ok := Endpoint(s)
 	return a.Listen, ok
@@ -76,12 +75,12 @@ func Endpoint(s Source) (a API, ok bool) {
 	return a, true
 }
 
-// loader joins the layers and makes the configuration of them.
+// loader merges the layers (file, environment and flags) into a Config, and checks it.
 type loader struct {
 	*reader
 	source   Source
 	lookup   func(string) (string, bool)
-	given    *koanf.Koanf // what was given, without defaults
+	given    *koanf.Koanf // the given values, without defaults
 	clusters []string     // usable names, sorted
 	links    int
 	config   *Config
@@ -93,10 +92,10 @@ type loader struct {
 	imported  *mm2config.Result
 	warnings  []Fault
 	inline    []inlineSecret
-	importing bool // secrets and certificates need not be there
+	importing bool // secrets and certificates need not exist
 }
 
-// whole is the place of what is missing altogether.
+// whole returns the place of the configuration as a whole, for faults that have no line of their own.
 func (l *loader) whole() Place {
 	if l.source.File != "" || l.source.Text != nil {
 		return Place{File: l.fileName(), Line: 1}
@@ -238,7 +237,7 @@ func (l *loader) instances(n *node) []path {
 	return all
 }
 
-// fill returns the real segments that a pattern's segment stands for below a path.
+// fill expands one segment of a pattern below parent: "*" to the clusters' names, "[]" to the list's indexes.
 func (l *loader) fill(parent path, segment string) []string {
 	switch segment {
 	case "*":
@@ -280,7 +279,7 @@ func (l *loader) defaults() layer {
 	return values
 }
 
-// decode fills the Config. Keys at fault are absent from the settings, and keep their zero value.
+// decode fills the Config. Invalid values are absent from settings.
 func (l *loader) decode(settings *koanf.Koanf) error {
 	l.config = &Config{Clusters: map[string]Cluster{}, Links: make([]Link, l.links), Warnings: l.warnings}
 	var failed []error

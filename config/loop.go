@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// checkLoops refuses links that are certain to collide: a topic name that the pattern of one link selects is enough
-// to show it, whatever topics there are. What only the real topics decide is left to Collisions at run time.
+// checkLoops rejects links whose patterns collide on a sample topic name, whether or not that topic exists. Collisions that
+// depend on the real topics are found by Collisions at run time.
 func (l *loader) checkLoops() {
 	links := l.wholeLinks()
 	reported, followed := map[string]bool{}, map[spot]bool{}
@@ -22,7 +22,7 @@ func (l *loader) checkLoops() {
 				l.collision(c, reported)
 			}
 		}
-		if len(link.Topics.Renames) > 0 { // the topics that it spells out are meant to exist together
+		if len(link.Topics.Renames) > 0 { // topics that are named literally are meant to exist together
 			for _, c := range Collisions(links, map[string][]string{link.Source: spelledOut(link)}) {
 				l.collision(c, reported)
 			}
@@ -40,7 +40,7 @@ func spelledOut(l Link) (names []string) {
 	return names
 }
 
-// checkReverse makes sure that a link which is another one's way back joins the same clusters, and has no names of its own.
+// checkReverse checks that a reverse link connects its forward link's clusters in the other direction, and has no renames of its own.
 func (l *loader) checkReverse(i int) {
 	back, at := l.config.Links[i], path{"links", index(i), "reverse_of"}
 	if back.ReverseOf == "" || !l.ok(at) {
@@ -72,7 +72,7 @@ func (l *loader) checkReverse(i int) {
 	}
 }
 
-// checkState refuses to copy a topic onto the state topic of a link that ends on the same cluster.
+// checkState rejects copying a topic onto the state topic of a link with the same target.
 func (l *loader) checkState(link Link, topic string, links []Link) {
 	for _, other := range links {
 		if other.Target != link.Target || link.TargetTopic(topic) != "lockstep."+other.Name+".state" {
@@ -84,7 +84,7 @@ func (l *loader) checkState(link Link, topic string, links []Link) {
 	}
 }
 
-// wholeLinks returns the links whose ends and topics are right, with their patterns compiled.
+// wholeLinks returns the links whose name, source, target and topics are valid, with their patterns compiled.
 func (l *loader) wholeLinks() []Link {
 	var links []Link
 	for i := range l.config.Links {
@@ -101,7 +101,7 @@ func (l *loader) wholeLinks() []Link {
 	return links
 }
 
-// collision reports one for each set of links, at the patterns of the link that is last in the file.
+// collision reports c once per kind and set of links, at topics.include of the link that is last in the file.
 func (l *loader) collision(c Collision, reported map[string]bool) {
 	names := slices.Sorted(slices.Values(c.Links()))
 	key := string(c.Kind) + " " + strings.Join(names, " ")

@@ -12,9 +12,9 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// Members is how this process works together with others. Without peers it works alone.
+// Members is the cluster section: the Lockstep nodes that share the links. Without peers, the process is a single node.
 type Members struct {
-	Listen string      `yaml:"listen" json:"listen"` // host:port that the others reach this process at
+	Listen string      `yaml:"listen" json:"listen"` // host:port on which this node listens for the others
 	Peers  []string    `yaml:"peers" json:"peers"`   // id=host:port of every process, this one included
 	TLS    *MembersTLS `yaml:"tls,omitempty" json:"tls,omitempty"`
 	Secret Secret      `yaml:"secret,omitempty" json:"secret,omitzero"` // see Secrets
@@ -51,14 +51,14 @@ func (m Members) Secrets() ([]string, error) {
 	return secrets, nil
 }
 
-// MembersTLS proves the processes to each other: certificates of one authority, each naming its node's id as DNS name.
+// MembersTLS configures mutual TLS between nodes. One CA signs the certificates, and each has its node's id as a DNS name.
 type MembersTLS struct {
 	CAFile   string `yaml:"ca_file" json:"ca_file"`
 	CertFile string `yaml:"cert_file" json:"cert_file"`
 	KeyFile  string `yaml:"key_file" json:"key_file"`
 }
 
-// Addresses returns the addresses of the peers by their ids. The configuration was checked.
+// Addresses returns the addresses of the peers by their ids. It assumes a configuration that Load has checked.
 func (m Members) Addresses() map[string]string {
 	out := make(map[string]string, len(m.Peers))
 	for _, p := range m.Peers {
@@ -112,7 +112,7 @@ func checkPeer(text string) string {
 	return checkBroker(address)
 }
 
-// checkMembers looks at what the cluster's keys say together.
+// checkMembers checks the keys of the cluster section against each other.
 func (l *loader) checkMembers() {
 	c, at := l.config.Members, path{"cluster"}
 	listen, peers := at.add("listen"), at.add("peers")
@@ -171,7 +171,7 @@ func (l *loader) checkTokensBesidePeers() {
 	}
 }
 
-// checkMembersPort makes sure that the port is not one of the other listeners'.
+// checkMembersPort checks that cluster.listen has a fixed port that no other listener uses.
 func (l *loader) checkMembersPort(listen string) {
 	if listen == "" {
 		return
@@ -188,8 +188,8 @@ func (l *loader) checkMembersPort(listen string) {
 	}
 }
 
-// Digest returns a hash of each setting that processes which share the work have to agree about, by its key, as Change names
-// keys. Settings of one process alone are left out, and so are secrets and the places of files.
+// Digest returns a hash of each setting that all nodes must agree on, keyed like Change.Key. It omits per-node settings,
+// secrets and file paths.
 func (c *Config) Digest() map[string]string {
 	blank := &Config{Clusters: make(map[string]Cluster, len(c.Clusters))}
 	out := make(map[string]string)
@@ -246,7 +246,7 @@ func shared(key string) bool {
 	return !slices.ContainsFunc(local, func(end string) bool { return strings.HasSuffix(key, end) })
 }
 
-// digest is enough of a hash to tell values apart.
+// digest returns a short hash, enough to detect different values.
 func digest(value string) string {
 	sum := sha256.Sum256([]byte(value))
 	return hex.EncodeToString(sum[:6])

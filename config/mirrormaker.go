@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The values of mirrormaker.policy that stand for MirrorMaker 2's replication policies.
+// The values of mirrormaker.policy, named after MirrorMaker 2's replication policies.
 const (
 	PolicyDefault  = "default"
 	PolicyIdentity = "identity"
@@ -27,7 +27,7 @@ var mirrorMakerParts = []string{Checkpoints, OffsetSyncs, Heartbeats, SourceHear
 // skipNothing is the Skip of every loaded link without one, so that equal sections compare as equal.
 var skipNothing = &[]string{}
 
-// MirrorMaker says whether a link writes what MirrorMaker 2 would have written for its readers, and where.
+// MirrorMaker says whether and where a link writes MirrorMaker 2's checkpoints, offset syncs and heartbeats.
 type MirrorMaker struct {
 	Topics      bool   `yaml:"topics" json:"topics"`
 	OffsetSyncs string `yaml:"offset_syncs" json:"offset_syncs"` // source, target
@@ -72,7 +72,7 @@ func (l Link) CopiesHeartbeats(topic string) bool {
 	if !l.Unchanged(topic) {
 		return false // no rule is applied to these copies
 	}
-	// Without the source's name in front, no link could tell that the heartbeats have come back.
+	// Without the source's name as a prefix, no link could detect a cycle of heartbeats.
 	if dst := l.TargetTopic(topic); dst != l.Source+m.Sep()+topic || len(dst) > MaxTopicName {
 		return false
 	}
@@ -173,7 +173,7 @@ func (l *loader) checkMirrorMaker(i int) {
 	}
 }
 
-// checkHeartbeats refuses links that would copy a topic onto the heartbeats that they, or others, write themselves.
+// checkHeartbeats rejects a link that would copy a topic onto a heartbeats topic that it or another link writes.
 func (l *loader) checkHeartbeats() {
 	links := l.wholeLinks()
 	for i, link := range l.config.Links {

@@ -38,7 +38,7 @@ func firstSecretKey(y *yaml.Node) int {
 	return len(y.Content)
 }
 
-// pairs is the content of one mapping, and the line where each key stands.
+// pairs holds the entries of one YAML mapping, and the line of each key.
 type pairs struct {
 	list []pair
 	line map[string]int

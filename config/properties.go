@@ -11,10 +11,12 @@ import (
 	"lockstep/internal/base/properties"
 )
 
-// secretNumber stands for a secret of a properties file in a layer. A text there would be searched for env: and file:.
+// secretNumber is an index into loader.secrets. A layer holds it in place of a properties file's secret, since a string would
+// be searched for env: and file:.
 type secretNumber int
 
-// alternatives are ways to give the same thing. If the configuration uses one side, a properties file's other sides are ignored.
+// alternatives lists, per row, sets of keys that exclude each other. If the configuration uses one set, the row's other sets
+// in a properties file are ignored.
 var alternatives = [][][]string{
 	{{"tls.ca_file"}, {"tls.ca_pem"}, {"tls.truststore_file"}},
 	{{"tls.cert_file"}, {"tls.cert_pem"}, {"tls.keystore_file"}},
@@ -38,7 +40,7 @@ var passwordOwners = map[string]string{
 	"tls.truststore_password": "tls.truststore_file", "tls.keystore_password": "tls.keystore_file", "sasl.token_keystore_password": "sasl.token_keystore_file",
 }
 
-// readProperties adds what each cluster's properties file says, below all other layers.
+// readProperties adds the settings of each cluster's properties file. All other layers take precedence.
 func (l *loader) readProperties() {
 	l.sources = map[string][]string{}
 	for _, name := range l.clusters {
@@ -95,7 +97,7 @@ func (l *loader) readPropertiesOf(cluster path, file string) {
 	}
 }
 
-// warnOfPrefixes is no fault, since the cluster may work without those keys.
+// warnOfPrefixes warns of keys that are ignored for their prefix. That is no fault, since the cluster may work without them.
 func (l *loader) warnOfPrefixes(cluster path, file string, ignored []properties.Entry) {
 	if len(ignored) == 0 {
 		return

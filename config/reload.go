@@ -2,26 +2,26 @@ package config
 
 import "reflect"
 
-// Reload says how a running service takes over a changed value.
+// Reload says how a running service applies a changed value.
 type Reload string
 
-// The ways. None of them disturbs a lane that the change does not concern. A change of rules is live: the lanes whose
+// The reload modes. None of them disturbs a lane that the change does not concern. A change of rules is live: the lanes whose
 // rules change are reopened.
 const (
-	ReloadLive    Reload = "live"    // while everything goes on
-	ReloadLink    Reload = "link"    // the links concerned end cleanly and start again
-	ReloadRestart Reload = "restart" // when the service is started again; the old value stays in force until then
+	ReloadLive    Reload = "live"    // while the links keep running
+	ReloadLink    Reload = "link"    // the links concerned stop cleanly and restart
+	ReloadRestart Reload = "restart" // at the service's next start; the old value stays active until then
 )
 
-// Words says the same as the documentation does.
+// Words returns the mode's name in the documentation.
 func (r Reload) Words() string {
 	return map[Reload]string{
 		ReloadLive: "immediately", ReloadLink: "automatic link restart", ReloadRestart: "needs a restart",
 	}[r]
 }
 
-// InForce returns what a running service may go by when its configuration was loaded anew: the new one, with the old
-// values of the keys that need a restart. It changes neither of its arguments.
+// InForce returns the configuration that is active after a reload: loaded, with the old values of the keys that need a
+// restart. It changes neither of its arguments.
 func InForce(old, loaded *Config) *Config {
 	next := *loaded
 	keepOld(keyTree(), reflect.ValueOf(old).Elem(), reflect.ValueOf(&next).Elem())

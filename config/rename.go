@@ -14,7 +14,7 @@ import (
 // TopicRename gives the source topics that match a pattern their names on the target.
 type TopicRename struct {
 	Match string `yaml:"match" json:"match"` // RE2, for whole names
-	To    string `yaml:"to" json:"to"`       // $1, ${1} and ${name} stand for the groups of Match, $0 for the whole name
+	To    string `yaml:"to" json:"to"`       // $1, ${1} and ${name} expand to the groups of Match, $0 to the whole name
 }
 
 func renameKeys() []Key {

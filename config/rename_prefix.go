@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// prefixRename is what an entry of topics.renames, or topics.rename, does to the start of names: it takes only names that
-// start with src, and makes only names that start with dst.
+// prefixRename describes how an entry of topics.renames, or topics.rename, changes prefixes: it matches only names that start
+// with src, and produces only names that start with dst.
 type prefixRename struct {
 	src, dst string
-	// exact says that it takes every such name, replaces src with dst and appends suffix.
+	// exact is set if the rename matches every such name, replaces src with dst and appends suffix.
 	exact  bool
 	suffix string
 }
@@ -69,8 +69,8 @@ func literalPrefix(re *syntax.Regexp) (prefix string) {
 // overlap reports whether a name can start with both prefixes.
 func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
-// TargetPrefixes returns prefixes that cover the new names of all topics whose names start with src; "" stands for any name.
-// A reverse link answers for its forward link, as its patterns do.
+// TargetPrefixes returns prefixes that cover the new names of all topics whose names start with src; "" covers any name.
+// A reverse link returns its forward link's result, since its patterns also refer to that link's names.
 func (l Link) TargetPrefixes(src string) (prefixes []string) {
 	if l.forward != nil {
 		return l.forward.TargetPrefixes(src)

@@ -38,7 +38,7 @@ func samples(l Link) []string {
 	})
 }
 
-// matches returns some texts that a pattern matches, at most maxSamples. filler stands for "any characters".
+// matches returns some texts that a pattern matches, at most maxSamples. filler is the text to use for .* and .+.
 func matches(re *syntax.Regexp, filler string) []string {
 	switch re.Op {
 	case syntax.OpLiteral:

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// node is a place in the tree that the table's paths make.
+// node is a key or section in the tree that is built from the paths of Keys.
 type node struct {
 	Key
 	segment  string
@@ -17,7 +17,7 @@ type node struct {
 // keyTree returns the tree of all keys. It is shared, so callers do not change it.
 var keyTree = sync.OnceValue(func() *node { return newSchema(Keys()) })
 
-// newSchema builds the tree. Its root stands for the whole file.
+// newSchema builds the tree. Its root represents the whole file.
 func newSchema(keys []Key) *node {
 	root := &node{Key: Key{Type: TypeSection}}
 	for _, k := range keys {
@@ -47,7 +47,7 @@ func (n *node) child(segment string) *node {
 	return nil
 }
 
-// step returns where a segment leads: a name below a map and an entry of a list lead to the same place for all.
+// step returns the child for a segment of a real path. All names in a map, and all entries of a list, share one child.
 func (n *node) step(segment string) *node {
 	switch n.Type {
 	case TypeMap:
@@ -68,7 +68,7 @@ func (n *node) container() bool {
 	return n.Type == TypeSection || n.Type == TypeMap || n.Type == TypeSeq
 }
 
-// names returns the keys that may stand in a section.
+// names returns the keys that a section allows.
 func (n *node) names() []string {
 	names := make([]string, 0, len(n.children))
 	for _, c := range n.children {

@@ -13,7 +13,7 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// Redacted is what every printed or encoded form of a Secret is.
+// Redacted replaces a Secret in every printed or encoded form.
 const Redacted = "[redacted]"
 
 // Secret is a value that is never printed: fmt (any verb), slog, JSON, YAML and text encodings give "[redacted]".
@@ -30,7 +30,7 @@ type secretRef struct {
 }
 
 // NewSecret makes a secret from "env:NAME" (an environment variable of this process), "file:PATH" (a file that is
-// read anew each time) or a literal text.
+// read on each use) or a literal text.
 func NewSecret(text string) Secret { return newSecret(text, os.LookupEnv) }
 
 func newSecret(text string, lookup func(string) (string, bool)) Secret {
@@ -48,7 +48,7 @@ func literalSecret(text string) Secret {
 	return Secret{&secretRef{source: func() (string, string) { return "literal", text }}}
 }
 
-// IsSet reports whether the secret was given at all; it does not look whether it can be read.
+// IsSet reports whether the secret was given. It does not check that the secret can be read.
 func (s Secret) IsSet() bool { return s.ref != nil }
 
 // IsZero reports whether the secret is not set, so that YAML and JSON can omit it.
@@ -74,7 +74,7 @@ func (s Secret) RevealBytes() ([]byte, error) {
 	return data, err
 }
 
-// read returns the value, and words for where it is.
+// read returns the value, and a description of its origin for messages.
 func (s Secret) read(limit int64) (place string, data []byte, err error) {
 	if !s.IsSet() {
 		return "", nil, errors.New("read secret: none is set")

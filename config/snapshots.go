@@ -15,16 +15,17 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// Snapshots says where dated copies of what clusters hold are kept, and how often a running service takes them.
+// Snapshots says where snapshots of committed offsets, topic configs, ACLs and quotas are stored, and how often the service
+// takes them.
 type Snapshots struct {
-	Store    string   `yaml:"store" json:"store"` // a folder, file:///folder or a bucket's URL; "" is a folder in node.data_dir
+	Store    string   `yaml:"store" json:"store"` // a directory, file:///directory or a bucket's URL; "" is a directory in node.data_dir
 	Every    Duration `yaml:"every" json:"every"` // 0 takes none
 	Clusters []string `yaml:"clusters" json:"clusters"`
 	KeepLast int      `yaml:"keep_last" json:"keep_last"`
 	KeepFor  Duration `yaml:"keep_for" json:"keep_for"`
 }
 
-// SnapshotStore returns where snapshots are kept.
+// SnapshotStore returns the directory or URL where snapshots are stored.
 func (c *Config) SnapshotStore() string {
 	return cmp.Or(c.Snapshots.Store, filepath.Join(c.Node.DataDir, "snapshots"))
 }
@@ -73,7 +74,7 @@ func CheckStore(url string) error {
 	return nil
 }
 
-// checkStore checks the form of a place. It never repeats a text that may hold a password.
+// checkStore checks the syntax of a directory or bucket URL. It never repeats a text that may hold a password.
 func checkStore(text string) string {
 	if input.HasPrivateKey(text) {
 		return "takes a directory or a URL, not the key"
@@ -101,7 +102,7 @@ func checkStore(text string) string {
 	return quote(text) + " is neither a directory nor a bucket in s3://, gs:// or azblob://"
 }
 
-// checkSnapshots looks at the pace, and for the clusters that are named.
+// checkSnapshots checks the interval, and that the named clusters are configured.
 func (l *loader) checkSnapshots() {
 	const fastest = Duration(time.Second)
 	every, at := path{"snapshots", "every"}, path{"snapshots", "clusters"}

@@ -13,17 +13,16 @@ import (
 // MaxTopicName is the longest name that Kafka accepts for a topic.
 const MaxTopicName = 249
 
-// topicVariable stands in topics.rename for the source topic's name.
+// topicVariable is the placeholder in topics.rename for the source topic's name.
 const topicVariable = "{topic}"
 
-// heartbeatsTopic is where MirrorMaker 2, and links for its readers, tell that they live.
+// heartbeatsTopic is MirrorMaker 2's topic of heartbeats, which links with mirrormaker.topics write too.
 const heartbeatsTopic = "heartbeats"
 
-// brokerTopics belong to the brokers themselves. A copy of them would be read as the target's own state, so that no
-// setting includes them.
+// brokerTopics are the brokers' internal topics. No setting includes them, since the target would read a copy as its own state.
 var brokerTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"}
 
-// Exclusion says what keeps a link from copying a source topic.
+// Exclusion is the reason why a link does not copy a source topic.
 type Exclusion int
 
 // The exclusions.
@@ -50,7 +49,7 @@ const remoteLogTopic = "__remote_log_metadata"
 // mirrorMakerState matches MirrorMaker 2's offset syncs, with any separator, and the topics of its Connect workers.
 var mirrorMakerState = regexp.MustCompile(`\Amm2-(offset-syncs.*|(configs|offsets|status)\..+\.)internal\z`)
 
-// builtIn returns the built-in rule that leaves a topic out unless topics.include names it literally, and what the topic is.
+// builtIn returns the built-in rule that excludes a topic unless topics.include names it literally, and a description of the topic.
 func (l Link) builtIn(topic string) (Exclusion, string) {
 	sep := l.MirrorMaker.Sep()
 	internal := strings.HasPrefix(topic, "mm2") && strings.HasSuffix(topic, sep+"internal")
@@ -121,7 +120,7 @@ func literalName(pattern string) (string, bool) {
 	return string(re.Rune), true
 }
 
-// patterns returns the link's selector, compiled anew when the link's patterns are not those it was made from.
+// patterns returns the link's selector, or compiles a new one if the link's patterns have changed.
 func (l Link) patterns() (*selector, error) {
 	if s := l.selector; s != nil && slices.Equal(s.include, l.Topics.Include) && slices.Equal(s.exclude, l.Topics.Exclude) &&
 		slices.EqualFunc(s.renamers, l.Topics.Renames, func(r *renamer, t TopicRename) bool { return r.TopicRename == t }) {
@@ -137,7 +136,7 @@ func (l Link) Selects(topic string) (bool, string) {
 	return by == NotExcluded, why
 }
 
-// Excludes is Selects with the kind of reason, which tells the operator's choice from a built-in default.
+// Excludes is Selects with the kind of reason, which distinguishes the operator's choice from a built-in default.
 func (l Link) Excludes(topic string) (Exclusion, string) {
 	if slices.Contains(brokerTopics, topic) || l.forward != nil && slices.Contains(brokerTopics, l.TargetTopic(topic)) {
 		return ExcludedInternal, "it belongs to the brokers and is never copied"
@@ -175,7 +174,7 @@ func (l Link) asksFor(topic string) bool {
 	return by == NotExcluded || by == ExcludedNameTooLong
 }
 
-// refuses says why the patterns leave the topic out; "" is that they do not.
+// refuses returns why the patterns exclude the topic, or "".
 func (s *selector) refuses(topic string) string {
 	for i, re := range s.excludes {
 		if re.MatchString(topic) {
@@ -188,7 +187,7 @@ func (s *selector) refuses(topic string) string {
 	return ""
 }
 
-// Filter returns a function that reports whether a topic setting of that name follows the source. The error names a
+// Filter returns a function that reports whether the named topic config is synced. The error names a
 // pattern of exclude that is not a regular expression; a configuration from Load has none.
 func (c Configs) Filter() (func(setting string) bool, error) {
 	var excludes []*regexp.Regexp

@@ -18,8 +18,8 @@ var (
 	wholeReference  = regexp.MustCompile(`^(env:\w+|\$\{\w+\})$`)
 )
 
-// checkUnexpanded looks at the secrets, files, URLs and logins for text that is used literally and was not meant so. It adds the
-// reason to the key's fault, or else warns: the value stays as it is.
+// checkUnexpanded finds secrets, files, URLs and logins that resemble a variable, reference or path but are used literally. It
+// adds the reason to the key's fault, or else warns. The value is not changed.
 func (l *loader) checkUnexpanded() {
 	if l.importing {
 		return
