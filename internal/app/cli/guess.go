@@ -17,7 +17,7 @@ import (
 var (
 	// aliases run the command, so only verbs that read have them.
 	aliases = map[string][]string{"list": {"ls"}, "show": {"describe", "get"}}
-	// synonyms are what a word may stand for in a suggestion.
+	// synonyms maps a typed word to the commands that may be suggested for it.
 	synonyms = map[string][]string{
 		"ls": {"list", "members"}, "list": {"members"}, "get": {"show", "list", "status"}, "describe": {"show", "list", "status"}, "show": {"list", "status"},
 		"delete": {"remove"}, "rm": {"remove"}, "start": {"run", "resume"}, "stop": {"pause", "abort"}, "cancel": {"abort"}, "promote": {"failover"},

@@ -77,7 +77,7 @@ type lagSubject struct {
 	why     string
 }
 
-// exceeded reports whether a subject's lag is above the threshold. unsure says that it cannot be told.
+// exceeded reports whether a subject's lag is above the threshold. unsure is set if the known values do not decide that.
 func (t *threshold) exceeded(s lagSubject) (exceeded, unsure bool) {
 	switch {
 	case t == nil:
@@ -268,7 +268,7 @@ func (a *app) lagFlagError(_ *cobra.Command, err error) error {
 	return ui.Usage(err)
 }
 
-// plugLine makes text one line, and leaves the bar to what stands behind it.
+// plugLine makes text one line and replaces "|", which starts the performance data in a monitoring plugin's output.
 func plugLine(text string) string { return strings.NewReplacer("\n", " ", "|", "/").Replace(text) }
 
 func (a *app) checkLag(cmd *cobra.Command, w lagWanted) (code int, err error) {

@@ -7,7 +7,7 @@ import (
 	"lockstep/api"
 )
 
-// quorumWarning says that the cluster cannot lose another node; "" if it can, or has no leader to tell.
+// quorumWarning warns that the loss of another node would end the quorum; "" if it would not, or without a leader or a second voter.
 func quorumWarning(c api.Cluster) string {
 	var silent []string
 	voters := 0

@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/base/waiting"
 )
 
-// readyTimeout bounds the question: a service that does not answer by then is not ready.
+// readyTimeout bounds the request: a service that has not responded by then is not ready.
 const readyTimeout = 10 * time.Second
 
 func (a *app) readyCommand() *cobra.Command {

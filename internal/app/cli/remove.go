@@ -25,8 +25,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// ownerSilence is how long a removal looks whether somebody still runs the link: as long as another instance looks
-// before it takes one over.
+// ownerSilence is how long a removal waits for a heartbeat of the link's owner. Another instance waits equally long before it
+// takes a link over.
 const ownerSilence = 30 * time.Second
 
 func (a *app) linksRemoveCommand() *cobra.Command {
@@ -80,7 +80,7 @@ func (a *app) remove(cmd *cobra.Command, c *ui.Consent, cfg *config.Config, link
 	return a.CarryOut(cmd, c, ui.Change{Plan: r.plan, Do: r.do})
 }
 
-// remover deletes the state topic of a link that nobody runs.
+// remover deletes the state topic of a link that no instance runs.
 type remover struct {
 	dst     *kafka.Cluster
 	link    string
@@ -90,10 +90,10 @@ type remover struct {
 	state    *statelog.Log
 	view     *offsetsync.View
 	stop     context.CancelFunc
-	followed chan struct{} // closed when following the state topic has ended, for the reason in why
+	followed chan struct{} // closed when the view has stopped, with its error in why
 	why      error
 	step     model.OrderStep
-	looked   sign // what the plan saw last
+	looked   sign // as of the end of plan
 }
 
 func newRemover(ctx context.Context, dst *kafka.Cluster, link string, out io.Writer, log *slog.Logger) *remover {
@@ -114,7 +114,7 @@ func (r *remover) close() {
 	r.state.Close()
 }
 
-// sign is what an owner leaves behind when it lives.
+// sign is the link's claim and last heartbeat. It keeps changing while the owner is alive.
 type sign struct {
 	claim    string
 	released bool
@@ -128,7 +128,7 @@ func (r *remover) sign() sign {
 	return sign{claim: claim.ID, released: claim.Released, beat: beat.Seen, owner: claim.Owner}
 }
 
-// read brings the view up to the present.
+// read waits until the view has reached the end of the state topic.
 func (r *remover) read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
@@ -142,7 +142,7 @@ func (r *remover) read(ctx context.Context) error {
 	}
 }
 
-// plan reads the state and looks long enough to know that nobody runs the link.
+// plan reads the state topic, and waits long enough to know that no instance runs the link.
 func (r *remover) plan(ctx context.Context) ([]model.OrderStep, error) {
 	exists, err := r.exists(ctx)
 	if err != nil {
@@ -153,7 +153,7 @@ func (r *remover) plan(ctx context.Context) ([]model.OrderStep, error) {
 	}
 	r.step = model.OrderStep{Subject: r.link, State: "not owned"}
 	if err := r.read(ctx); err != nil {
-		// Whoever wants to be rid of it need not be able to read it; but then nobody can say that it is idle either.
+		// Deleting needs no read access, but without reading there is no proof that the link is idle.
 		return nil, fmt.Errorf("read %s: %w", r.state.Topic(), err)
 	}
 	if err := r.awaitSilence(ctx); err != nil {
@@ -172,7 +172,7 @@ func (r *remover) exists(ctx context.Context) (bool, error) {
 	return r.state.Exists(ctx)
 }
 
-// awaitSilence refuses when an owner shows a sign of life. One that has given the link up needs no look.
+// awaitSilence fails if an owner is active within r.silence. It does not wait for a link that is unclaimed or released.
 func (r *remover) awaitSilence(ctx context.Context) error {
 	first := r.sign()
 	if first.claim == "" || first.released {
@@ -201,7 +201,7 @@ func (r *remover) awaitSilence(ctx context.Context) error {
 	}
 }
 
-// alive refuses when something of an owner came after the first look.
+// alive returns an error if a heartbeat or a new claim has arrived since first, unless the same owner has released the link.
 func (r *remover) alive(first sign) error {
 	now := r.sign()
 	if now == first || now.released && now.claim == first.claim {
@@ -210,7 +210,7 @@ func (r *remover) alive(first sign) error {
 	return ui.Refused(fmt.Errorf("link %s has a live owner (%s): stop that service first", r.link, now.owner))
 }
 
-// do looks once more and deletes the topic. It returns when no broker names it any more.
+// do checks again for an owner, deletes the topic, and waits until the topic is gone from the metadata.
 func (r *remover) do(ctx context.Context) ([]model.OrderStep, error) {
 	if err := r.read(ctx); err != nil {
 		return nil, fmt.Errorf("read %s: %w", r.state.Topic(), err)
@@ -228,7 +228,7 @@ func (r *remover) do(ctx context.Context) ([]model.OrderStep, error) {
 			break
 		}
 		if !backoff.Wait(ctx) {
-			return []model.OrderStep{r.step}, nil // ordered, not seen to be done
+			return []model.OrderStep{r.step}, nil // the deletion was requested, but not confirmed
 		}
 	}
 	if err != nil {

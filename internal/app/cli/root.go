@@ -48,7 +48,7 @@ func Run(a *command.Env, args []string) int {
 	return ui.ExitCode(err)
 }
 
-// isNotFound reports whether a service answered that there is no such thing.
+// isNotFound reports whether err is the API's not-found error.
 func isNotFound(err error) bool {
 	answer, ok := errors.AsType[*api.Error](err)
 	return ok && answer.Code == api.CodeNotFound

@@ -21,7 +21,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// asked returns a client for a command that prints what the service tells, in any form.
+// asked checks the output format, and returns a client of the service.
 func (a *app) asked(cmd *cobra.Command) (*api.Client, error) {
 	if err := a.CheckOutput("table", "json", "csv"); err != nil {
 		return nil, err

@@ -186,7 +186,7 @@ func isIdle(ctx context.Context, b api.Backend, link string) bool {
 	return err == nil && slices.ContainsFunc(links, func(l api.Link) bool { return l.Name == link && l.Idle() })
 }
 
-// topicsOf returns the topics that are named for a link; wanted is false for a link that nobody named.
+// topicsOf returns the topics that are named for a link. wanted is false if only other links are named.
 func topicsOf(orders []linkOrder, link string) (topics []string, wanted bool) {
 	for _, o := range orders {
 		if o.link == link {
@@ -196,7 +196,7 @@ func topicsOf(orders []linkOrder, link string) (topics []string, wanted bool) {
 	return nil, len(orders) == 0
 }
 
-// openDifferences is the error that a comparison ends with when somebody has to act.
+// openDifferences returns an error if an operator must resolve a difference, or if the comparison was incomplete.
 func openDifferences(d api.Diff) error {
 	n, unkept := xslices.Count(d.Differences, func(x api.Difference) bool { return x.Open() && !x.Warning }), []string{}
 	for _, k := range d.Kinds {

@@ -39,7 +39,7 @@ func newDemoCluster(name, dir string) (*demoCluster, error) {
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// demoPort returns a free port that stays free while nobody listens there: it lies below those that connections are given.
+// demoPort returns a free port below the ephemeral range, so that no outgoing connection takes it while its listener is down.
 func demoPort() (port int, err error) {
 	const first, n = 12_000, 8_000 // test clusters take theirs from 20,000 on, and would take those of a crashed primary
 	for range 100 {

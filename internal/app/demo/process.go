@@ -48,8 +48,7 @@ func newCopier(dir, addr, work string, clusters ...*demoCluster) (*copier, error
 
 func (c *copier) logFile() string { return filepath.Join(c.dir, "copier.log") }
 
-// program is this same program with another command line, in the folder of the configuration. Settings of whoever watches do not
-// reach it.
+// program returns a command that runs this executable in the configuration's directory, without the user's LOCKSTEP_ variables.
 func (c *copier) program(ctx context.Context, args ...string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -85,11 +84,11 @@ func (c *copier) kill() {
 		return
 	}
 	_ = c.cmd.Process.Kill()
-	_ = c.cmd.Wait() // says that it was killed
+	_ = c.cmd.Wait() // the error only reports the kill
 	c.cmd = nil
 }
 
-// command runs one of lockstep's commands as anybody would, and returns what it says.
+// command runs a lockstep command as a subprocess, and returns its standard output.
 func (c *copier) command(ctx context.Context, args ...string) (string, error) {
 	cmd, err := c.program(ctx, append([]string{"--width", strconv.Itoa(talkWidth)}, args...)...)
 	if err != nil {
@@ -103,7 +102,7 @@ func (c *copier) command(ctx context.Context, args ...string) (string, error) {
 	return out.String(), nil
 }
 
-// copied waits until every lane of a link is where it should be, which there tells of each.
+// copied waits until all lanes of a link exist and satisfy the predicate.
 func (c *copier) copied(ctx context.Context, link string, there func(api.Lane) bool) error {
 	return poll(ctx, "the records are copied", func() (bool, error) {
 		all, err := c.client.Lanes(ctx, link)
@@ -111,7 +110,7 @@ func (c *copier) copied(ctx context.Context, link string, there func(api.Lane) b
 	})
 }
 
-// groupIs waits until a group is on the target as it should be.
+// groupIs waits until a group's status satisfies the predicate.
 func (c *copier) groupIs(ctx context.Context, link, group string, there func(api.GroupDetail) bool) error {
 	return poll(ctx, "group "+group+" follows", func() (bool, error) {
 		g, err := c.client.Group(ctx, link, group)
@@ -119,7 +118,7 @@ func (c *copier) groupIs(ctx context.Context, link, group string, there func(api
 	})
 }
 
-// standsAt reports whether a group was put where it stands on the source, which at tells.
+// standsAt reports whether a group is synced, and has the given committed offsets on the source.
 func standsAt(g api.GroupDetail, at map[demoPart]int64) bool {
 	seen := 0
 	for _, p := range g.Positions {
@@ -142,7 +141,7 @@ func (c *copier) tail() string {
 
 const pollTimeout = 60 * time.Second
 
-// poll asks again and again until the condition holds; errors of ask count as "not yet" until the time is up.
+// poll calls ask until it returns true. Errors count as "not yet" until pollTimeout.
 func poll(ctx context.Context, what string, ask func() (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()

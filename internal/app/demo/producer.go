@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// writer writes every topic of a workload, payments in transactions of which every fifth is aborted and tried again. It numbers the records of
-// each partition, so that anybody can tell which one comes next.
+// writer produces to every topic of a workload. Payments are in transactions, of which every fifth is aborted and retried. It
+// numbers the records of each partition, so that a consumer knows which one must come next.
 type writer struct {
 	load       workload
 	plain, txn *kgo.Client

@@ -92,7 +92,7 @@ func openShop(at *demoCluster, load workload, numbers map[demoPart]int) (*shop, 
 	return s, nil
 }
 
-// pause has the groups work on what they have read, while the writer goes on.
+// pause pauses the consumer groups, while the producer continues.
 func (s *shop) pause() error {
 	for _, r := range s.readers {
 		if err := r.pause(); err != nil {

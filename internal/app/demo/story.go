@@ -117,7 +117,7 @@ func (d *demo) takeOver(ctx context.Context) error {
 	return d.run(ctx, "failover", "run", demoLink, "--yes")
 }
 
-// openAgain moves the shop to the backup and checks where its groups go on.
+// openAgain moves the shop to the backup and checks where its groups resume.
 func (d *demo) openAgain(ctx context.Context) error {
 	return d.moveShop(ctx, d.backup, steadyWorkload(), true)
 }

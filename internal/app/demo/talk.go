@@ -17,10 +17,10 @@ type chapter struct {
 	title, text string
 }
 
-// talk is how the demonstration speaks.
+// talk prints the demo's narration.
 type talk struct {
 	out   io.Writer
-	enter chan struct{} // a line was entered; nil when nobody is waited for
+	enter chan struct{} // signals an entered line; nil if the demo does not wait for the user
 	told  int           // chapters
 	busy  bool          // the last line says that something is under way
 }
@@ -49,7 +49,7 @@ const (
 	above = "\033[A"
 )
 
-// tell says what comes next, waits for somebody who sits there, and lets it happen.
+// tell introduces a chapter, waits for Enter if the demo is interactive, and plays the chapter.
 func (t *talk) tell(ctx context.Context, c chapter) error {
 	t.told++
 	title := fmt.Sprintf("%d  %s", t.told, c.title)

@@ -19,7 +19,7 @@ func (tty *Terminal) CheckOutput(allowed ...string) error {
 	return Usage(fmt.Errorf("-o %s: this command prints %s", tty.Output, strings.Join(allowed, ", ")))
 }
 
-// Print writes an answer: v as JSON, t as a table or as CSV.
+// Print writes a command's result: v as JSON, t as a table or as CSV.
 func (tty *Terminal) Print(v any, t *Table) error {
 	switch tty.Output {
 	case "json":

@@ -20,7 +20,7 @@ import (
 	"lockstep/internal/base/waiting"
 )
 
-// CompleteWithin bounds a completion's questions: somebody waits at the keyboard.
+// CompleteWithin bounds the requests of a shell completion, during which the user waits.
 const CompleteWithin = 2 * time.Second
 
 // NewEnv returns the environment of a command that reads the standard input of this process.

@@ -16,8 +16,7 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// Backend returns a running service, or else a reader of the targets themselves. done frees
-// what it holds.
+// Backend returns a client of the running service, or else a backend that reads the clusters directly. done closes it.
 func (e *Env) Backend(cmd *cobra.Command, link string) (b api.Backend, done func(), err error) {
 	if e.Server != "" || !e.hasConfig() {
 		svc, err := e.Service(cmd)
@@ -47,7 +46,7 @@ func (e *Env) Backend(cmd *cobra.Command, link string) (b api.Backend, done func
 	return o, o.Close, nil
 }
 
-// OrOffline adds to an error that nobody listens that the target can be read too.
+// OrOffline adds to api.ErrNoService the hint that the clusters can be read directly.
 func OrOffline(err error) error {
 	if errors.Is(err, api.ErrNoService) {
 		return fmt.Errorf("%w; with -c FILE the clusters are read directly", err)
@@ -55,15 +54,14 @@ func OrOffline(err error) error {
 	return err
 }
 
-// serves reports whether the service that answered runs the links that are asked for: another one may listen there.
+// serves reports whether a service's links include the requested ones. A different service may listen at the configured address.
 func serves(links []api.Link, cfg *config.Config, only string) bool {
 	have := xslices.Set(links, func(l api.Link) string { return l.Name })
 	return !slices.ContainsFunc(cfg.Links, func(l config.Link) bool { return (only == "" || l.Name == only) && !have[l.Name] })
 }
 
-// Service returns a client of the running service: the one that --server names, else the one that the configuration
-// would start, else the default address. Faults of the configuration are no hindrance: the service runs with the one from
-// before them, and its status tells them.
+// Service returns a client of the running service: at --server, else at the configuration's address, else at the default one.
+// It tolerates faults in the configuration: the service runs with its last valid one, and its status reports them.
 func (e *Env) Service(cmd *cobra.Command) (*api.Client, error) {
 	if e.Server != "" {
 		return e.client(cmd.Context(), e.Server, apitls.Trust{})
@@ -81,7 +79,7 @@ func (e *Env) Service(cmd *cobra.Command) (*api.Client, error) {
 	return nil, err
 }
 
-// serviceDespite is service with a configuration that has faults.
+// serviceDespite is Service with a configuration that has faults.
 func (e *Env) serviceDespite(cmd *cobra.Command, bad *config.Errors) (*api.Client, error) {
 	source, err := e.Source(cmd)
 	if err != nil {

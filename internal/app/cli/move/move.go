@@ -19,30 +19,31 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// Mover carries out one change of positions on one cluster: reset, import, undo, or the restore of a snapshot.
+// Mover changes committed offsets on one cluster, for a reset, an import, an undo, or the restore of a snapshot. A move is the
+// change of one group's offset in one partition. Look plans the moves, and Do commits them.
 type Mover struct {
-	Cluster *kafka.Cluster // whose groups
+	Cluster *kafka.Cluster // the groups' cluster
 	Does    string         // the change, in words
 	Reason  string
-	// Keep stores the old positions of moves, and returns the name under which they are found.
+	// Keep stores the old offsets of the moves, and returns the id by which an undo finds them.
 	Keep  func(ctx context.Context, m *Mover, todo []reset.Move) (id string, err error)
-	Again string // how the command line begins that undoes it
+	Again string // the command line that undoes the change, without the id
 	Whole bool   // a group moves as a whole or not at all
-	Spare bool   // what stands right already is not written again, and only counted
-	// Targets says what is wanted. groups are those that it is about, as they are now.
+	Spare bool   // offsets that are correct already are counted, and not committed again
+	// Targets returns the wanted offsets, and the current state of their groups.
 	Targets  func(ctx context.Context) (targets []reset.Target, groups checkpoint.Picture, err error)
-	Warnings []string  // of whoever made the targets
+	Warnings []string  // about the targets; added to the plan's
 	At       time.Time // of look-ups by time; zero: none
 	Undoes   *reset.Kept
 
 	Plan    reset.Plan
-	settled int // positions that are left out as they stand right
+	settled int // offsets skipped because of Spare
 	records map[reset.Place]reset.Record
 	Counts  reset.Counts
-	ID      string // under which the old positions are kept
+	ID      string // returned by Keep
 }
 
-// Look makes the plan.
+// Look reads the groups and their partitions, and plans the moves.
 func (m *Mover) Look(ctx context.Context) ([]model.OrderStep, error) {
 	targets, groups, err := m.Targets(ctx)
 	if err != nil {
@@ -80,7 +81,7 @@ func partitionsOf(targets []reset.Target) []checkpoint.Key {
 	return out
 }
 
-// MissingText joins the first of many errors.
+// MissingText joins the first ten errors, and counts the rest.
 func MissingText(errs []error) error {
 	const most = 10
 	if more := len(errs) - most; more > 0 {
@@ -89,7 +90,7 @@ func MissingText(errs []error) error {
 	return errors.Join(errs...)
 }
 
-// Do keeps the old positions and writes the new ones.
+// Do stores the old offsets and commits the new ones.
 func (m *Mover) Do(ctx context.Context) ([]model.OrderStep, error) {
 	moves, counts, err := reset.Apply(ctx, reset.Cluster{C: m.Cluster}, m.Cluster.Name(), m.Plan.Moves, func(todo []reset.Move) (err error) {
 		m.ID, err = m.Keep(ctx, m, todo)
@@ -102,7 +103,7 @@ func (m *Mover) Do(ctx context.Context) ([]model.OrderStep, error) {
 	return m.Steps(), nil
 }
 
-// KeepInState stores old positions in the link's state topic on dst, which is made when the link has not run yet.
+// KeepInState returns a Mover.Keep that stores old offsets in the link's state topic on dst, and creates that topic if needed.
 func KeepInState(link string, dst *kafka.Cluster) func(context.Context, *Mover, []reset.Move) (string, error) {
 	return func(ctx context.Context, m *Mover, todo []reset.Move) (string, error) {
 		log := statelog.New(dst, link, statelog.Options{})

@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// MaxMoves is how many moves a plan shows to people, and how many have their records looked at. JSON has all moves.
+	// MaxMoves is how many moves a plan prints as text, and fetches records for. JSON has all moves.
 	MaxMoves = 100
 	keyWidth = 14 // of a record's key, quotes included
 	maxLines = 20 // of one kind of remark
 )
 
-// places are the positions whose records the plan shows.
+// places returns the offsets whose records the plan shows.
 func (m *Mover) places() []reset.Place {
 	seen := make(map[reset.Place]bool)
 	var out []reset.Place
@@ -40,7 +40,7 @@ func (m *Mover) places() []reset.Place {
 	return out
 }
 
-// position names an offset, "none" where there is no position.
+// position formats a committed offset; "none" if there is none.
 func position(off int64) string {
 	if off < 0 {
 		return "none"
@@ -71,7 +71,7 @@ func (m *Mover) ShowPlan(w io.Writer) error {
 	return nil
 }
 
-// showGroup shows the moves of one group: two lines for each, the old position and the new one.
+// showGroup shows the moves of one group: two lines for each, the old offset and the new one.
 func (m *Mover) showGroup(w io.Writer, moves []reset.Move) error {
 	ui.Printf(w, "\ngroup %s\n", ui.Printable(moves[0].Group))
 	t := &ui.Table{Head: []string{"PARTITION", "OFFSET", "DIFFERENCE", "NEXT KEY", "NEXT TIME"}}
@@ -88,7 +88,7 @@ func (m *Mover) showGroup(w io.Writer, moves []reset.Move) error {
 	return t.Write(w)
 }
 
-// difference is how far a position moves, in offsets.
+// difference formats the signed distance from a move's old offset to its new one.
 func difference(v reset.Move) string {
 	if v.Old < 0 || v.New < 0 {
 		return ""
@@ -100,7 +100,7 @@ func difference(v reset.Move) string {
 	return d
 }
 
-// record shows key and time of what is read next at a position.
+// record returns the key and timestamp of the record that a consumer at off reads next.
 func (m *Mover) record(v reset.Move, off int64) (key, at string) {
 	r, ok := m.records[reset.Place{Key: v.Key, Offset: off}]
 	switch {
@@ -134,7 +134,7 @@ func CutKey(key string) string {
 	return string([]rune(q)[:keyWidth-1]) + "…"
 }
 
-// remarks are what a table has no place for. Equal ones of many partitions are told once.
+// remarks prints the warnings, refusals and notes below the tables.
 func (m *Mover) remarks(w io.Writer) {
 	for _, text := range FirstOf(m.Plan.Warnings) {
 		ui.Printf(w, "warning: %s\n", text)
@@ -151,7 +151,7 @@ func FirstOf(lines []string) []string {
 	return lines
 }
 
-// tell prints what was said about moves, each sentence once per group with the partitions that it is about.
+// tell prints one kind of remark about moves. Each distinct text appears once per group, with its partitions.
 func tell(w io.Writer, kind string, moves []reset.Move, of func(reset.Move) string) {
 	type about struct{ group, text string }
 	var order []about
@@ -215,17 +215,17 @@ type Response struct {
 	Does     string     `json:"does"`
 	Warnings []string   `json:"warnings"`
 	Moves    []moveJSON `json:"moves"`
-	Settled  int        `json:"settled"` // positions that are left out, as they stand right
+	Settled  int        `json:"settled"` // offsets skipped because they are correct already
 	Written  int        `json:"written"`
 	Verified int        `json:"verified"`
-	Undo     string     `json:"undo,omitempty"` // the name under which the old positions are kept
+	Undo     string     `json:"undo,omitempty"` // the id under which the old offsets are stored
 }
 
 type moveJSON struct {
 	Group     string      `json:"group"`
 	Topic     string      `json:"topic"`
 	Partition int32       `json:"partition"`
-	Old       *int64      `json:"old"` // null: no position
+	Old       *int64      `json:"old"` // null: no committed offset
 	New       *int64      `json:"new"`
 	OldRecord *recordJSON `json:"old_record,omitempty"` // only of the first moves
 	NewRecord *recordJSON `json:"new_record,omitempty"`
@@ -235,7 +235,7 @@ type moveJSON struct {
 	Error     string      `json:"error,omitempty"`
 }
 
-// recordJSON is the record that is read next at a position.
+// recordJSON is the record that a consumer at an offset reads next.
 type recordJSON struct {
 	Offset *int64  `json:"offset,omitempty"`
 	Key    *string `json:"key,omitempty"` // quoted as Go does; left out when the record has none

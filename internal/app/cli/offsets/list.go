@@ -40,7 +40,7 @@ Topics and groups are given by their names on the cluster that --side selects.`,
 	return c
 }
 
-// sidePart is one partition on one side, and where a group stands in it.
+// sidePart holds the offsets of one partition on the source or the target, and a group's committed offset in it.
 type sidePart struct {
 	Group     string  `json:"group,omitempty"`
 	Topic     string  `json:"topic"`
@@ -238,7 +238,7 @@ func (l *lister) parts() []sidePart {
 			for _, side := range []string{sideSource, sideTarget} {
 				name := g
 				if g != "" && side != l.f.side {
-					name, _ = l.groupOn(side, g) // its error ended the look at that side
+					name, _ = l.groupOn(side, g) // an error would have ended the reading of that side
 				}
 				out = append(out, l.seen[side].part(name, side, l.key(side, k)))
 			}

@@ -19,8 +19,8 @@ func isJobFormat(output string) bool {
 	return output == formatFlink || output == formatFlinkSQL || output == formatSpark
 }
 
-// printJob writes the starting offsets of a job. What has to be known about them stands in front of them as comments
-// where the form has comments, and on standard error always.
+// printJob writes the starting offsets of a job. Notes go to standard error, and also precede the offsets as comments if the
+// format has comments.
 func (a *app) printJob(t translation) error {
 	places, err := byTopic(t.places())
 	if err != nil {

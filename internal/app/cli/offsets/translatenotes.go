@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/base/phrase"
 )
 
-// ages says as of when the groups stood there, in a line for each way it is known.
+// ages returns when the groups' committed offsets were read, in one line per origin: service, cluster or state topic.
 func (t translation) ages() (out []string) {
 	type span struct {
 		groups map[string]bool
@@ -40,7 +40,7 @@ func (t translation) ages() (out []string) {
 	return out
 }
 
-// between prints a time, or from when to when.
+// between formats a range of times, or one time if both are in the same second.
 func between(from, to time.Time) string {
 	a, b := from.UTC().Format(time.RFC3339), to.UTC().Format(time.RFC3339)
 	if a == b {
@@ -63,10 +63,10 @@ func toldBy(way string, reverse bool) string {
 	return "as last stored in the state topic: the source is unreachable"
 }
 
-// maxNotes bounds how many positions are spoken of one by one.
+// maxNotes bounds how many offsets get a note of their own.
 const maxNotes = 20
 
-// notes tell, for forms that only hold offsets, what is special about some of them, and which have no answer.
+// notes describes the offsets that have no exact translation, for output formats that hold only offsets.
 func (t translation) notes() (out []string) {
 	more := 0
 	for _, o := range t.offsets {
@@ -85,7 +85,7 @@ func (t translation) notes() (out []string) {
 	return out
 }
 
-// special says what is special about an answer, in one line without characters that could end a comment.
+// special returns the note for one offset, or "". It is one line, without characters that could end a comment.
 func (t translation) special(o api.Offset) string {
 	at := fmt.Sprintf("%s/%d at %s", nameText(o.Topic), o.Partition, ui.Offset(t.asked(o)))
 	if o.Group != "" {
@@ -107,7 +107,7 @@ func (t translation) special(o api.Offset) string {
 	return ""
 }
 
-// lonely names the groups that were asked for and have no position in a topic of the link.
+// lonely returns a note for each requested group that has no committed offset in the link's topics.
 func (t translation) lonely() (out []string) {
 	with := make(map[string]bool)
 	for _, o := range t.offsets {
@@ -121,7 +121,7 @@ func (t translation) lonely() (out []string) {
 	return out
 }
 
-// nameText prints a name of others in a line: quoted, where it holds more than the characters of topics' names.
+// nameText formats an untrusted name. It is quoted if it is empty or has a character that topic names cannot have.
 func nameText(name string) string {
 	if name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") == "" {
 		return name

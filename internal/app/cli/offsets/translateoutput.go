@@ -13,7 +13,7 @@ import (
 	"lockstep/internal/app/ui"
 )
 
-// translation is an answer that is to be printed.
+// translation is a query and its result, ready to be printed.
 type translation struct {
 	query   translateQuery
 	offsets []api.Offset
@@ -21,7 +21,7 @@ type translation struct {
 
 func newTranslation(q translateQuery, os []api.Offset) translation { return translation{q, os} }
 
-// places are the answers, as they were asked for: where somebody goes on, on the side that was asked for.
+// places returns the translated offsets, with the group and topic names of the cluster that they were translated to.
 func (t translation) places() (out []reset.Position) {
 	for _, o := range t.offsets {
 		p := reset.Position{Group: o.TargetGroup, Key: checkpoint.Key{Topic: o.TargetTopic, Partition: o.Partition}}
@@ -49,7 +49,7 @@ func (t translation) asked(o api.Offset) *int64 {
 	return o.SourceOffset
 }
 
-// unanswered makes positions, and named groups, without an answer visible in the exit code.
+// unanswered returns an error, for the exit code, if an offset or a named group has no translation.
 func (t translation) unanswered() error {
 	lost, all := 0, 0
 	with := make(map[string]bool)
@@ -80,7 +80,7 @@ func (t translation) unanswered() error {
 	return ui.WithExitCode(ui.ExitPartial, fmt.Errorf("%d of %d offsets have no translation", lost, all))
 }
 
-// printTranslated writes the answer to standard output, and what it cannot say there to standard error.
+// printTranslated writes the result to standard output, and notes to standard error.
 func (a *app) printTranslated(t translation) error {
 	if isJobFormat(a.Output) {
 		return a.printJob(t)
@@ -118,7 +118,7 @@ func offsetTable(os []api.Offset, groups bool) *ui.Table {
 	return t
 }
 
-// groupOffsetTable is for people only, so names of the target are there where they differ.
+// groupOffsetTable is not for programs, so it shows names on the target only where they differ.
 func groupOffsetTable(os []api.Offset) *ui.Table {
 	t := &ui.Table{Head: []string{"GROUP", "TOPIC", "PARTITION", "SOURCE", "TARGET", "STATE"}}
 	for _, o := range os {
@@ -136,7 +136,7 @@ func names(src, dst string) string {
 	return ui.Printable(src) + " -> " + ui.Printable(dst)
 }
 
-// byTopic orders places by topic and partition; an error names what was given twice, which no starting position can hold.
+// byTopic sorts offsets by topic and partition. A repeated partition is an error, since a job has one starting offset for each.
 func byTopic(places []reset.Position) ([]reset.Position, error) {
 	out := slices.Clone(places)
 	slices.SortStableFunc(out, func(a, b reset.Position) int { return a.Key.Compare(b.Key) })

@@ -19,8 +19,8 @@ type clearList struct {
 	Topics  []clearTopic `json:"topics"`
 }
 
-// listing says how fields are listed. Files without it have a document as one value, tell maps from objects in another way, and lack
-// the old rows of Maxwell and Canal.
+// listing is the version of the rules by which fields are listed. Files without a version have a document as one value,
+// distinguish maps from objects in another way, and lack the old rows of Maxwell and Canal.
 const listing = 2
 
 type clearTopic struct {
@@ -33,13 +33,13 @@ type clearTopic struct {
 type clearField struct {
 	Path     string   `json:"path"`
 	Type     string   `json:"type"`
-	Personal []string `json:"personal,omitempty"` // why it looks so
+	Personal []string `json:"personal,omitempty"` // why it seems to be personal data
 
 	empty   bool // only null, {} or [] was seen
-	implied bool // only another row of the change event had it, and no mask tells the two apart
+	implied bool // only another row of the change event had it, and no mask distinguishes the two
 }
 
-// whollyClear stands for the fields of a topic that is copied unmasked.
+// whollyClear is the list of fields for a topic that is copied unmasked.
 var whollyClear = []clearField{{Path: mask.RootHeaders, Type: "any"}, {Path: mask.RootKey, Type: "any"}, {Path: mask.RootValue, Type: "any"}}
 
 func describeField(f *fields.Field) clearField {

@@ -81,7 +81,7 @@ func (r suggestedRule) config() config.Rule {
 
 func (f *suggestedField) root() string { return fields.Root(f.Path) }
 
-// entry returns the line of allow for the field. Without a shape it stands for any plain single value.
+// entry returns the line of allow for the field. Without a shape, the line allows any plain single value.
 func (f *suggestedField) entry() string {
 	if f.found.Shape == 0 {
 		return f.Path

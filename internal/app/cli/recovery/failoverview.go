@@ -15,7 +15,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// showFailoverPlan prints a plan as the answer of a command.
+// showFailoverPlan prints a plan as a command's output.
 func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	if a.Output == "json" {
 		return a.Print(api.FailoverPlan{Schema: api.Schema, Plan: p}, nil)
@@ -29,8 +29,8 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	return nil
 }
 
-// writeRisks shows what would be missing, the topics that lose nothing only as a number. At is when that was looked at: a
-// source that was gone by then had told its ends before, and may have taken more since.
+// writeRisks prints the records that each topic would lose, and only counts the complete topics. at is the time of the check.
+// If the source was unreachable then, its end offsets are older, and it may have accepted more records since.
 func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 	if len(rs) == 0 {
 		return
@@ -55,7 +55,7 @@ func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 	noun := "topic"
 	if len(t.Rows) > 0 {
 		noun = "other topic"
-		_ = t.Write(w) // a terminal that is gone misses nothing
+		_ = t.Write(w) // a closed terminal needs no output
 	}
 	switch {
 	case whole > 0 && last.Before(at):
@@ -83,7 +83,7 @@ func bytesOrUnknown(n *int64) string {
 	return ui.HumanBytes(float64(*n))
 }
 
-// writeGroups shows the groups that do not simply go on where they stood.
+// writeGroups prints the groups that will not simply resume at their committed offsets.
 func writeGroups(w io.Writer, gs []model.GroupOutcome) {
 	if len(gs) == 0 {
 		return
@@ -109,7 +109,7 @@ func writeClients(w io.Writer, clients string) {
 	fmt.Fprintln(w)
 }
 
-// writeSteps shows the steps of a plan, or with done how each stands.
+// writeSteps prints the steps of a plan or, with done, their states and durations.
 func writeSteps(w io.Writer, steps []model.FailoverStep, done bool) {
 	t := &ui.Table{Head: []string{"STEP", "DOES", "CAN BE UNDONE"}}
 	if done {

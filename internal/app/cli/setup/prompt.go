@@ -46,7 +46,7 @@ func (o *options) prompt(ctx context.Context, e *command.Env) (err error) {
 	return nil
 }
 
-// expandHome does for an answer what the shell does for a flag.
+// expandHome expands a leading ~/ in a path typed at a prompt, as the shell does for an argument.
 func expandHome(file string) string {
 	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(file, "~/") {
 		return filepath.Join(home, file[1:])

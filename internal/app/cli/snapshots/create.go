@@ -37,7 +37,7 @@ cannot be read is reported, and the rest is stored.`,
 	return cmd
 }
 
-// createSnapshots takes one of each cluster. One that does not answer keeps the others from nothing.
+// createSnapshots takes a snapshot of each cluster. A cluster that fails does not stop the others.
 func (a *app) createSnapshots(ctx context.Context, v *archive, clusters []string, reason string) error {
 	var all []snapshotJSON
 	var errs []error

@@ -175,7 +175,7 @@ func (v *archive) both(ctx context.Context, names []string) (snaps [2]*snapshot.
 	return snaps, sides, nil
 }
 
-// diffTable shows the first differences: those that ask for a look.
+// diffTable shows the first move.MaxMoves differences, and counts the rest.
 func diffTable(ds []snapshot.Difference) *ui.Table {
 	t := &ui.Table{Head: []string{"PART", "NAME", "A", "B"}}
 	for i, d := range ds {

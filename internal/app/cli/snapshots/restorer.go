@@ -174,7 +174,7 @@ type restoreChangeJSON struct {
 	Error   string        `json:"error,omitempty"`
 }
 
-// Answer implements view.
+// Answer implements ui.View.
 func (r *restorer) Answer() any {
 	out := restoreAnswer{Response: r.Moves(), Changes: make([]restoreChangeJSON, len(r.changes))}
 	for i, c := range r.changes {

@@ -78,7 +78,7 @@ func (v *archive) close() {
 	}
 }
 
-// store opens the place that the configuration names. create makes a folder that is missing.
+// store opens the configured snapshot store. With create, a missing directory is created.
 func (v *archive) store(ctx context.Context, create bool) (*snapshot.Store, error) {
 	if v.opened != nil {
 		return v.opened, nil
@@ -127,7 +127,7 @@ func (v *archive) get(ctx context.Context, name string) (*snapshot.Snapshot, err
 	return s, err
 }
 
-// take looks at a cluster now.
+// take takes a snapshot of a cluster, without storing it.
 func (v *archive) take(ctx context.Context, cluster string) (*snapshot.Snapshot, error) {
 	c, err := v.Named(cluster)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"lockstep/replicator/term"
 )
 
-// permissions looks whether the link's users may do what the link's settings ask of them, on both clusters.
+// permissions checks that the link's users have the ACLs that its configuration needs, on both clusters.
 func (v *validator) permissions(ctx context.Context, p *pair) {
 	l := p.link
 	var src, dst []string
@@ -67,7 +67,7 @@ func (v *validator) failbackPermissions(ctx context.Context, l config.Link, ofLi
 	v.found = append(v.found, f)
 }
 
-// sourceOwn is what the link keeps on its source for readers of MirrorMaker 2.
+// sourceOwn returns the link's resources on the source: the given topics, and those for readers of MirrorMaker 2.
 func (v *validator) sourceOwn(l config.Link, topics []string) grants.Own {
 	own, names := grants.Own{Existing: topics, Read: v.copiedHeartbeats(l)}, mm2.NamesOf(l)
 	if l.MirrorMaker.Writes(config.OffsetSyncs) && l.MirrorMaker.OffsetSyncs == "source" {
@@ -133,7 +133,8 @@ func (v *validator) permissionsOn(ctx context.Context, p *pair, side grants.Side
 	v.found = append(v.found, f)
 }
 
-// admin is how the lines that are printed reach a cluster. Its error is that nobody can tell who the link's user is.
+// admin returns a function that gives the brokers and principal for the printed kafka-acls.sh commands. That function fails if
+// the principal cannot be determined.
 func (v *validator) admin(cluster string) func() (grants.Admin, error) {
 	c := v.cfg.Clusters[cluster]
 	return func() (grants.Admin, error) {
@@ -142,7 +143,7 @@ func (v *validator) admin(cluster string) func() (grants.Admin, error) {
 	}
 }
 
-// permissions tells what a look at a cluster's permissions found. user is "link" or "archive".
+// permissions fills the finding from a check of a cluster's ACLs. user is "link" or "archive".
 func (f *finding) permissions(user string, r grants.Report, admin func() (grants.Admin, error)) error {
 	if !r.Authorizer {
 		f.Detail = "none needed (the cluster has no authorizer)"
@@ -187,7 +188,7 @@ func worse(a, b string) string {
 	return b
 }
 
-// printGrants shows, below the table, the lines that give what is missing. They stand alone: they are to be copied.
+// printGrants prints the commands that grant the missing ACLs, below the table and on their own lines, so that they can be copied.
 func (a *app) printGrants(found []finding) error {
 	var b strings.Builder
 	show := func(title string, lines []grants.Line) {

@@ -15,7 +15,7 @@ import (
 	"lockstep/replicator/probe"
 )
 
-// probeTargets tries every target of the configuration, one after the other, and tells on stderr what it does.
+// probeTargets probes every target of the configuration in turn, and prints its progress to stderr.
 func (a *app) probeTargets(ctx context.Context, cfg *config.Config) ([]probe.Report, error) {
 	log := command.NewLogger(a.Stderr, config.Log{Level: "error"})
 	var out []probe.Report

@@ -24,7 +24,7 @@ import (
 	"lockstep/replicator/probe"
 )
 
-// finding is one thing that validate looked at.
+// finding is the result of one check.
 type finding struct {
 	What   string `json:"what"`
 	Result string `json:"result"` // ok, warning or failed
@@ -32,8 +32,8 @@ type finding struct {
 	Remedy string `json:"remedy,omitempty"`
 	// RoundTripSeconds is set in the finding of a cluster whose round trip was measured.
 	RoundTripSeconds float64 `json:"round_trip_seconds,omitempty"`
-	// Commands give the permissions that are missing, and Grants say what each of them is for. Options are those that
-	// lockstep can do without, and those that may be there already.
+	// Commands grant the missing ACLs, and Grants adds the purpose of each. Options are the ACLs that Lockstep can do without, or
+	// that may exist already.
 	Commands []string      `json:"commands,omitempty"`
 	Grants   []grants.Line `json:"-"`
 	Options  []grants.Line `json:"options,omitempty"`
@@ -160,8 +160,8 @@ func csvTable(r report) *ui.Table {
 	return t
 }
 
-// validate looks at every cluster and link; probes is that what --probe does is to be allowed too. Its error means that it
-// could not look at all.
+// validate checks every cluster, link and archive; with probes, also the ACLs that --probe needs. An error means that no check
+// could run.
 func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sampling, log *slog.Logger) (report, error) {
 	clusters, err := dialAll(cfg, log)
 	if err != nil {
@@ -370,7 +370,7 @@ func (v *validator) topics(l config.Link, src, dst kafka.Meta) {
 	v.found = append(v.found, finding{What: "link " + l.Name + " topics", Result: resultOK, Detail: detail, main: l.ReverseOf == ""})
 }
 
-// stateTopic looks at the state topic without creating or changing it. It reports whether a link would start with it.
+// stateTopic checks the state topic without creating or changing it. It reports whether a link would start with it.
 func (v *validator) stateTopic(ctx context.Context, l config.Link) (usable bool) {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
