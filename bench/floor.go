@@ -17,13 +17,13 @@ import (
 
 // The bare loop's settings, found by trying: with these it is as fast as it gets on two cores.
 const (
-	floorInFlight     = 5         // produce requests unanswered at a time, at least 3
+	floorInFlight     = 5         // produce requests in flight, at least 3
 	floorFetchBytes   = 512 << 10 // of one partition in one fetch
-	floorAnswersAhead = 2         // fetch answers that wait for the sender
+	floorAnswersAhead = 2         // fetch responses queued for the sender
 )
 
-// floor is a copier without any promise: one fetch after the other, a header patch, and produce requests with one batch
-// of every partition, several in flight. It stops at the first thing that is not as it expects.
+// floor is the benchmark's baseline, a copier without guarantees. It fetches sequentially, patches the batch headers, and
+// pipelines produce requests with one batch of every partition. It stops at the first error or unexpected offset.
 type floor struct {
 	src, dst           *kgo.Broker
 	srcTopic, dstTopic topic
@@ -75,7 +75,7 @@ func floorClient(broker string) (*kgo.Client, error) {
 	return kgo.NewClient(kgo.SeedBrokers(broker), kgo.DisableClientMetrics(), kgo.BrokerMaxReadBytes(1<<30), kgo.ConnIdleTimeout(9*time.Minute))
 }
 
-// prepare asks for everything that the loop needs to know.
+// prepare requests both topics' metadata, the source's offsets and a producer id.
 func (f *floor) prepare(ctx context.Context, src, dst *kgo.Client, from, to string) error {
 	if err := f.prepareSource(ctx, src, from); err != nil {
 		return err
@@ -145,8 +145,8 @@ func (f *floor) copy(ctx context.Context) error {
 	answers := make(chan *kmsg.FetchResponse, floorAnswersAhead)
 	sent := make(chan *sending, floorInFlight-2) // one more is being sent, and one settled
 	settled := make(chan struct{})
-	// Only one request is unanswered until the first answer, since a partition that does not know the producer id takes
-	// any first sequence.
+	// Only one request is in flight until the first response, since a partition that does not know the producer id accepts any
+	// first sequence.
 	first := make(chan struct{}, 1)
 	go func() {
 		defer close(answers)
@@ -174,7 +174,7 @@ func (f *floor) copy(ctx context.Context) error {
 	return errors.Join(err, context.Cause(ctx))
 }
 
-// fetchAll fetches until every end is reached.
+// fetchAll fetches every partition up to its end offset.
 func (f *floor) fetchAll(ctx context.Context, answers chan<- *kmsg.FetchResponse) error {
 	for f.remaining() {
 		resp, err := f.src.Request(ctx, f.fetchRequest())
@@ -221,7 +221,7 @@ func (f *floor) fetchRequest() *kmsg.FetchRequest {
 	return req
 }
 
-// advance moves the positions behind what an answer holds.
+// advance moves the fetch offsets past the batches of a response.
 func (f *floor) advance(r *kmsg.FetchResponse) error {
 	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 		return fmt.Errorf("fetch: %w", err)
@@ -237,8 +237,8 @@ func (f *floor) advance(r *kmsg.FetchResponse) error {
 	return nil
 }
 
-// sendAll sends what the answers hold, one batch of each partition in a request. It asks for the next answer as soon as
-// a partition has nothing left, so that requests stay full.
+// sendAll produces the fetched batches, one of each partition per request. It reads the next fetch response as soon as a
+// partition's queue is empty, so that requests stay full.
 func (f *floor) sendAll(ctx context.Context, answers <-chan *kmsg.FetchResponse, sent chan<- *sending, first <-chan struct{}) error {
 	for n := 0; ; n++ {
 		f.gather(answers)
@@ -264,8 +264,8 @@ func (f *floor) sendAll(ctx context.Context, answers <-chan *kmsg.FetchResponse,
 	}
 }
 
-// gather takes answers until every partition that has data ahead has a batch. When it leaves nothing to send,
-// all is sent or the fetcher has ended.
+// gather reads fetch responses until every unfinished partition has a batch queued. If all queues are empty afterwards,
+// everything was sent or the fetcher has ended.
 func (f *floor) gather(answers <-chan *kmsg.FetchResponse) {
 	for f.wants() {
 		r, ok := <-answers
@@ -289,8 +289,8 @@ func (f *floor) wants() bool {
 	return false
 }
 
-// sending is one produce request under way. Its wrapper tells when it has been serialised: the next one is given to the
-// client only then, which keeps them in order on the connection.
+// sending is a produce request in flight, which signals when it has been serialised. The next request is given to the client
+// only then, which keeps them in order on the connection.
 type sending struct {
 	*kmsg.ProduceRequest
 	serialised chan struct{}
@@ -301,7 +301,7 @@ type sending struct {
 	want       map[int32]int64 // expected base offset, by partition
 }
 
-// AppendTo is called again when nothing of the first try was written.
+// AppendTo serialises the request. The client calls it again if no byte of the first attempt was written.
 func (s *sending) AppendTo(dst []byte) []byte {
 	dst = s.ProduceRequest.AppendTo(dst)
 	if !s.closed {
@@ -352,7 +352,7 @@ func (s *sending) start(ctx context.Context, dst *kgo.Broker) error {
 	return nil
 }
 
-// settle waits for the answer and checks that every batch stands where it should.
+// settle waits for the response and checks every batch's base offset.
 func (s *sending) settle(ctx context.Context) error {
 	select {
 	case <-s.answered:
@@ -375,7 +375,7 @@ func (s *sending) settle(ctx context.Context) error {
 	return nil
 }
 
-// eachBatch calls fn for every whole batch of a fetch answer's partition.
+// eachBatch calls fn for every complete batch of one partition in a fetch response.
 func eachBatch(raw []byte, fn func(b []byte)) {
 	const head = 12 // base offset and length
 	for len(raw) > head {

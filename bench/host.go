@@ -10,9 +10,8 @@ import (
 	"testing"
 )
 
-// host stands in for a test, since the brokers of internal/test/kafkatest belong to one: it gives them folders, stops them
-// at the end, and turns a fatal failure into an error. The embedded TB is nil; what is not overridden here is not
-// used by starting a cluster.
+// host is the testing.TB that internal/test/kafkatest needs to start brokers. It gives them directories, stops them at the
+// end, and turns a fatal failure into an error. The embedded TB is nil: starting a cluster calls only the methods defined here.
 type host struct {
 	testing.TB
 	ctx      context.Context
@@ -33,7 +32,7 @@ func newHost(ctx context.Context) (*host, error) {
 	return &host{ctx: ctx, dir: dir}, nil
 }
 
-// close runs the cleanups, last first, and removes the folder.
+// close runs the cleanups, last first, and removes the directory.
 func (h *host) close() error {
 	for _, f := range slices.Backward(h.cleanups) {
 		f()

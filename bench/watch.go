@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// watch looks at a topic's ends from outside, the same way for every copier.
+// watch polls a topic's end offsets, so that every copier is measured in the same way.
 type watch struct {
 	admin *kgo.Client
 	topic string

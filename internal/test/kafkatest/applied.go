@@ -15,8 +15,8 @@ import (
 // markKey is a setting of all brokers that does nothing as long as its value is huge.
 const markKey = "max.connections"
 
-// AwaitApplied returns when every broker that runs has applied all changes of topics, settings, ACLs, quotas and users that were
-// acknowledged before. The controller acknowledges a change once it stands in the metadata log, which brokers read a little later.
+// AwaitApplied returns when every running broker has applied all acknowledged changes of topics, configs, ACLs, quotas and
+// users. The controller acknowledges a change once it is in the metadata log, which brokers read a little later.
 // A *Fake has nothing to wait for.
 func AwaitApplied(t testing.TB, target Target) {
 	t.Helper()

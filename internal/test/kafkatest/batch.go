@@ -123,7 +123,7 @@ func appendNullable(out, b []byte) []byte {
 	return append(binary.AppendVarint(out, int64(len(b))), b...)
 }
 
-// Restamp rewrites the header of a batch in place, records untouched, as a copier does; the CRC is computed anew.
+// Restamp rewrites the header of a batch in place, records untouched, as a copier does, and recomputes the CRC.
 func Restamp(raw []byte, baseOffset, pid int64, epoch int16, seq int32) {
 	binary.BigEndian.PutUint64(raw, uint64(baseOffset))
 	binary.BigEndian.PutUint64(raw[43:], uint64(pid))
@@ -137,8 +137,8 @@ func Reseal(raw []byte) {
 	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// ParseBatches splits what a Fetch answered into whole batches: their headers and their bytes. The records are not
-// decoded. A batch cut at the end is left out.
+// ParseBatches splits fetched bytes into complete batches: their headers and their bytes. The records are not
+// decoded. A truncated last batch is omitted.
 func ParseBatches(raw []byte) (headers []Batch, bytes [][]byte) {
 	be := binary.BigEndian
 	for len(raw) >= batchHeader {

@@ -24,7 +24,7 @@ const (
 // Versions returns the Kafka versions that tests run against, newest first.
 func Versions() []string { return []string{Kafka4, Kafka3} }
 
-// install is a Kafka version ready to run: jars, and what formatting a data folder writes.
+// install is a Kafka version ready to run: its jars, and the metadata of a freshly formatted data directory.
 type install struct {
 	version   string
 	dir       string
@@ -45,7 +45,7 @@ func (in *install) withPlugins(dir string) *install {
 	return &out
 }
 
-// bootstrapFile is where a data folder has what formatting writes. From 4.4 on that is the first snapshot of the metadata log.
+// bootstrapFile returns the path of the bootstrap metadata in a data directory. From 4.4 on that is the metadata log's first snapshot.
 func (in *install) bootstrapFile() string {
 	if in.version == KafkaNewest {
 		return filepath.Join("__cluster_metadata-0", "00000000000000000000-0000000000.checkpoint")
@@ -53,7 +53,8 @@ func (in *install) bootstrapFile() string {
 	return "bootstrap.checkpoint"
 }
 
-// cacheDir is where jars and what is made of them live: shared by all test packages of a user, and enough to work offline.
+// cacheDir returns the directory for jars and files derived from them. All of a user's test packages share it, and can then
+// run offline.
 func cacheDir(name string) (string, error) {
 	base, err := os.UserCacheDir()
 	if err != nil {
@@ -98,7 +99,7 @@ func loadInstall(version string) (*install, error) {
 	return in, in.train()
 }
 
-// fetch fills the cache folder; the file "ready" is written last, so an interrupted fetch starts over.
+// fetch fills the cache directory; the file "ready" is written last, so an interrupted fetch starts over.
 func (in *install) fetch() error {
 	pom, err := poms.ReadFile("maven/kafka-" + in.version + "/pom.xml")
 	if err != nil {

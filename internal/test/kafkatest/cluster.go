@@ -21,7 +21,7 @@ type Cluster struct {
 	opts  Options
 	in    *install
 	root  string // removed at the end
-	dir   string // in it, one per try to start
+	dir   string // in root, one per attempt to start
 	id    string
 	nodes []*node
 	certs *Certs // nil without TLS
@@ -34,8 +34,8 @@ type Cluster struct {
 	marks   int
 }
 
-// Start runs a cluster for this test alone and returns when it takes topics. It is stopped by t.Cleanup; when the
-// test failed, the ends of the brokers' logs are printed. It skips the test as Require does.
+// Start runs a cluster for this test alone and returns when topics can be created. It is stopped by t.Cleanup; if the test
+// failed, the brokers' last logged problems are printed. It skips the test as Require does.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	return StartAll(t, o)[0]
@@ -63,7 +63,7 @@ func StartAll(t testing.TB, os ...Options) []*Cluster {
 	return cs
 }
 
-// launch starts a cluster, with fresh ports when somebody took one in the meantime.
+// launch starts a cluster, and retries with new ports if another process took one.
 func launch(o Options) (*Cluster, error) {
 	o = o.withDefaults()
 	in, err := loadInstall(o.Version)
@@ -118,7 +118,7 @@ func launchOnce(dir string, in *install, o Options) (_ *Cluster, err error) {
 	return c, c.createUsers(ctx)
 }
 
-// prepare makes folders, ports, certificates, settings and the admin client; nothing runs yet.
+// prepare creates directories, ports, certificates, broker configs and the admin client. It starts no broker.
 func (c *Cluster) prepare() error {
 	if err := os.MkdirAll(c.dir, 0o755); err != nil {
 		return fmt.Errorf("make folder: %w", err)
@@ -168,7 +168,7 @@ func (c *Cluster) internalOpts() []kgo.Opt {
 	return []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.DisableClientMetrics()}
 }
 
-// close kills what runs and gives everything back; calling it again does nothing.
+// close kills the processes and releases the proxies and ports. It is idempotent.
 func (c *Cluster) close() {
 	c.stop.Do(func() {
 		if c.admin != nil {
@@ -192,7 +192,7 @@ func (c *Cluster) close() {
 	})
 }
 
-// removeUnless removes the cluster's files, unless they are worth a look.
+// removeUnless removes the cluster's files, unless the test failed.
 func (c *Cluster) removeUnless(failed bool) {
 	if !failed {
 		os.RemoveAll(c.root)
@@ -231,19 +231,19 @@ func (c *Cluster) Brokers() []string {
 // Certs returns the files that a client needs with TLS, nil without.
 func (c *Cluster) Certs() *Certs { return c.certs }
 
-// Proxy returns the proxy before a node; only with Options.Proxied.
+// Proxy returns the proxy in front of a node; only with Options.Proxied.
 func (c *Cluster) Proxy(node int32) *Proxy { return c.node(node).proxy }
 
-// Admin returns a client with all rights on a listener of its own, which no proxy cuts. The cluster closes it.
+// Admin returns a superuser's client on a listener of its own, which no proxy cuts. The cluster closes it.
 func (c *Cluster) Admin() *kgo.Client { return c.admin }
 
 // Kadm returns Admin's kadm client.
 func (c *Cluster) Kadm() *kadm.Client { return kadm.NewClient(c.admin) }
 
-// PID returns the process id of a node, to look at what it uses. It is another one after Restart.
+// PID returns the process id of a node, for measuring its resource use. It changes with Restart.
 func (c *Cluster) PID(node int32) int { return c.node(node).proc.cmd.Process.Pid }
 
-// node returns the node with the id; an unknown id is a fault of the test.
+// node returns the node with the id. An unknown id is a bug in the test, and panics.
 func (c *Cluster) node(id int32) *node {
 	if id < 1 || int(id) > len(c.nodes) {
 		panic(fmt.Sprintf("kafkatest: no node %d in a cluster of %d", id, len(c.nodes)))

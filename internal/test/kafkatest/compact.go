@@ -41,9 +41,8 @@ func KeyedRecords(n, keys int, seed uint64) []*kgo.Record {
 	return out
 }
 
-// Compact makes the cleaner clean what stands in the partition of a CompactedTopic, and returns when at most one
-// record per key is left of it: one more record, with the present time and the key "kafkatest.roll", ends the segment
-// before it.
+// Compact makes the log cleaner compact a partition of a CompactedTopic, and returns when at most one of the existing records
+// per key is left. To roll the segment it appends a record with the current time and the key "kafkatest.roll".
 func Compact(t testing.TB, c Target, topic string, partition int32) {
 	t.Helper()
 	end := End(t, c, topic, partition)

@@ -22,7 +22,7 @@ type CompareOptions struct {
 	MaxDiffs       int             // differences to describe; default 10
 }
 
-// Kind says in what a copy differs.
+// Kind classifies a Diff.
 type Kind string
 
 // The kinds of differences. A swap of two records shows as one missing and one duplicate.
@@ -38,8 +38,8 @@ type Diff struct {
 	Kind      Kind
 	Pair      Pair
 	Partition int32
-	SrcOffset int64 // of the source record, or where the source stood
-	DstOffset int64 // of the target record, or where the target stood
+	SrcOffset int64 // of the source record, or else the next offset to compare
+	DstOffset int64 // of the target record, or else the next offset to compare
 	What      string
 }
 
@@ -47,7 +47,7 @@ func (d Diff) String() string {
 	return fmt.Sprintf("%s/%d at source %d, %s/%d at target %d: %s: %s", d.Pair.Src, d.Partition, d.SrcOffset, d.Pair.Dst, d.Partition, d.DstOffset, d.Kind, d.What)
 }
 
-// Report is what Compare saw.
+// Report is the result of Compare.
 type Report struct {
 	SrcRecords, DstRecords int64 // read and compared
 	Diffs                  []Diff
@@ -67,10 +67,10 @@ func (r Report) Err() error {
 	return fmt.Errorf("%s", b.String())
 }
 
-// Compare reads both sides, by no code of the product, and tells where the target is not an exact copy: per
-// partition key, value (null is not empty), headers with order, repeats and nulls, time stamps as a consumer sees
-// them, order, nothing missing, nothing twice. Aborted records are never expected on the target, nor allowed. The error
-// is about reading; Report.Err is about the copy.
+// Compare reads source and target without product code, and reports where the target is not an exact copy. Per partition it
+// compares keys, values (null is not empty), headers (with order, repeats and nulls), timestamps as a consumer sees them, and
+// order, and finds missing and duplicate records. Aborted records must not be on the target, unless SrcUncommitted is set.
+// The error is about reading; Report.Err is about the copy.
 func Compare(ctx context.Context, src, dst Target, pairs []Pair, opts ...CompareOptions) (Report, error) {
 	var o CompareOptions
 	if len(opts) > 0 {
@@ -144,10 +144,10 @@ type lineUp struct {
 	pair      Pair
 	partition int32
 	s, d      *reader
-	past      []*kgo.Record // the last source records, newest last: to tell duplicates
+	past      []*kgo.Record // the last source records, newest last, to recognise duplicates
 }
 
-// lookAhead is how many records a loss or an insertion may span and still be told from changes.
+// lookAhead is how many records a loss or an insertion may span before it is mistaken for changed records.
 const lookAhead = 100
 
 func (l *lineUp) open(ctx context.Context, inSource bool) (err error) {
@@ -189,7 +189,7 @@ func (l *lineUp) run(ctx context.Context) error {
 	}
 }
 
-// take moves both sides on.
+// take consumes s source records and d target records.
 func (l *lineUp) take(s, d int) {
 	l.past = append(l.past, l.s.ahead[:s]...)
 	l.past = l.past[max(0, len(l.past)-lookAhead):]
@@ -199,7 +199,7 @@ func (l *lineUp) take(s, d int) {
 	l.report.DstRecords += int64(d)
 }
 
-// explain reports the difference at the head of both sides and moves on to where they agree again.
+// explain classifies and reports the difference between the next records, and consumes one or both of them.
 func (l *lineUp) explain(ctx context.Context, s, d *kgo.Record) error {
 	if s == nil {
 		l.surplus(d)
@@ -255,7 +255,7 @@ func (l *lineUp) note(kind Kind, s, d *kgo.Record, what string) {
 	l.add(diff)
 }
 
-// position is the offset of the record that comes next, or where the reader stands when there is none.
+// position returns the offset of the next buffered record, or else the next offset to fetch.
 func (r *reader) position() int64 {
 	if len(r.ahead) > 0 {
 		return r.ahead[0].Offset

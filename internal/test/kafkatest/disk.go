@@ -11,9 +11,8 @@ import (
 	"testing"
 )
 
-// EditBatch changes, in place, the stored bytes of the batch that holds an offset, as a failing disk does. The broker may
-// run: it serves what stands in its file. A broker that was killed would cut its log at a damaged batch when it starts
-// again, one that was stopped cleanly does not look.
+// EditBatch changes, in place, the stored bytes of the batch that holds an offset, as a failing disk does. A running broker
+// serves the changed bytes. On restart, a killed broker truncates its log at a damaged batch; a cleanly stopped one does not check.
 func (c *Cluster) EditBatch(t testing.TB, node int32, topic string, partition int32, offset int64, edit func(batch []byte)) {
 	t.Helper()
 	file, at, b := c.storedBatch(t, node, topic, partition, offset)
@@ -39,7 +38,7 @@ func (c *Cluster) CutLog(t testing.TB, node int32, topic string, partition int32
 	if err := os.Truncate(file, at); err != nil {
 		t.Fatalf("cut log of %s/%d: %v", topic, partition, err)
 	}
-	for _, pattern := range []string{"*.index", "*.timeindex", "*.txnindex", "*.snapshot"} { // made anew from the log
+	for _, pattern := range []string{"*.index", "*.timeindex", "*.txnindex", "*.snapshot"} { // the broker rebuilds them from the log
 		files, _ := filepath.Glob(filepath.Join(filepath.Dir(file), pattern))
 		for _, f := range files {
 			if err := os.Remove(f); err != nil {

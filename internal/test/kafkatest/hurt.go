@@ -29,8 +29,8 @@ func (c *Cluster) Stop(t testing.TB, node int32) {
 	}
 }
 
-// Restart starts brokers that were killed or stopped, and returns when the metadata names them again. Several are started
-// together: while most are away none becomes ready.
+// Restart starts brokers that were killed or stopped, and returns when the metadata names them again. They are started
+// together, since none becomes ready without a quorum.
 func (c *Cluster) Restart(t testing.TB, nodes ...int32) {
 	t.Helper()
 	for _, node := range nodes {
@@ -68,7 +68,7 @@ func (c *Cluster) awaitNode(t testing.TB, node int32) {
 }
 
 // renewProduceConn sends an empty produce request: a client notices only then that its connection is dead, and
-// ProduceRaw asks only once.
+// ProduceRaw does not retry.
 func (c *Cluster) renewProduceConn(ctx context.Context, node int32) error {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, 1000
@@ -77,7 +77,7 @@ func (c *Cluster) renewProduceConn(ctx context.Context, node int32) error {
 }
 
 // Freeze halts a broker's process with all its connections open (SIGSTOP), as a long pause of its machine does. It
-// goes on after Thaw, or at the test's end.
+// resumes after Thaw, or at the test's end.
 func (c *Cluster) Freeze(t testing.TB, node int32) {
 	t.Helper()
 	c.node(node).away.Store(true)
@@ -89,7 +89,7 @@ func (c *Cluster) Freeze(t testing.TB, node int32) {
 	Eventually(t, 10*time.Second, func() (bool, string) { return isFrozen(p.cmd.Process.Pid), "some of its threads still run" })
 }
 
-// Thaw lets a frozen broker go on; it does nothing to one that runs or has ended.
+// Thaw resumes a frozen broker; it does nothing to one that runs or has exited.
 func (c *Cluster) Thaw(t testing.TB, node int32) {
 	t.Helper()
 	n := c.node(node)
@@ -99,8 +99,8 @@ func (c *Cluster) Thaw(t testing.TB, node int32) {
 	n.away.Store(n.proc.exited())
 }
 
-// tellSame returns an error unless all brokers that the test has not taken away name these leaders of the topic. One that
-// was frozen goes on answering for the partitions that it led, until it knows better.
+// tellSame returns an error unless all brokers that the test has not taken away report these leaders of the topic. A thawed
+// broker acts as the leader of its old partitions until its metadata catches up.
 func (c *Cluster) tellSame(ctx context.Context, topic string, want []leaderOf) error {
 	for _, n := range c.nodes {
 		if n.away.Load() {

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// Each folder in maven has the pom of one set of jars.
+// Each directory in maven has the pom of one set of jars.
 //
 //go:embed maven
 var poms embed.FS
@@ -20,7 +20,7 @@ var poms embed.FS
 // besideKafka are MirrorMaker 2 and Kafka Streams. What they need is on the broker's class path.
 const besideKafka = "beside-" + Kafka4
 
-// lockCache makes a cache folder if need be, and holds it: parallel test processes wait for each other.
+// lockCache creates a cache directory if needed, and locks it against parallel test processes.
 func lockCache(name string) (dir string, unlock func(), err error) {
 	if dir, err = cacheDir(name); err != nil {
 		return "", nil, err
@@ -57,7 +57,7 @@ func loadJars(name string) (classPath string, err error) {
 
 var errUnfetched = errors.New("no jars")
 
-// unfetched has the error of each folder that Maven could not fill, so that not every test waits for Maven to fail again.
+// unfetched has the error of each directory that Maven could not fill, so that not every test waits for Maven to fail again.
 var unfetched sync.Map
 
 // failUnlessUnfetched fails the test, or skips it as Require does if the cause is that Maven could not fetch its jars.
@@ -71,7 +71,7 @@ func failUnlessUnfetched(t testing.TB, err error) {
 	CannotRun(t, "Maven could not fetch jars; run the tests again with a network (TESTFLAGS=-v shows Maven's error)")
 }
 
-// fetchJars lets Maven copy a set of jars to the folder lib in dir.
+// fetchJars runs Maven to copy a set of jars to dir/lib.
 func fetchJars(name string, pom []byte, dir string) error {
 	if err, ok := unfetched.Load(dir); ok {
 		return err.(error)

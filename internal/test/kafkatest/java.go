@@ -102,14 +102,13 @@ func execute(t testing.TB, stdin, name string, args ...string) string {
 	return stdout.String()
 }
 
-// JavaConsumer is a consumer of the Java client in a group that goes on where the group stands, and nowhere else: it fails
-// where there is no position.
+// JavaConsumer is a consumer of the Java client that resumes at its group's committed offsets, and fails if one is missing.
 type JavaConsumer struct {
 	Group    string
 	Topics   []string
 	Protocol string // "classic" or "consumer" (KIP-848); "" is classic
 	Records  int    // how many to read
-	Commit   bool   // commit behind them
+	Commit   bool   // commit the offsets after them
 }
 
 // Consumed is a record that a JavaConsumer read.
@@ -129,8 +128,8 @@ func newProgram(t testing.TB, name string) *Java {
 	return NewJava(t, ownSource(t, name))
 }
 
-// ownSource writes the source of one of this package's own programs to a new folder, with some of its text replaced (old, new,
-// old, new, …), and returns the file.
+// ownSource writes the source of one of this package's own programs to a new directory, with some of its text replaced (old,
+// new, old, new, …), and returns the file.
 func ownSource(t testing.TB, name string, oldnew ...string) string {
 	t.Helper()
 	source, err := javaSources.ReadFile("java/" + name)

@@ -10,8 +10,8 @@ import (
 // NewJavaCounter compiles the program that Count runs.
 func NewJavaCounter(t testing.TB) *Java { return newProgram(t, "Count.java") }
 
-// Count lets a Kafka Streams application count the records of each key in a topic, with an empty state folder, and returns the
-// counts once it has counted so many. It ends in order. The receiver comes from NewJavaCounter.
+// Count runs a Kafka Streams application, with an empty state directory, that counts the records of each key in a topic. It
+// shuts down cleanly after the given number of records, and returns the counts. The receiver comes from NewJavaCounter.
 func (j *Java) Count(t testing.TB, c Target, application, topic string, records int) map[string]int {
 	t.Helper()
 	return countsIn(t, j.Run(t, "", "Count", strings.Join(c.Brokers(), ","), application, topic, strconv.Itoa(records), t.TempDir()))
@@ -49,12 +49,12 @@ type FlinkJob struct {
 	Group, Topic string
 	UID          string // of its source
 	Offsets      string // lines of Java that set the starting offsets; "" begins at the first record
-	Savepoint    string // to begin with, without the state that nobody in the job claims
+	Savepoint    string // to restore from; state that no operator of the job claims is dropped
 	Values       int    // how many values there are
 	Records      int    // the sum of their counts at which it stops
 }
 
-// RunFlink runs the job until its counts sum up to that, and stops it with a savepoint.
+// RunFlink runs the job until its counts add up to o.Records, and stops it with a savepoint.
 func RunFlink(t testing.TB, c Target, o FlinkJob) (counts map[string]int, savepoint string) {
 	t.Helper()
 	j := newJob(t, flinkJars, ownSource(t, "FlinkCount.java", "// STARTING OFFSETS", o.Offsets))
@@ -73,15 +73,15 @@ func FlinkTool(t testing.TB, file string, args ...string) string {
 	return execute(t, "", "java", append([]string{"-cp", classPath, file}, args...)...)
 }
 
-// RunSpark lets a Spark query read a topic to its end: from its checkpoint when that folder has one, else from startingOffsets.
-// It returns the records' values.
+// RunSpark runs a Spark query that reads a topic to its end: from the checkpoint in that directory, if any, else from
+// startingOffsets. It returns the records' values.
 func RunSpark(t testing.TB, c Target, topic, startingOffsets, checkpoint string) []string {
 	t.Helper()
 	j := newJob(t, "spark-4.2.1", ownSource(t, "SparkRead.java"))
 	return j.Run(t, "", "SparkRead", strings.Join(c.Brokers(), ","), topic, startingOffsets, checkpoint)
 }
 
-// newJob compiles a program for a stream processor, whose jars are in the folder of that name.
+// newJob compiles a program for a stream processor. jars names the directory of its pom under maven.
 func newJob(t testing.TB, jars, source string) *Java {
 	t.Helper()
 	javac := requireJavac(t)

@@ -16,7 +16,7 @@ func tail(path string, max int) string {
 	return strings.Join(lines[len(lines)-min(max, len(lines)):], "\n")
 }
 
-// complaints returns lines of a broker's log that tell of trouble: the first max, or the last −max.
+// complaints returns the lines of a broker's log that report problems: the first max, or the last −max.
 func complaints(path string, max int) string {
 	var out []string
 	for _, l := range lastLines(path) {

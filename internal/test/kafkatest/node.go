@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 )
 
-// node is one broker: its folder, ports and, while it runs, its process.
+// node is one broker: its directory, ports and, while it runs, its process.
 type node struct {
 	id    int32
 	dir   string
@@ -27,7 +27,7 @@ func (n *node) dataDir() string { return filepath.Join(n.dir, "data") }
 func (n *node) logFile() string { return filepath.Join(n.dir, "broker.log") }
 func (n *node) conf() string    { return filepath.Join(n.dir, "server.properties") }
 
-// format makes the data folder look as Kafka's storage tool leaves it.
+// format prepares the data directory as Kafka's storage tool would.
 func (n *node) format(in *install, clusterID string) error {
 	bootstrap := filepath.Join(n.dataDir(), in.bootstrapFile())
 	if err := os.MkdirAll(filepath.Dir(bootstrap), 0o755); err != nil {
@@ -46,7 +46,7 @@ func (n *node) format(in *install, clusterID string) error {
 	return nil
 }
 
-// start runs the broker's process; it does not wait until the broker answers.
+// start runs the broker's process; it does not wait until the broker is ready.
 func (n *node) start(in *install, heapMB int) error {
 	argv := append([]string{in.java}, in.jvmFlags(n.dir, heapMB)...)
 	if n.controllers != nil {

@@ -9,7 +9,7 @@ type Options struct {
 	Properties map[string]string // further server properties; they win over the defaults here
 	Authorizer bool              // StandardAuthorizer; what a client may do then depends on Security's users
 	Security   Security          // of the client listener
-	Proxied    bool              // a Proxy stands before each broker and is what the broker advertises
+	Proxied    bool              // each broker is behind a Proxy, and advertises the proxy's address
 	HeapMB     int               // of each node; default 512
 	ReadyIn    time.Duration     // how long starting may take; default 60 s
 

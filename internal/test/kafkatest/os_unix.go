@@ -32,7 +32,7 @@ func lockFile(path string) (unlock func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// tryLockFile is lockFile that answers false instead of waiting.
+// tryLockFile is lockFile that returns false instead of waiting.
 func tryLockFile(path string) (unlock func(), ok bool) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o666)
 	if err != nil {

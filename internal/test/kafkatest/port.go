@@ -18,7 +18,7 @@ const (
 	portMax = 32000
 )
 
-// port is a loopback port that no other test process takes while it is held, whether somebody listens or not.
+// port is a loopback port that no other test process takes while it is held, with or without a listener.
 type port struct {
 	number int
 	free   func()
@@ -56,8 +56,8 @@ func portLocks() (string, error) {
 	return dir, os.MkdirAll(dir, 0o700)
 }
 
-// Address returns a loopback address (host:port) where nobody listens, and which no other test gets until this one ends: a process
-// that is started again finds it free.
+// Address returns an unused loopback address (host:port) that is reserved until the test ends, so that a restarted process
+// finds it free.
 func Address(t testing.TB) string {
 	t.Helper()
 	p, err := takePort()

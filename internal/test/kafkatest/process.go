@@ -82,7 +82,7 @@ func (p *process) kill() error {
 	return nil
 }
 
-// stop asks the child to end and waits; after the time-out it is killed and an error tells so.
+// stop sends the child SIGTERM and waits. After the timeout it kills the child and returns an error.
 func (p *process) stop(timeout time.Duration) error {
 	if err := p.signal(syscall.SIGTERM); err != nil {
 		return err

@@ -31,7 +31,7 @@ const (
 type ProduceOptions struct {
 	Codec        string // "", "gzip", "snappy", "lz4", "zstd"
 	Txn          Txn
-	TxnID        string // transactional id, with Txn; "" means one that nobody else uses
+	TxnID        string // transactional id, with Txn; "" means a random one
 	Plain        bool   // without a producer id
 	BatchRecords int    // records per batch; 0: as many as fit
 }
@@ -101,8 +101,8 @@ func produce(ctx context.Context, c Target, topic string, partition int32, recor
 	return out[0].Offset, nil
 }
 
-// endAndAwait ends the client's transaction and waits for its marker behind the last record: the coordinator answers
-// before that stands, and until then a reader of committed records sees none.
+// endAndAwait ends the client's transaction and waits for its marker after the last record. The coordinator responds before
+// the marker is written, and until then a read_committed consumer sees none of the records.
 func endAndAwait(ctx context.Context, cl *kgo.Client, c Target, last *kgo.Record, commit bool) error {
 	if err := cl.EndTransaction(ctx, kgo.TransactionEndTry(commit)); err != nil {
 		return fmt.Errorf("end transaction: %w", err)
@@ -122,8 +122,8 @@ func endAndAwait(ctx context.Context, cl *kgo.Client, c Target, last *kgo.Record
 	return err
 }
 
-// gather is a client's hook that tells when records stand in their partition's buffer. Records sent before the client
-// knows the topic come there one by one, later: a flush meanwhile would cut a batch at a random record.
+// gather is a client hook that signals when a record reaches its partition's buffer. Records produced before the client has
+// the topic's metadata arrive there later, one by one: a flush meanwhile would cut a batch at a random record.
 type gather struct{ events chan struct{} }
 
 // OnProduceRecordPartitioned implements kgo.HookProduceRecordPartitioned.
@@ -237,8 +237,8 @@ func oddities(rec *kgo.Record, i int) {
 	}
 }
 
-// ProduceRaw sends one batch as it is to the partition's leader, acks=all, and returns the answer as it is. It asks
-// once: a broker's refusal is in the answer's ErrorCode.
+// ProduceRaw sends one batch unchanged to the partition's leader, with acks=all, and returns the partition's response. It does
+// not retry: a rejection is in the response's ErrorCode.
 func ProduceRaw(t testing.TB, c Target, topic string, partition int32, batch []byte) kmsg.ProduceResponseTopicPartition {
 	t.Helper()
 	parts, err := rawMetadata(t.Context(), c, topic)

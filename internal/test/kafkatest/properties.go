@@ -113,7 +113,7 @@ func (c *Cluster) securityProperties() map[string]string {
 	p := map[string]string{}
 	if c.opts.Authorizer {
 		p["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-		// The plain INTERNAL and CONTROLLER listeners know everybody as ANONYMOUS.
+		// Every client of the plain INTERNAL and CONTROLLER listeners is ANONYMOUS.
 		p["super.users"] = "User:ANONYMOUS"
 	}
 	s := c.opts.Security

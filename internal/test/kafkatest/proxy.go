@@ -12,8 +12,8 @@ import (
 	"lockstep/internal/test/simnet"
 )
 
-// Proxy forwards TCP connections on loopback to one broker and can hurt them. Its methods are safe for concurrent
-// use; Close ends it and waits for its goroutines.
+// Proxy forwards TCP connections on loopback to one broker and can inject network faults. Its methods are safe for concurrent
+// use; Close stops it and waits for its goroutines.
 type Proxy struct {
 	listener net.Listener
 	wg       sync.WaitGroup
@@ -27,16 +27,16 @@ type Proxy struct {
 	closed   bool
 
 	delay   atomic.Int64 // nanoseconds per chunk and direction
-	rate    atomic.Int64 // bytes per second, connection and direction; 0: as fast as it goes
+	rate    atomic.Int64 // bytes per second, connection and direction; 0: unlimited
 	swallow atomic.Bool
-	mute    atomic.Bool  // answers are swallowed
-	deaf    atomic.Bool  // requests are swallowed
-	muted   atomic.Int64 // bytes of answers that were
-	budget  atomic.Int64 // answer bytes until the next cut; negative: no cut planned
+	mute    atomic.Bool  // responses are discarded
+	deaf    atomic.Bool  // requests are discarded
+	muted   atomic.Int64 // response bytes discarded by Mute
+	budget  atomic.Int64 // response bytes until the next cut; negative: no cut planned
 	hit     atomic.Int64 // cuts made by CutAfter
 }
 
-// NewProxy starts a proxy before the broker at upstream ("host:port"), closed by t.Cleanup.
+// NewProxy starts a proxy in front of the broker at upstream ("host:port"), closed by t.Cleanup.
 func NewProxy(t testing.TB, upstream string) *Proxy {
 	t.Helper()
 	p, err := newProxyAt(Address(t), upstream) // after Close, no other test's server gets its port
@@ -63,14 +63,14 @@ func newProxyAt(address, upstream string) (*Proxy, error) {
 // Addr returns where clients connect to.
 func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 
-// Cut closes all connections now; new ones are taken.
+// Cut closes all connections now; new ones are still accepted.
 func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cut()
 }
 
-// cut is Cut for who holds mu.
+// cut is Cut with mu held.
 func (p *Proxy) cut() {
 	for c := range p.conns {
 		c.Close()
@@ -87,11 +87,11 @@ func (p *Proxy) CutOne() {
 	}
 }
 
-// CutAfter lets n more bytes of answers through, over all connections, then closes them all in the middle of the
-// answer. Requests still reach the broker until then.
+// CutAfter lets n more bytes of responses through, over all connections, then closes them all in the middle of the
+// response. Requests still reach the broker until then.
 func (p *Proxy) CutAfter(n int64) { p.budget.Store(n) }
 
-// Cuts returns how many times CutAfter struck.
+// Cuts returns how many times CutAfter has closed the connections.
 func (p *Proxy) Cuts() int64 { return p.hit.Load() }
 
 // Delay holds each chunk of bytes back for d in either direction; 0 ends it.
@@ -100,7 +100,7 @@ func (p *Proxy) Delay(d time.Duration) { p.delay.Store(int64(d)) }
 // Rate lets so many bytes per second through each connection in either direction; 0 ends it.
 func (p *Proxy) Rate(bytesPerSecond int64) { p.rate.Store(bytesPerSecond) }
 
-// Mute swallows all answers while requests still reach the broker; connections are cut when it ends.
+// Mute discards all responses while requests still reach the broker. Turning it off cuts the connections.
 func (p *Proxy) Mute(on bool) {
 	if on {
 		p.muted.Store(0)
@@ -108,12 +108,12 @@ func (p *Proxy) Mute(on bool) {
 	p.lose(&p.mute, on)
 }
 
-// Deafen swallows all requests while answers still reach the client; connections are cut when it ends. With Mute on the
-// connections that the other end opened, it is a network that loses what one end sends and brings what it is sent.
+// Deafen discards all requests while responses still reach the client. Turning it off cuts the connections. Together with Mute
+// on the connections that the other end opened, it simulates a one-way network partition.
 func (p *Proxy) Deafen(on bool) { p.lose(&p.deaf, on) }
 
-// lose begins or ends a loss of bytes. At its end the connections are cut before any byte passes again: one that is still
-// on its way there was sent into the loss, and what follows it makes no sense without it.
+// lose turns a loss of bytes on or off. Turning it off cuts the connections before any byte passes again: bytes still in
+// transit were sent during the loss, and the stream is corrupt without them.
 func (p *Proxy) lose(loss *atomic.Bool, on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,7 +123,7 @@ func (p *Proxy) lose(loss *atomic.Bool, on bool) {
 	loss.Store(on)
 }
 
-// Muted returns how many bytes of answers the newest Mute has swallowed.
+// Muted returns how many bytes of responses the latest Mute has discarded.
 func (p *Proxy) Muted() int64 { return p.muted.Load() }
 
 // Drop makes the proxy swallow all bytes while connections stay open, as a dead network does. Bytes swallowed are
@@ -140,8 +140,7 @@ func (p *Proxy) Refuse(on bool) {
 	}
 }
 
-// Lead makes new connections go to another upstream ("host:port"), as a name does that gets another address, and cuts the
-// present ones.
+// Lead redirects new connections to another upstream ("host:port"), as a DNS change does, and cuts the open ones.
 func (p *Proxy) Lead(upstream string) {
 	p.mu.Lock()
 	p.upstream = upstream
@@ -210,7 +209,7 @@ func (p *Proxy) serve(client net.Conn) {
 	<-requests
 }
 
-// track remembers a connection for Cut; false when the proxy takes none.
+// track registers a connection for Cut; false if the proxy is closed or refuses connections.
 func (p *Proxy) track(c net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -227,7 +226,7 @@ func (p *Proxy) untrack(c net.Conn) {
 	delete(p.conns, c)
 }
 
-// copy moves bytes from src to dst, which are answers or requests.
+// copy forwards bytes from src to dst and applies the faults. answers is true for the direction from broker to client.
 func (p *Proxy) copy(dst, src net.Conn, answers bool) {
 	buf := make([]byte, 32<<10)
 	for {

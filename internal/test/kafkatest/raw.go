@@ -43,7 +43,7 @@ func rawMetadata(ctx context.Context, c Target, topic string) ([]leaderOf, error
 	return metadataFrom(ctx, c.Admin(), topic)
 }
 
-// metadataOf is rawMetadata as one broker tells it.
+// metadataOf is rawMetadata from one particular broker.
 func metadataOf(ctx context.Context, c Target, node int32, topic string) ([]leaderOf, error) {
 	return metadataFrom(ctx, c.Admin().Broker(int(node)), topic)
 }
@@ -105,7 +105,7 @@ func askOnce[T any](ctx context.Context, c Target, topic string, partition int32
 	return fn(parts[i])
 }
 
-// retriable is true for errors that end by themselves: a leader that moves or a connection that was cut.
+// retriable reports whether an error is transient, such as a leader change or a closed connection.
 func retriable(err error) bool {
 	var ke *kerr.Error
 	if errors.As(err, &ke) {

@@ -60,7 +60,7 @@ func (r *reader) peek(ctx context.Context, i int) (*kgo.Record, error) {
 // skip drops the n records that come next.
 func (r *reader) skip(n int) { r.ahead = r.ahead[min(n, len(r.ahead)):] }
 
-// fill reads one answer's records.
+// fill fetches once and buffers the records.
 func (r *reader) fill(ctx context.Context) error {
 	got, err := askLeader(ctx, r.c, r.topic, r.partition, func(p leaderOf) (kmsg.FetchResponseTopicPartition, error) {
 		return fetchOnce(ctx, r.c, r.topic, p, r.next, r.committed)
@@ -129,7 +129,7 @@ func Read(t testing.TB, c Target, topic string, partition int32, committed bool)
 	return r.ahead
 }
 
-// FetchRaw returns what the leader answers for one Fetch at the offset, batches as they stand in the log.
+// FetchRaw returns the leader's response to one Fetch at the offset, with the batches undecoded.
 func FetchRaw(t testing.TB, c Target, topic string, partition int32, offset int64, committed bool) kmsg.FetchResponseTopicPartition {
 	t.Helper()
 	got, err := askLeader(t.Context(), c, topic, partition, func(p leaderOf) (kmsg.FetchResponseTopicPartition, error) {

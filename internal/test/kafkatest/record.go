@@ -33,7 +33,7 @@ func headerDifference(s, d []kgo.RecordHeader) string {
 	return ""
 }
 
-// sameBytes tells null from empty.
+// sameBytes is bytes.Equal, except that null differs from empty.
 func sameBytes(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
 // show prints at most 40 bytes; null is not the empty string.

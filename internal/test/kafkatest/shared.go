@@ -74,8 +74,8 @@ func (h *holder) closeAll(failed bool) {
 	h.inMain, h.clusters = false, nil
 }
 
-// SharedOptions are those of a cluster that many tests use and none hurts. Nobody waits for the session of one of its brokers to
-// end, so it is long: a broker that is fenced for a stall of the machine would change every leader under all these tests.
+// SharedOptions are those of a cluster that many tests use and none disrupts. No test waits for a broker's session to expire,
+// so its timeout is long: a broker that is fenced for a stall of the machine would change every leader under all these tests.
 func SharedOptions(version string, nodes int) Options {
 	return Options{Version: version, Nodes: nodes, Authorizer: true, Properties: map[string]string{"broker.session.timeout.ms": "60000"}}
 }

@@ -12,7 +12,7 @@ import (
 // tempPrefix begins the names of the folders of clusters; the process id of the test follows.
 const tempPrefix = "lockstep-kafka-"
 
-// tempDir makes a folder for a cluster. It is removed when its test passes; after a failure it is left for a look,
+// tempDir creates a directory for a cluster. It is removed when its test passes; after a failure it is left for debugging,
 // and a test process removes it an hour later.
 func tempDir() (string, error) {
 	sweepTemp()

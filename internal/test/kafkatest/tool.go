@@ -43,8 +43,8 @@ func (c *Cluster) toolCommand(t testing.TB, program ...string) *exec.Cmd {
 	return exec.CommandContext(t.Context(), c.in.java, slices.Concat(flags, c.in.archiveFlags(), program)...)
 }
 
-// GiveACLs gives lines to a shell, each a call of kafka-acls.sh, in a folder with the files that they name, and returns what
-// each printed. Kafka's own tool, of the cluster's version, carries them out in one process, since it takes long to start.
+// GiveACLs runs shell lines, each a call of kafka-acls.sh, in dir, which has the files that they name, and returns the output
+// of each. Kafka's own tool, of the cluster's version, executes them all in one process, since it is slow to start.
 func (c *Cluster) GiveACLs(t testing.TB, dir string, lines []string) (outputs []string) {
 	t.Helper()
 	class := "org.apache.kafka.tools.AclCommand"

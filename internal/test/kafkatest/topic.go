@@ -49,7 +49,7 @@ func TopicPrefix(t testing.TB) string {
 	return fmt.Sprintf("%.180s-", notInTopicName.ReplaceAllString(t.Name(), "-"))
 }
 
-// Topic creates a topic and returns its name when every partition's leader answers, so that produce is taken at once.
+// Topic creates a topic and returns its name when every partition's leader responds, so that producing succeeds at once.
 func Topic(t testing.TB, c Target, opts ...TopicOptions) string {
 	t.Helper()
 	var o TopicOptions
@@ -82,8 +82,8 @@ func CreateTopic(t testing.TB, c Target, o TopicOptions) string {
 	return o.Name
 }
 
-// AwaitLeaders waits until the leader of every partition of the topic answers ListOffsets, and until every broker that
-// runs names these leaders: a client may ask any of them.
+// AwaitLeaders waits until the leader of every partition of the topic responds to ListOffsets, and until every running broker
+// reports these leaders: a client may request metadata from any of them.
 func AwaitLeaders(t testing.TB, c Target, topic string) {
 	t.Helper()
 	Eventually(t, 30*time.Second, func() (bool, string) {

@@ -85,7 +85,7 @@ func (l *Ledger) Resolve(outcome Outcome, records ...*kgo.Record) {
 	}
 }
 
-// Confirm resolves the doubts of one phase from committed records of the cluster that they were sent to.
+// Confirm marks a phase's in-doubt records as committed if they are in log, the committed records of the cluster they were sent to.
 func (l *Ledger) Confirm(phase int, log []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
