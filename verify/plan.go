@@ -19,7 +19,7 @@ func (l *lane) plan() {
 	if !l.comparable() {
 		return
 	}
-	// Without the source's configs the mirror's tell, since they are synced.
+	// If the source's topic configs are unreadable, use the mirror's, since they are synced.
 	l.out.ByKey = l.src.cleanup.Compacted || l.src.cleanup.Err != nil && (l.dst.cleanup.Compacted || l.dst.cleanup.Err != nil)
 	l.whole.to.src, l.whole.to.dst = l.m.End()
 	l.whole.from = l.start()

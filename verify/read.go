@@ -99,7 +99,7 @@ func newResponse(offset int64, committed bool, got kmsg.FetchResponseTopicPartit
 	return r
 }
 
-// reader reads one partition for logscan. It fetches one response ahead, and answers from the last one where it can.
+// reader reads one partition for logscan. It prefetches one response, and reuses the last one where it can.
 type reader struct {
 	run   *run
 	p     *partition

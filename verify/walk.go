@@ -14,7 +14,7 @@ import (
 // errLimit ends a walk at the byte limit.
 var errLimit = errors.New("the byte limit is reached")
 
-// stepsPerCheck is after how many steps a walk reports its progress and looks at its context.
+// stepsPerCheck is after how many steps a walk reports its progress and checks for cancellation.
 const stepsPerCheck = 256
 
 // walk compares two logs in their order. It trusts the offset map as long as the records agree with it. Where they do not, it
@@ -32,7 +32,7 @@ type walk struct {
 	// shifted is set while equal records are not where the map says, and explained once a finding accounts for that.
 	shifted, explained bool
 
-	// The last answers of the map, and the offsets that were asked for.
+	// The results of the last lookups in m, and the offsets that were looked up.
 	srcSpan, dstSpan model.Span
 	asked            point
 }

@@ -16,7 +16,7 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 	if text, _ := v.(string); mask.IsPlaceholder(text) {
 		v, at.Shape = nil, 0
 	}
-	if at.node.Opens() && (v == nil || v == "" || v == "null") { // it stands for no document
+	if at.node.Opens() && (v == nil || v == "" || v == "null") { // these values mean that there is no document
 		return
 	}
 	kind, content := format.Open(v)

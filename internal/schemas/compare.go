@@ -30,7 +30,7 @@ type item struct {
 
 	state    state
 	schema   content    // with the target's subjects and versions in its references
-	keepID   bool       // its id is free on the target, or stands for the same schema
+	keepID   bool       // its id is free on the target, or identifies the same schema
 	restores bool       // the target has it under the same number and id, but soft-deleted
 	copy     targetItem // if present or assumed
 

@@ -58,7 +58,7 @@ func (c subjectConfig) without(keys ...string) subjectConfig {
 	return out
 }
 
-// config returns a subject's own config, or with inherit the one that applies to it. A registry that cannot tell that returns nil.
+// config returns a subject's own config, or with inherit its effective one. The result is nil if the registry cannot report that.
 func (c *client) config(ctx context.Context, subject string, inherit bool) (out subjectConfig, _ error) {
 	err := c.readSetting(ctx, "config", subject, inherit, &out)
 	return out, err

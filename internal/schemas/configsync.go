@@ -246,7 +246,7 @@ func (p *pass) syncConfig(ctx context.Context, subject string, want subjectConfi
 	return problem, err
 }
 
-// withAliasesIn returns the config of a subject in the given context with the target's names of the subjects that it stands for.
+// withAliasesIn returns the config of a subject in the given context, with its aliases pointing at the target's subject names.
 func (c subjectConfig) withAliasesIn(prefix string, renamed map[string]string) subjectConfig {
 	c = c.without()
 	for _, key := range []string{keyAlias, "aliasForDeks"} {

@@ -40,7 +40,7 @@ type reference struct {
 	versionKey
 }
 
-// content is what a schema id stands for.
+// content is the schema that an id identifies, with its references, metadata and rules.
 type content struct {
 	Type       string          `json:"schemaType,omitempty"`
 	Schema     string          `json:"schema"`

@@ -18,7 +18,7 @@ import (
 type scope struct {
 	link                           config.Link
 	include, exclude, keys, values patterns
-	used                           map[versionKey]bool // by records; version 0 stands for all of a subject
+	used                           map[versionKey]bool // by records; version 0 means all versions of a subject
 }
 
 type patterns []*regexp.Regexp

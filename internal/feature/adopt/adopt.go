@@ -22,7 +22,7 @@ import (
 var (
 	// ErrNoMatch says that the source does not have the target's last record.
 	ErrNoMatch = errors.New("no match")
-	// ErrAmbiguous says that the target's last records stand at more than one place of the source.
+	// ErrAmbiguous says that the target's last records match at more than one offset of the source.
 	ErrAmbiguous = errors.New("ambiguous match")
 )
 

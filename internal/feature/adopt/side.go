@@ -24,7 +24,7 @@ const (
 // errUntimed says that the copies do not have the timestamps of their source records.
 var errUntimed = errors.New("timestamps cannot be compared")
 
-// entry stands for one record.
+// entry summarises one record for matching.
 type entry struct {
 	offset      int64
 	time        int64

@@ -17,7 +17,7 @@ import (
 // similarWithin is how many source offsets on either side of a likely place are searched for a similar record.
 const similarWithin = 4096
 
-// unrelated stands for the differences of a record that is not similar. It is higher than any set of fields.
+// unrelated replaces the set of differing fields for a record that is not similar. It is higher than any such set.
 const unrelated = logscan.All + 1
 
 // explainNoMatch adds to noMatch that the target's last record is of another source partition, or how it differs from the most

@@ -27,8 +27,8 @@ func (c *commit) date(now, previous time.Time) {
 	}
 }
 
-// closer chooses between the states that two stretches of commits have for a time; later may be nil. If both stand for that time it
-// is the earlier one, which cannot hold what was written afterwards.
+// closer chooses between the states that two stretches of commits have for a time; later may be nil. If both are valid for
+// that time it chooses the earlier one, which cannot hold records written afterwards.
 func closer(at time.Time, earlier, later *State) *State {
 	fits := func(s *State) bool { return s.Number > 0 && !s.Time.After(at) && at.Sub(s.Time) <= s.Tolerance() }
 	switch {

@@ -33,7 +33,7 @@ type Head struct {
 	Keys     []string             `json:"keys,omitempty"`      // see KeyPeriod
 }
 
-// Tolerance is for how long after its time a commit stands for the source: three intervals, and at least a minute.
+// Tolerance is how long after its time a commit counts as the source's state: three intervals, and at least a minute.
 func (h Head) Tolerance() time.Duration { return max(3*h.Every, time.Minute) }
 
 // version is the lowest that has everything in the document. A reader of version 1 would take expired objects for damage, and a

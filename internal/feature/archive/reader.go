@@ -175,7 +175,7 @@ func (r *Reader) block(ctx context.Context, l location) ([]byte, error) {
 // ErrExpired is wrapped by the error about an object that expiry has deleted since the reader began.
 var ErrExpired = errors.New("it has expired meanwhile")
 
-// explain tells expiry from damage.
+// explain turns the error for a missing object into ErrExpired if the object has expired, which is no damage.
 func (r *Reader) explain(ctx context.Context, err error) error {
 	fault, ok := errors.AsType[*objectError](err)
 	if !ok || !errors.Is(err, errMissing) {

@@ -43,7 +43,7 @@ type job struct {
 	o         Options
 	chosen    model.FailoverOptions
 	failover  model.FailoverRun // the one that is discarded
-	promoted  *failover.Job     // its job, with a picture of the present
+	promoted  *failover.Job     // its job, with the currently observed state
 	parts     []partition
 	strangers []string // see findStrangers
 	hold      *failover.Hold

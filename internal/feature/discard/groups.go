@@ -47,7 +47,7 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 	mirrors, bases, staying := j.byMirror(), j.Bases.All(), xslices.SetOf(j.staying())
 	onSource := sync.OnceValue(func() map[string]checkpoint.Group {
 		p, _ := checkpoint.Observe(ctx, j.Src, func(group string) bool { return len(bases[group]) == 0 && filter.Excludes(group) == "" })
-		return p.Groups // without an answer, a group keeps its offsets, and the link reports them
+		return p.Groups // without a response, a group keeps its offsets, and the link reports them
 	})
 	for _, dst := range slices.Sorted(maps.Keys(all.Groups)) {
 		g := targetGroup{Group: all.Groups[dst]}

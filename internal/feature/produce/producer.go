@@ -43,8 +43,8 @@ type Producer struct {
 // NewProducer returns a producer for topics that accept batches of limit bytes. role names it in the log. The caller closes it.
 func NewProducer(to *kafka.Cluster, role string, limit int, partitioner kgo.Partitioner) (*Producer, error) {
 	cl, err := to.NewClient(role, kgo.RecordPartitioner(partitioner), kgo.StopProducerOnDataLossDetected(),
-		// One request at a time: a partition that does not know the producer yet takes any first sequence, so that of several on
-		// their way a later one could stand in a refused one's place.
+		// One request at a time: a partition that does not know the producer yet accepts any first sequence. With several in flight, a
+		// later batch could be appended in place of a rejected one.
 		kgo.MaxProduceRequestsInflightPerBroker(1),
 		kgo.WithCompressor(fitter{limit}), kgo.ProducerBatchMaxBytes(ClientBytes), kgo.BrokerMaxWriteBytes(ClientBytes),
 		kgo.RequestTimeoutOverhead(10*time.Second+time.Duration(limit/slowestLink)*time.Second))

@@ -14,7 +14,7 @@ import (
 // retryingAfter is how long a temporary error lasts before it is shown, as for lanes.
 const retryingAfter = 10 * time.Second
 
-// StopError lasts until an operator removes its cause. An empty Remedy stands for the reason's usual one.
+// StopError is an error that lasts until an operator removes its cause. An empty Remedy means the reason's usual one.
 type StopError struct {
 	Reason model.Reason
 	Detail string

@@ -88,8 +88,8 @@ func (a Addition) Start(ctx context.Context, c *kafka.Cluster) error {
 
 const pollEvery = 500 * time.Millisecond
 
-// Await waits until the topics have all their new replicas in sync, or ctx ends, and returns those that do not. It tells progress
-// how many partitions are left.
+// Await waits until the topics have all their new replicas in sync, or ctx ends, and returns those that do not. It calls
+// progress with the number of partitions left.
 func Await(ctx context.Context, c *kafka.Cluster, topics []string, progress func(partitions int)) (left []string) {
 	for left = slices.Clone(topics); len(left) > 0 && pause.For(ctx, pollEvery); {
 		moving, err := c.Reassignments(ctx)

@@ -89,7 +89,7 @@ func connectText(name, allowed string) *textType {
 // origin is POINT(0 0) as well-known binary.
 var origin = append([]byte{1, 1}, make([]byte, 19)...)
 
-// connectStruct returns the name for people of a struct that stands for one value, and the logical types of its fields.
+// connectStruct returns the display name of a struct that encodes one value, and the logical types of its fields.
 func connectStruct(name string) (string, map[string]logicalType) {
 	switch name {
 	case "io.debezium.data.VariableScaleDecimal":

@@ -134,7 +134,8 @@ func looksEncoded(text []byte) bool {
 	return err == nil && holdsText(decoded[:size])
 }
 
-// Lengths of base64, and of the text in it by which it is told from a random id. Less than one id in a million is taken for base64.
+// Lengths of base64, and of the decoded text that distinguishes it from a random id. Less than one id in a million is taken
+// for base64.
 const (
 	minBase64 = 12
 	maxID     = 128

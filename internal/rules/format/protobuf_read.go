@@ -85,7 +85,7 @@ func (f *protoField) packedIn(w wireField) bool {
 
 func (f *protoField) isMap() bool { return f.repeated && f.message != nil && f.message.mapEntry }
 
-// zero returns what an absent field stands for.
+// zero returns the value that an absent field is read as.
 func (f *protoField) zero() wireField {
 	return wireField{number: f.number, typ: f.wireType(), field: f}
 }

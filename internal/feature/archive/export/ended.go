@@ -118,7 +118,7 @@ func (e *exporter) findRepeated(ctx context.Context, topic string, earlier, late
 	return nil
 }
 
-// writtenRecord tells a record from an equal one that another leader wrote at the same offset.
+// writtenRecord is a record with its leader epoch, which distinguishes it from an equal one that another leader wrote at that offset.
 type writtenRecord struct {
 	batch.Record
 	leaderEpoch int32
