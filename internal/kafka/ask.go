@@ -12,20 +12,19 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// located is a partition with its leader. Its Part is the one that was asked for; topic is what the leader's cluster
-// calls it.
+// located is a partition, as the caller named it, with its leader and topic id from the metadata.
 type located struct {
 	Part
 	leader leaderInfo
 }
 
-// rounds is how often a question to leaders is put: the second time to those that moved, or whose connection had
-// been closed while it was idle.
+// rounds is how often a request to partition leaders is tried. The second try covers leaders that moved, and connections that
+// were closed while idle.
 const rounds = 2
 
-// askLeaders puts one question about many partitions to their leaders: fresh metadata first, then one call per broker,
-// all brokers at once. Partitions whose error may be over with fresh metadata are asked once more. Every partition is
-// in the result: with an answer, or with failed(err).
+// askLeaders queries the leaders of many partitions: it fetches fresh metadata, then runs call once per broker, concurrently.
+// Partitions whose error fresh metadata may resolve are retried once. Every partition is in the result, with its response or
+// with failed(err).
 func askLeaders[T any](ctx context.Context, c *Cluster, parts []Part, call func(ctx context.Context, broker int32, parts []located) (map[Part]T, error), failed func(error) T, errOf func(T) error) map[Part]T {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
@@ -52,7 +51,7 @@ func askLeaders[T any](ctx context.Context, c *Cluster, parts []Part, call func(
 	return out
 }
 
-// unsettled lists the partitions whose error may be over once the metadata is fresh.
+// unsettled returns the partitions whose error a retry with fresh metadata may resolve.
 func unsettled[T any](parts []Part, out map[Part]T, errOf func(T) error) []Part {
 	return slices.DeleteFunc(slices.Clone(parts), func(p Part) bool {
 		err := errOf(out[p])
@@ -64,7 +63,7 @@ func unsettled[T any](parts []Part, out map[Part]T, errOf func(T) error) []Part 
 	})
 }
 
-// locate finds the leaders of partitions, grouped by broker, and says of the others why there is none.
+// locate groups partitions by their leader, and returns an error for each partition that has none.
 func (c *Cluster) locate(ctx context.Context, cl *kgo.Client, parts []Part) (map[int32][]located, map[Part]error) {
 	lost := map[Part]error{}
 	byBroker := map[int32][]located{}

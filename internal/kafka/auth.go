@@ -15,7 +15,7 @@ import (
 	"lockstep/internal/kafka/login"
 )
 
-// dialTimeout bounds one connection until TLS stands. Produce and fetch loops have no deadline of their own.
+// dialTimeout bounds a dial including its TLS handshake. Produce and fetch loops have no deadline of their own.
 const dialTimeout = 10 * time.Second
 
 // auth opens connections as the configuration says. Certificate files and secrets are read again for every

@@ -24,7 +24,7 @@ const (
 // DefaultDeleteRetention is Kafka's default of delete.retention.ms.
 const DefaultDeleteRetention = 24 * time.Hour
 
-// Cleanup holds the effective configs of a topic that tell a reader why offsets may be without records.
+// Cleanup holds the effective topic configs that explain why offsets may have no records.
 type Cleanup struct {
 	Compacted       bool
 	DeleteRetention time.Duration
@@ -32,7 +32,7 @@ type Cleanup struct {
 	TimeLimited     bool // records are deleted after Retention
 	Retention       time.Duration
 	SizeLimited     bool  // records are deleted by size
-	Err             error // then the rest is zero
+	Err             error // if set, the other fields are zero
 }
 
 // Cleanups describes topics, many in one request. Every topic is in the result. It needs DESCRIBE_CONFIGS on them.

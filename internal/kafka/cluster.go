@@ -18,19 +18,19 @@ import (
 	"lockstep/internal/model"
 )
 
-// Options are what a Cluster needs besides its settings. The zero value is usable.
+// Options are a Cluster's dependencies and limits. The zero value is usable.
 type Options struct {
 	Logger *slog.Logger // nothing is logged when nil
-	// Dialer opens the TCP connection below TLS. Tests cut connections with it; nil dials.
+	// Dialer opens the TCP connection below TLS; nil means the default dialer. Tests cut connections with it.
 	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Hooks are given to every client: metrics.
+	// Hooks are installed in every client, for metrics.
 	Hooks []kgo.Hook
-	// Timeout bounds each call that asks something, all its repetitions included; 15 s when 0.
+	// Timeout bounds each call that sends requests, retries included; 15 s when 0.
 	Timeout time.Duration
 }
 
-// Part names one partition. Topics have names up to produce version 12 and fetch version 12, ids after; ID is zero
-// where it is not known.
+// Part identifies a topic partition. Produce and fetch requests use the topic's name up to version 12, and its id after. ID is
+// zero if unknown.
 type Part struct {
 	Topic     string
 	ID        model.TopicID
@@ -40,7 +40,7 @@ type Part struct {
 // String returns "topic/partition".
 func (p Part) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Partition) }
 
-// Leader is the broker that leads a partition, and since which leader epoch; Epoch is -1 where it is not known.
+// Leader is a partition's leader and its leader epoch. Epoch is -1 if unknown.
 type Leader struct {
 	Broker int32
 	Epoch  int32
@@ -69,10 +69,10 @@ type Cluster struct {
 
 	commits, bulk ways
 	addressCheck  atomic.Pointer[addressCheck] // nil before the first one
-	capabilities  atomic.Pointer[Capabilities] // nil until they were asked for
+	capabilities  atomic.Pointer[Capabilities] // nil until first queried
 
 	mu      sync.Mutex               // guards the fields below
-	leaders map[partKey]cachedLeader // for ReadAt only; a wrong entry costs one repetition
+	leaders map[partKey]cachedLeader // for the reads of read.go; a stale entry costs one retry
 }
 
 // partKey finds a partition whether or not its topic's id is known.
@@ -94,8 +94,8 @@ const (
 	minMetadataAge = 100 * time.Millisecond // of the admin client, and between two refreshes of Leaders
 )
 
-// Dial builds the clients of a cluster. It opens no connection: it fails only for settings that cannot work, such as
-// a certificate file that cannot be read. The caller closes the Cluster.
+// Dial builds the clients of a cluster. It opens no connection, so it fails only for an unusable configuration, such as an
+// unreadable certificate file. The caller closes the Cluster.
 func Dial(cfg config.Cluster, opts Options) (*Cluster, error) {
 	if len(cfg.Brokers) == 0 {
 		return nil, fmt.Errorf("dial cluster %s: no brokers are configured", cfg.Name)
@@ -211,7 +211,7 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 	return append(opts, kgo.MetadataMinAge(time.Second), kgo.DisableClientMetrics())
 }
 
-// Close closes the cluster's own clients. What NewFetch and NewClient returned stays open, but its tokens are not renewed.
+// Close closes the cluster's own clients. Those from NewFetch and NewClient stay open, but their tokens are no longer renewed.
 func (c *Cluster) Close() {
 	c.commits.close()
 	c.bulk.close()
@@ -225,7 +225,7 @@ func (c *Cluster) Close() {
 	}
 }
 
-// deadline bounds a call that asks something, and counts it as a wait. It keeps the earlier of the two ends.
+// deadline bounds a call by Options.Timeout, unless ctx expires sooner, and tracks the call as a wait for the cluster.
 func (c *Cluster) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	wait := c.beginWait(c.waits.trackerOf(ctx))
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opts.Timeout, errNoAnswer)
@@ -235,11 +235,11 @@ func (c *Cluster) deadline(ctx context.Context) (context.Context, context.Cancel
 	}
 }
 
-// errNoAnswer is the cause when a call's own deadline passes: no broker answered in time.
+// errNoAnswer is the context's cause when a call's own deadline passes: no broker responded in time.
 var errNoAnswer = errors.New("no response from the cluster in time")
 
-// failedDials makes a client learn the brokers' addresses anew when one cannot be dialled. Requests sent to a broker
-// by number never do so by themselves: a broker that came back under another address would stay lost for minutes.
+// failedDials makes a client refresh its metadata when a dial fails. Requests addressed to a broker id never trigger a
+// refresh, so a broker that came back at another address would stay unreachable for minutes.
 type failedDials struct {
 	client atomic.Pointer[kgo.Client]
 }

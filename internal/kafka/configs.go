@@ -99,8 +99,8 @@ type TopicChange struct {
 	Configs map[string]*string
 }
 
-// AlterTopics changes the given configs of topics and no others, or with validateOnly checks that it could. Where
-// IncrementalAlterConfigs is not offered, DescribeConfigs and AlterConfigs stand in.
+// AlterTopics changes the given topic configs and no others, or with validateOnly checks that it could. Where
+// IncrementalAlterConfigs is not offered, it falls back to DescribeConfigs and AlterConfigs.
 func (c *Cluster) AlterTopics(ctx context.Context, validateOnly bool, changes ...TopicChange) (out Results, err error) {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.ValidateOnly = validateOnly

@@ -11,8 +11,8 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// Coordinators asks which brokers coordinate groups, whether those exist or not. Every group is in one of the two
-// results. The client library would remember coordinators, also one that hangs and has long been replaced; this asks.
+// Coordinators finds the coordinators of groups, which need not exist. Every group is in one of the two results. It bypasses
+// the client library's cache, which would keep a coordinator that hangs and has long been replaced.
 func (c *Cluster) Coordinators(ctx context.Context, groups []string) (map[string]int32, map[string]error) {
 	defer c.AwaitCoordinators(ctx).End(ctx)
 	ctx, cancel := c.deadline(ctx)
@@ -71,7 +71,7 @@ func (c *Cluster) namesFenced(shards []kgo.ResponseShard) bool {
 
 func (c *Cluster) coordinatorName(broker int32) string { return "coordinator " + c.BrokerName(broker) }
 
-// findCoordinators asks once, old brokers group by group. The error is why some answers are missing.
+// findCoordinators sends FindCoordinator once; old brokers get one request per group. The error joins those of the failed requests.
 func (c *Cluster) findCoordinators(ctx context.Context, groups []string) ([]kgo.ResponseShard, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = groups

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// BrokerPatience is for how long a loop waits for a silent broker once another one has answered everything it was asked.
-// It covers opening a connection over a slow network with TLS and SASL: what is given up has to begin with that again.
+// BrokerPatience is how long to wait for a silent broker once another one has served all its requests. It allows for
+// connecting over a slow network with TLS and SASL, because after a cancelled request the connection has to be opened again.
 const BrokerPatience = 3 * time.Second
 
-// EachBroker lets ask put its questions to several brokers at once, and returns when every call of it has returned. ask
-// calls heard after each answer. The context of a broker that is silent for as long as the cluster's deadline ends, and
-// that of a broker that is silent for longer than patience while another one is through, unless patience is 0.
+// EachBroker runs ask for each broker concurrently, and waits for all calls. ask must call heard after each response. A
+// broker's context is cancelled when the broker has been silent for Options.Timeout, or for patience once another broker's
+// call has returned. A patience of 0 turns the second limit off.
 func (c *Cluster) EachBroker(ctx context.Context, brokers []int32, patience time.Duration, ask func(ctx context.Context, broker int32, heard func())) {
 	var (
 		wg      sync.WaitGroup
@@ -37,7 +37,8 @@ func (c *Cluster) EachBroker(ctx context.Context, brokers []int32, patience time
 	wg.Wait()
 }
 
-// endSilent cancels the context when there have been no beats for too long. It returns when the context ends.
+// endSilent applies EachBroker's two limits to one broker: beats signals its responses, and through is set once any broker's
+// call has returned. It returns when ctx is done.
 func (c *Cluster) endSilent(ctx context.Context, cancel context.CancelCauseFunc, beats <-chan struct{}, patience time.Duration, through *atomic.Bool) {
 	if patience <= 0 || patience > c.opts.Timeout {
 		patience = c.opts.Timeout
@@ -61,7 +62,7 @@ func (c *Cluster) endSilent(ctx context.Context, cancel context.CancelCauseFunc,
 	}
 }
 
-// twice puts a question that changes nothing once more when its connection turned out to be dead: brokers close idle ones.
+// twice runs a read-only request, and repeats it once after a retriable error: brokers close idle connections.
 func twice[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 	t, err := ask()
 	if action, _ := Classify(err); ctx.Err() == nil && (action == Refresh || action == Retry) {

@@ -9,20 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// EpochEnd is a leader's answer about a leader epoch: the largest epoch up to the asked one that its log knows, and the
-// offset behind the last record of it. Both are -1 when the log knows no epoch as new as the asked one at all, and no
-// newer one either: the log is older than what was asked for.
+// EpochEnd is one partition's OffsetForLeaderEpoch response: the log's largest leader epoch up to the requested one, and the
+// offset after that epoch's last record. Both are -1 if all of the log's epochs are older than the requested one.
 //
-// Where the log begins with a newer epoch, the asked one comes back with the log's start: what was in front is deleted.
+// If the log starts with a newer epoch, because earlier records were deleted, they are the requested epoch and the log start offset.
 type EpochEnd struct {
 	Epoch  int32
 	End    int64
-	Leader int32 // the leader's present epoch, -1 when it is not known
+	Leader int32 // the current leader epoch, -1 if unknown
 	Err    error
 }
 
-// EpochEnds asks the leader of each partition where a leader epoch ends in its log (needs DESCRIBE on the topic). Every
-// partition is in the result, with an answer or an Err.
+// EpochEnds queries each partition's leader for the end offset of a leader epoch. It needs DESCRIBE on the topic. Every
+// partition is in the result, with a response or an Err.
 func (c *Cluster) EpochEnds(ctx context.Context, epochs map[Part]int32) map[Part]EpochEnd {
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]EpochEnd, error) {
 		resp, err := epochEndsRequest(parts, epochs).RequestWith(ctx, BrokerOf(ctx, c.admin, broker))

@@ -23,15 +23,15 @@ type Action int
 // The actions, from the lightest to the heaviest.
 const (
 	None    Action = iota // there is no error
-	Retry                 // ask the same again, after a short pause
-	Refresh               // find the leader (or the brokers' addresses) anew, then ask again
-	Reopen                // the position does not hold any more: look at both logs again
-	Wait                  // passes when something outside changes; try again every few seconds
+	Retry                 // repeat the request after a short pause
+	Refresh               // refresh the metadata, then repeat the request
+	Reopen                // the offset, sequence or producer epoch is no longer valid: inspect both logs again
+	Wait                  // needs a change outside Lockstep; retry every few seconds
 	Stop                  // would fail for ever: an operator has to act
 )
 
-// ErrRecreated marks the answer that a topic has another id than expected: it was deleted and created again, or the
-// broker that answered lags. Only metadata that says so lastingly is proof. It comes with UNKNOWN_TOPIC_ID.
+// ErrRecreated means that a topic has another id than expected: either it was deleted and recreated, or the responding
+// broker's metadata is stale. Only a lasting mismatch proves the former. It is wrapped together with UNKNOWN_TOPIC_ID.
 var ErrRecreated = errors.New("the topic has another id")
 
 // ErrNotOffered says that a cluster does not offer a request. Test for it with Unsupported, which also knows the errors of
@@ -59,14 +59,14 @@ func NameRequest(key kmsg.Key, err error) error {
 	return fmt.Errorf("%s is %w", key.Name(), ErrNotOffered)
 }
 
-// Classify says what to do about any error of this package, of a broker or of a connection, and which reason to show.
-// It is the only place where the program decides that. The context's own end is Retry: whoever ended it knows.
+// Classify returns the action for any error of this package, a broker or a connection, and the reason to show. It is the only
+// place where the program decides that. A cancelled context is Retry: the caller that cancelled it knows to stop.
 func Classify(err error) (Action, model.Reason) {
 	if err == nil {
 		return None, model.ReasonNone
 	}
 	if errors.Is(err, ErrRecreated) {
-		// One lagging broker must not stop a lane; topicsync compares ids and stops it when they differ lastingly.
+		// One stale broker must not stop a lane; topicsync stops the lane if the ids keep differing.
 		return Refresh, model.ReasonRecreated
 	}
 	if errors.Is(err, ErrBrokersDown) {
@@ -82,7 +82,7 @@ func Classify(err error) (Action, model.Reason) {
 	return classifyClient(err)
 }
 
-// classifyBroker judges an error code of a broker.
+// classifyBroker classifies a broker's error code.
 func classifyBroker(e *kerr.Error) (Action, model.Reason) {
 	for _, judge := range []func(*kerr.Error) (Action, model.Reason){classifyLeader, classifyPosition, classifyAccess, classifyContent, classifyTransient} {
 		if action, reason := judge(e); action != None {
@@ -90,21 +90,21 @@ func classifyBroker(e *kerr.Error) (Action, model.Reason) {
 		}
 	}
 	if e.Retriable {
-		return Refresh, model.ReasonLeaderUnavailable // Kafka says that asking again may help; it never harms
+		return Refresh, model.ReasonLeaderUnavailable // a refresh before the retry never harms
 	}
-	return Stop, model.ReasonRefused // asking the same again gets the same answer
+	return Stop, model.ReasonRefused // a retry would get the same response
 }
 
-// classifyLeader judges errors that say that another broker should be asked.
+// classifyLeader classifies errors about leadership and the availability of replicas.
 func classifyLeader(e *kerr.Error) (Action, model.Reason) {
 	switch e {
 	case kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.ReplicaNotAvailable,
 		kerr.NotController, kerr.NotCoordinator, kerr.BrokerNotAvailable, kerr.ListenerNotFound, kerr.BrokerIDNotRegistered,
 		kerr.StaleBrokerEpoch, kerr.RebootstrapRequired, kerr.InconsistentClusterID:
-		return Refresh, model.ReasonLeaderUnavailable // an election has been, or is on its way
+		return Refresh, model.ReasonLeaderUnavailable // an election has happened or is in progress
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.InconsistentTopicID:
-		// A new topic's leader says so for 200 ms, a broker that lags for longer. Whether the topic is really gone, or
-		// was created again, is for those to say who watch topics.
+		// A new topic's leader returns these for 200 ms, a broker with stale metadata for longer. The code that watches topics decides
+		// whether the topic was really deleted or recreated.
 		return Refresh, model.ReasonLeaderUnavailable
 	case kerr.KafkaStorageError:
 		return Refresh, model.ReasonLeaderUnavailable // that broker's disk failed: another one takes over
@@ -118,25 +118,25 @@ func classifyLeader(e *kerr.Error) (Action, model.Reason) {
 	return None, model.ReasonNone
 }
 
-// classifyPosition judges errors that say that offset, sequence or epoch are not what we think.
+// classifyPosition classifies errors about an unexpected offset, sequence or producer epoch.
 func classifyPosition(e *kerr.Error) (Action, model.Reason) {
 	switch e {
 	case kerr.OffsetOutOfRange:
-		return Reopen, model.ReasonGap // below the start, or beyond the end: both ends have to be asked for
+		return Reopen, model.ReasonGap // below the log start or beyond the log end: the caller has to list both offsets
 	case kerr.OffsetMovedToTieredStorage:
 		return Retry, model.ReasonLeaderUnavailable
 	case kerr.OutOfOrderSequenceNumber, kerr.DuplicateSequenceNumber, kerr.UnknownProducerID:
-		// Never by resetting the sequence: the target's headers say what is there.
+		// Never recover by resetting the sequence: the target's batch headers show which records were written.
 		return Reopen, model.ReasonDiverged
 	case kerr.InvalidProducerEpoch, kerr.ProducerFenced, kerr.InvalidProducerIDMapping, kerr.InvalidTxnState,
 		kerr.TransactionCoordinatorFenced, kerr.TransactionAbortable:
-		return Reopen, model.ReasonSuperseded // a newer term stands in the log; the state topic says whose
+		return Reopen, model.ReasonSuperseded // a newer term has fenced the producer; the state topic names its owner
 	}
 	return None, model.ReasonNone
 }
 
-// classifyAccess judges errors of authentication and authorisation. All of them wait: a grant, a renewed secret or
-// certificate is seen by the next try, and a broker that is just starting refuses for a moment too.
+// classifyAccess classifies authentication and authorisation errors. All are Wait: the next try picks up a new ACL or a
+// renewed secret or certificate, and a starting broker also rejects requests for a moment.
 func classifyAccess(e *kerr.Error) (Action, model.Reason) {
 	switch e {
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
@@ -147,7 +147,7 @@ func classifyAccess(e *kerr.Error) (Action, model.Reason) {
 	return None, model.ReasonNone
 }
 
-// classifyContent judges errors about the records themselves: the same bytes would be refused again.
+// classifyContent classifies errors about the records themselves: the same bytes would be rejected again.
 func classifyContent(e *kerr.Error) (Action, model.Reason) {
 	switch e {
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
@@ -155,7 +155,7 @@ func classifyContent(e *kerr.Error) (Action, model.Reason) {
 	case kerr.InvalidTimestamp:
 		return Stop, model.ReasonTimestampRefused
 	case kerr.CorruptMessage:
-		return Stop, model.ReasonCorrupt // Kafka calls it retriable; the batch we hold does not mend itself
+		return Stop, model.ReasonCorrupt // Kafka calls it retriable, but a retry would send the same batch
 	case kerr.InvalidRecord, kerr.UnsupportedCompressionType, kerr.UnsupportedForMessageFormat, kerr.PolicyViolation,
 		kerr.InvalidTopicException, kerr.InvalidRequiredAcks, kerr.InvalidRequest, kerr.UnsupportedVersion:
 		return Stop, model.ReasonRefused
@@ -163,7 +163,7 @@ func classifyContent(e *kerr.Error) (Action, model.Reason) {
 	return None, model.ReasonNone
 }
 
-// classifyTransient judges errors that pass by themselves.
+// classifyTransient classifies errors that clear without intervention.
 func classifyTransient(e *kerr.Error) (Action, model.Reason) {
 	switch e {
 	case kerr.RequestTimedOut, kerr.NetworkException:
@@ -176,35 +176,35 @@ func classifyTransient(e *kerr.Error) (Action, model.Reason) {
 	case kerr.ThrottlingQuotaExceeded:
 		return Wait, model.ReasonThrottled
 	case kerr.UnknownServerError:
-		return Wait, model.ReasonRefused // a fault of the broker: it may pass, and hammering does not help it
+		return Wait, model.ReasonRefused // an internal broker error: it may clear, but rapid retries do not help
 	}
 	return None, model.ReasonNone
 }
 
-// classifyClient judges errors that no broker sent.
+// classifyClient classifies errors that carry no broker error code.
 func classifyClient(err error) (Action, model.Reason) {
 	if isSecurityErr(err) {
 		return Wait, model.ReasonNotAuthorized // files and secrets are read again for the next connection
 	}
 	if Unsupported(err) {
-		return Stop, model.ReasonRefused // it was not sent, and will not be
+		return Stop, model.ReasonRefused // the client library will never send this request
 	}
 	if errors.Is(err, ErrEmpty) {
 		return Retry, model.ReasonLeaderUnavailable
 	}
 	if errors.Is(err, errNoAnswer) {
-		return Refresh, model.ReasonNetwork // before the context's own end, which it comes with
+		return Refresh, model.ReasonNetwork // checked first, because it is wrapped together with the context's error
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, ErrNotSent) || errors.Is(err, kgo.ErrClientClosed) {
-		return Retry, model.ReasonNetwork // a loop, a pipeline or a client was ended; the next one goes on
+		return Retry, model.ReasonNetwork // a loop, pipeline or client was closed; its successor resumes
 	}
-	// What is left: a refused or timed-out dial, a connection that was cut, a broker that the client does not know
-	// (any more), an answer that cannot be read, a partition left out. Most of these errors cannot be told apart, the
-	// library exports few of them. All are answered by looking again who leads and where: that is cheap and never wrong.
+	// The rest are refused or timed-out dials, cut connections, brokers unknown to the client, unreadable responses and omitted
+	// partitions. The library exports few of these errors, so most cannot be distinguished. A metadata refresh is cheap and safe
+	// for all of them.
 	return Refresh, model.ReasonNetwork
 }
 
-// isSecurityErr finds failures to prove who we are or who the broker is.
+// isSecurityErr reports whether err is a failure to authenticate Lockstep or the broker.
 func isSecurityErr(err error) bool {
 	if _, ok := errors.AsType[*login.Error](err); ok {
 		return true
@@ -216,7 +216,7 @@ func isSecurityErr(err error) bool {
 		return true
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
-		return true // a TLS alert: the broker's word on our certificate or version
+		return true // a TLS alert: the broker rejected our certificate or TLS version
 	}
 	var (
 		authority x509.UnknownAuthorityError

@@ -10,10 +10,9 @@ import (
 )
 
 const (
-	// fetchManyGroups is the first version of OffsetFetch that asks for several groups (Kafka 3.0).
+	// fetchManyGroups is the first version of OffsetFetch that takes several groups (Kafka 3.0).
 	fetchManyGroups = 8
-	// The last versions that name topics: later ones leave out what groups have in topics that were deleted, and need the
-	// ids of topics to write.
+	// The last versions that identify topics by name. Later ones omit committed offsets of deleted topics, and need topic ids to commit.
 	fetchByName  = 9
 	commitByName = 9
 )
@@ -30,9 +29,9 @@ func (c *Cluster) coordinator(ctx context.Context, cl *kgo.Client, broker int32)
 	return BrokerOf(ctx, cl, broker)
 }
 
-// FetchOffsets asks a coordinator for all committed offsets of groups, in one request. Partitions whose offset an open
-// transaction is about to change have UNSTABLE_OFFSET_COMMIT. A broker older than Kafka 3.0 answers for the first group
-// only: then there is one result. At least one group must be named.
+// FetchOffsets fetches all committed offsets of groups from their coordinator, in one request. Partitions whose offset an open
+// transaction is about to change have UNSTABLE_OFFSET_COMMIT. A broker older than Kafka 3.0 responds for the first group only,
+// so there is one result. groups must not be empty.
 func (c *Cluster) FetchOffsets(ctx context.Context, broker int32, groups []string) ([]kmsg.OffsetFetchResponseGroup, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.RequireStable = true
@@ -55,7 +54,7 @@ func (c *Cluster) FetchOffsets(ctx context.Context, broker int32, groups []strin
 	return r.Groups, nil
 }
 
-// onlyGroup gives an answer of a version without groups the form of later ones.
+// onlyGroup converts a single-group response to the form of later versions.
 func onlyGroup(name string, r *kmsg.OffsetFetchResponse) kmsg.OffsetFetchResponseGroup {
 	g := kmsg.OffsetFetchResponseGroup{Group: name, ErrorCode: r.ErrorCode}
 	for _, t := range r.Topics {
@@ -70,9 +69,8 @@ func onlyGroup(name string, r *kmsg.OffsetFetchResponse) kmsg.OffsetFetchRespons
 	return g
 }
 
-// CommitOffsets sends one commit to a group's coordinator, as a client that is no member: a coordinator refuses it while
-// the group has members. It returns the partitions' error codes; the error means that none is known, and so whether it
-// was written is not known either.
+// CommitOffsets sends one commit to a group's coordinator as a non-member, so it is rejected while the group has members. The
+// response has the partitions' error codes. After an error it is unknown whether the offsets were committed.
 func (c *Cluster) CommitOffsets(ctx context.Context, broker int32, req *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
@@ -85,8 +83,8 @@ func (c *Cluster) CommitOffsets(ctx context.Context, broker int32, req *kmsg.Off
 	return resp.(*kmsg.OffsetCommitResponse), nil
 }
 
-// DeleteOffsets takes positions from a group that has no members, or none that follow those topics, at its coordinator.
-// It returns the partitions' error codes; needs Kafka 2.4 or newer.
+// DeleteOffsets deletes committed offsets at a group's coordinator. No member of the group may be subscribed to their topics.
+// The response has the partitions' error codes. It needs Kafka 2.4 or newer.
 func (c *Cluster) DeleteOffsets(ctx context.Context, broker int32, req *kmsg.OffsetDeleteRequest) (*kmsg.OffsetDeleteResponse, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()

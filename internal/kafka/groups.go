@@ -15,7 +15,7 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// GroupListing is what a broker tells of a group that it coordinates.
+// GroupListing is a group as its coordinator lists it.
 type GroupListing struct {
 	Name     string
 	Type     string // "classic", "consumer", "share", "streams"; "" where the broker is older than Kafka 3.8
@@ -26,8 +26,8 @@ type GroupListing struct {
 // stateless is the last version of ListGroups without states, which brokers older than Kafka 2.6 speak.
 const stateless = 3
 
-// ListGroups asks one broker for the groups that it coordinates, of all types. It sees those that the user may describe.
-// The states of a broker that does not list them are asked for group by group; only those of wanted groups.
+// ListGroups lists the groups of all types that one broker coordinates, that the user may describe, and that want accepts (nil
+// accepts all). If the broker is too old to list their states, those come from DescribeGroups.
 func (c *Cluster) ListGroups(ctx context.Context, broker int32, want func(string) bool) ([]GroupListing, error) {
 	resp, err := c.listGroups(ctx, broker)
 	if err != nil {
@@ -100,8 +100,8 @@ func (c *Cluster) describeStates(ctx context.Context, broker int32, groups []Gro
 	return nil
 }
 
-// GroupNames asks every broker for its groups, of all types. It sees those that the user may describe. The error says that
-// some brokers did not answer, so that groups are missing.
+// GroupNames returns the sorted names of all groups that the user may describe, of all types. With an error, the groups of
+// some or all brokers are missing.
 func (c *Cluster) GroupNames(ctx context.Context) ([]string, error) {
 	meta, err := c.Metadata(ctx)
 	if err != nil {

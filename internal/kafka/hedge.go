@@ -8,12 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// hedgeAfter is when a question that any broker can answer goes to a second one too. The client library takes another
-// broker for it.
+// hedgeAfter is the delay before a request that any broker can serve is also sent to a second broker.
 const hedgeAfter = 300 * time.Millisecond
 
-// hedged asks, and asks up to twice more while there is no answer: the first broker may hang, and the library may choose it
-// again by its configured address. It returns the first good answer, or the last error.
+// hedged calls ask, and up to twice more while no response has come. The client library picks another broker each time, but
+// may pick a hung one again by its configured address. hedged returns the first good response, or the last error.
 func hedged[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

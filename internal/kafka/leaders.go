@@ -21,9 +21,9 @@ const (
 	leadersBackoff = time.Second // longest pause between two refreshes while a leader is missing
 )
 
-// Leaders keeps the leaders of wanted partitions. It learns them from metadata, regularly and at once when one turns
-// out to be wrong, and from hints in produce and fetch answers. A leader of an older epoch never replaces a newer one,
-// unless the topic was created again. All methods may be called by any goroutine.
+// Leaders tracks the leaders of the partitions registered with Want. It refreshes metadata periodically, and at once when a
+// leader turns out to be wrong. A leader of an older epoch never replaces a newer one, unless the topic was recreated. It is
+// safe for concurrent use.
 type Leaders struct {
 	c       *Cluster
 	rate    time.Duration
@@ -38,26 +38,26 @@ type Leaders struct {
 	lastErr error // of the last refresh
 }
 
-// tracked is what is known of one wanted partition.
+// tracked is the known state of one wanted partition.
 type tracked struct {
 	leader Leader // Broker -1 while there is none
 	id     model.TopicID
 	isr    []int32
 	err    error  // why the metadata names no leader
 	wants  int    // how many Want calls are not yet undone by Drop
-	stale  uint64 // 0, or the first refresh whose answer may be believed again
+	stale  uint64 // 0, or the tick of the first refresh that can make the leader usable again
 }
 
 func (t *tracked) usable() bool { return t.leader.Broker >= 0 && t.stale == 0 }
 
-// LeadersOptions may be zero.
+// LeadersOptions set how often Leaders refreshes metadata. The zero value is usable.
 type LeadersOptions struct {
-	Refresh time.Duration // between two questions while nothing seems to have changed; 5 s when 0
+	Refresh time.Duration // between two metadata requests while nothing seems to have changed; 5 s when 0
 	// PerPartition times the number of wanted partitions replaces Refresh where that is longer.
 	PerPartition time.Duration
 }
 
-// NewLeaders returns Leaders that know nothing yet.
+// NewLeaders returns Leaders that track no partition yet.
 func NewLeaders(c *Cluster, opts LeadersOptions) *Leaders {
 	return &Leaders{
 		c: c, rate: cmp.Or(opts.Refresh, leadersRefresh), each: opts.PerPartition,
@@ -65,7 +65,7 @@ func NewLeaders(c *Cluster, opts LeadersOptions) *Leaders {
 	}
 }
 
-// Want starts to keep the leaders of partitions; they are asked for at once. Each Want is undone by one Drop.
+// Want starts tracking partitions; a new one triggers a refresh. Each Want is undone by one Drop.
 func (l *Leaders) Want(parts ...Part) {
 	l.mu.Lock()
 	fresh := false
@@ -98,7 +98,7 @@ func (l *Leaders) Drop(parts ...Part) {
 	}
 }
 
-// Lookup returns the leader of a wanted partition; false while there is none, or while the one known is doubted.
+// Lookup returns the leader of a wanted partition, or false while it has none or its leader is marked Stale.
 func (l *Leaders) Lookup(p Part) (Leader, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,7 +109,7 @@ func (l *Leaders) Lookup(p Part) (Leader, bool) {
 	return t.leader, true
 }
 
-// InSync reports whether a broker is in a wanted partition's ISR, as far as the newest metadata tells.
+// InSync reports whether a broker is in a wanted partition's ISR, according to the newest metadata.
 func (l *Leaders) InSync(p Part, broker int32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,7 +117,7 @@ func (l *Leaders) InSync(p Part, broker int32) bool {
 	return t != nil && slices.Contains(t.isr, broker)
 }
 
-// Replicated reports whether a wanted partition has followers in its ISR, as far as the newest metadata tells.
+// Replicated reports whether a wanted partition has followers in its ISR, according to the newest metadata.
 func (l *Leaders) Replicated(p Part) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +141,7 @@ func (l *Leaders) Missing(p Part) error {
 	}
 }
 
-// Await waits until a wanted partition has a leader. It reports false when ctx has ended before.
+// Await waits until a wanted partition has a leader. It returns false if ctx is done first.
 func (l *Leaders) Await(ctx context.Context, p Part) bool {
 	for {
 		changed := l.Changed()
@@ -156,8 +156,8 @@ func (l *Leaders) Await(ctx context.Context, p Part) bool {
 	}
 }
 
-// Stale says that the leader of that epoch, -1 for the one that Lookup gives, refused or did not answer. Lookup gives no
-// leader until metadata asked for after this has come; when a newer leader is known already, nothing happens.
+// Stale records that the leader of an epoch (-1 for the current one) rejected a request or did not respond. Lookup then
+// returns no leader until metadata requested after this call arrives. Stale does nothing if a newer leader is already known.
 func (l *Leaders) Stale(p Part, epoch int32) {
 	l.mu.Lock()
 	t := l.parts[p.key()]
@@ -173,7 +173,7 @@ func (l *Leaders) Stale(p Part, epoch int32) {
 	l.Refresh()
 }
 
-// Changed returns a channel that is closed at the next change of any answer of Lookup, InSync or Missing. Take it before looking up.
+// Changed returns a channel that is closed when any result of Lookup, InSync or Missing next changes. Call it before them.
 func (l *Leaders) Changed() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,8 +193,8 @@ func (l *Leaders) Refresh() {
 	}
 }
 
-// Run asks for metadata until ctx ends: every few seconds, within 100 ms after Want and Stale, and with a growing pause
-// up to a second while a leader is missing. It returns nil.
+// Run refreshes metadata until ctx is done: every few seconds, within 100 ms after Want and Stale, and with a backoff of up to
+// a second while a leader is missing. It returns nil.
 func (l *Leaders) Run(ctx context.Context) error {
 	backoff := pause.Backoff{First: minMetadataAge, Max: leadersBackoff}
 	for {
@@ -204,7 +204,7 @@ func (l *Leaders) Run(ctx context.Context) error {
 		} else {
 			backoff.Reset()
 		}
-		// The shortest pause holds after a wake-up too, so that many partitions of one broken broker cause one request.
+		// The minimum pause also applies to wake-ups, so that many partitions of one broken broker cause one request.
 		if !pause.For(ctx, minMetadataAge) || !pause.OrWake(ctx, next-minMetadataAge, l.kick) {
 			return nil
 		}
@@ -218,7 +218,7 @@ func (l *Leaders) interval() time.Duration {
 	return max(l.rate, l.each*time.Duration(len(l.parts)))
 }
 
-// refresh asks once and reports whether a wanted partition still has no usable leader.
+// refresh requests metadata once, and reports whether that failed or a wanted partition still has no usable leader.
 func (l *Leaders) refresh(ctx context.Context) (missing bool) {
 	topics, tick := l.begin()
 	if len(topics) == 0 {
@@ -272,7 +272,7 @@ func (l *Leaders) begin() ([]string, uint64) {
 	return topics, l.tick
 }
 
-// learn takes the answer to refresh number tick.
+// learn applies the response to refresh number tick, and reports whether a wanted partition still has no usable leader.
 func (l *Leaders) learn(meta Meta, tick uint64) (missing bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -294,7 +294,7 @@ func (t *tracked) learn(meta Meta, key partKey, tick uint64) {
 	// Leader epochs start at 0 again in a recreated topic. Without an id, the only sign of that is that the known leader failed.
 	switch again := info.id.Differs(t.id) || (t.id.IsZero() || info.id.IsZero()) && !t.usable(); {
 	case err != nil:
-		// The epoch stays: an older leader must not come back with a broker that lags.
+		// Keep the epoch, so that a broker with stale metadata cannot bring back an older leader.
 		t.leader.Broker, t.err = -1, err
 		return
 	case !again && info.Epoch >= 0 && info.Epoch < t.leader.Epoch:

@@ -15,8 +15,8 @@ import (
 // logEvery is how often the same message of one client is logged: a cluster that is down would fill the log.
 const logEvery = time.Minute
 
-// logAdapter hands the client library's messages to slog, one level lower than the library ranks them: what it calls
-// an information ("metadata update triggered") is a detail for an operator, and what it warns of, callers are told too.
+// logAdapter passes the client library's messages to slog, one level lower. Its info messages ("metadata update triggered")
+// are details to an operator, and the errors that it warns of also reach the callers.
 type logAdapter struct {
 	log *slog.Logger
 	now func() time.Time
@@ -25,7 +25,7 @@ type logAdapter struct {
 	seen map[string]*repeated // by message; the library has few
 }
 
-// repeated counts what was not logged of one message.
+// repeated records when a message was last logged, and how often it has been suppressed since.
 type repeated struct {
 	at      time.Time
 	dropped int
@@ -35,7 +35,7 @@ func newLogAdapter(log *slog.Logger) *logAdapter {
 	return &logAdapter{log: log, now: time.Now, seen: map[string]*repeated{}}
 }
 
-// Level implements kgo.Logger. The library's own debug level tells every request; nobody who sets "debug" asks for that.
+// Level implements kgo.Logger. It never returns the library's debug level, which logs every request.
 func (a *logAdapter) Level() kgo.LogLevel {
 	ctx := context.Background()
 	switch {
@@ -88,7 +88,7 @@ func guessesCause(msg string, keyvals []any) bool {
 		})
 }
 
-// due says whether a message may be logged now, and how many of its kind were not since the last one.
+// due reports whether a message may be logged now, and how often it was suppressed since it was last logged.
 func (a *logAdapter) due(msg string) (dropped int, due bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Meta is what one broker knew about the cluster when it was asked.
+// Meta is one broker's metadata response.
 type Meta struct {
 	ClusterID  string
 	Controller int32            // -1 when unknown
@@ -41,7 +41,7 @@ type TopicMeta struct {
 type PartMeta struct {
 	Partition int32
 	Leader    int32
-	Epoch     int32 // -1 where the broker does not tell
+	Epoch     int32 // the leader epoch; -1 if the broker does not report it
 	Err       error
 	Replicas  []int32
 	ISR       []int32
@@ -67,9 +67,9 @@ func (c *Cluster) ID(ctx context.Context) (string, error) {
 	return m.ClusterID, err
 }
 
-// Metadata asks a broker for the named topics, or for all topics when none is named. Topics are never created by
-// asking. What is wrong with one topic or partition is in its Err; the returned error means that nothing was learnt.
-// A broker that the controllers have fenced, or that has older leader epochs than were seen before, is not believed.
+// Metadata requests metadata for the named topics, or for all topics when none is named. It never auto-creates a topic. Errors
+// of one topic or partition are in its Err; the returned error means that there is no metadata at all. A broker that the
+// controllers have fenced, or that has older leader epochs than were seen before, is not trusted.
 func (c *Cluster) Metadata(ctx context.Context, topics ...string) (Meta, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
@@ -79,15 +79,15 @@ func (c *Cluster) Metadata(ctx context.Context, topics ...string) (Meta, error) 
 	return c.metadata(ctx, c.admin, topics)
 }
 
-// MetadataWith is Metadata for the named topics by a client of NewClient, which so learns the brokers' present addresses.
+// MetadataWith is Metadata for the named topics through a client of NewClient, which thereby learns the brokers' current addresses.
 func (c *Cluster) MetadataWith(ctx context.Context, cl *kgo.Client, topics ...string) (Meta, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
 	return c.metadata(ctx, cl, topics)
 }
 
-// metadata asks with the given client, which so learns the brokers' present addresses too. Nil topics means all of
-// them, an empty list none. The context needs a deadline: the client repeats the question until then.
+// metadata requests metadata through cl, which thereby learns the brokers' current addresses. Nil topics means all, an empty
+// list none. ctx needs a deadline, because the client retries until then.
 func (c *Cluster) metadata(ctx context.Context, cl *kgo.Client, topics []string) (Meta, error) {
 	var err error
 	for try := range metadataTries {
@@ -105,8 +105,8 @@ func (c *Cluster) metadata(ctx context.Context, cl *kgo.Client, topics []string)
 	return Meta{}, fmt.Errorf("query cluster %s for metadata: %w", c.cfg.Name, c.explain(withCause(ctx, NameRequest(kmsg.Metadata, err))))
 }
 
-// errNoMetadata is the response of a broker on ZooKeeper that has just started: until the controller has told it, it knows no broker
-// and calls every topic unknown.
+// errNoMetadata is the response of a broker on ZooKeeper that has just started: until the controller sends it metadata, it
+// lists no broker and reports every topic as unknown.
 var errNoMetadata = fmt.Errorf("the broker has no metadata yet: %w", kerr.BrokerNotAvailable)
 
 // askMetadata requests metadata once. A broker that hangs must not hold back the response that the others would give at once.
@@ -186,7 +186,7 @@ func sameBrokers(a, b Meta) bool {
 // one; with one broker down another try finds a living one.
 const (
 	metadataTries    = 5
-	metadataPatience = 2 * time.Second       // with the first try, and twice as long with each further one
+	metadataPatience = 2 * time.Second       // timeout of the first try; doubles with each further one
 	metadataPause    = 10 * time.Millisecond // before the second try, and twice as long before each further one
 )
 

@@ -7,24 +7,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// What ListOffsets can be asked for besides a time in milliseconds.
+// The special timestamps of ListOffsets: the latest and the earliest offset.
 const (
 	AtEnd   int64 = -1
 	AtStart int64 = -2
 )
 
-// Offset is a leader's answer for one partition. Offset is -1 when no record is at or after the asked time.
+// Offset is one partition's ListOffsets response. Offset is -1 when no record is at or after the requested time.
 type Offset struct {
 	Offset      int64
 	LeaderEpoch int32 // of the record at Offset, -1 when not known
-	Timestamp   int64 // of the record, only when asked by time; else -1
+	Timestamp   int64 // of the record, for a query by time; else -1
 	Err         error
 }
 
-// ListOffsets asks the leader of each partition for its start (AtStart), its end (AtEnd) or the first offset at or
-// after a time in milliseconds since 1970. The end is the high watermark, or with committed the last stable offset;
-// neither shows what is written but not yet replicated. Every partition is in the result, with an offset or an Err; a
-// Part whose id is not the topic's present one gets UNKNOWN_TOPIC_ID.
+// ListOffsets queries each partition's leader for its log start offset (AtStart), its end offset (AtEnd) or the first offset
+// at or after a time in Unix milliseconds. The end offset is the high watermark, or with committed the last stable offset;
+// neither includes records that are not yet replicated. Every partition is in the result, with an offset or an Err. A Part
+// whose id is not the topic's current one gets UNKNOWN_TOPIC_ID.
 func (c *Cluster) ListOffsets(ctx context.Context, parts []Part, at int64, committed bool) map[Part]Offset {
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]Offset, error) {
 		req := listOffsetsRequest(parts, at, committed)
@@ -49,7 +49,7 @@ func listOffsetsRequest(parts []located, at int64, committed bool) *kmsg.ListOff
 		t.Topic = topic
 		for _, p := range ps {
 			tp := kmsg.NewListOffsetsRequestTopicPartition()
-			// A broker that led the partition before answers FENCED_LEADER_EPOCH instead of an old end.
+			// With the leader epoch set, a former leader returns an error instead of a stale offset.
 			tp.Partition, tp.CurrentLeaderEpoch, tp.Timestamp = p.Partition, p.leader.Epoch, at
 			t.Partitions = append(t.Partitions, tp)
 		}

@@ -22,7 +22,7 @@ type addressCheck struct {
 	wrong    []*AddressError
 }
 
-// addressCheckPause is the least time between two checks that find nothing: each opens a connection to every broker.
+// addressCheckPause is the minimum time between two checks that find nothing: each opens a connection to every broker.
 const addressCheckPause = 30 * time.Second
 
 // otherClusters returns the configured and advertised addresses that respond with another cluster id than the first configured one.

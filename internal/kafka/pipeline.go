@@ -10,36 +10,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrNotSent is in every error that Send returns: nothing was sent, and done is never called.
+// ErrNotSent is wrapped by every error that Send returns: nothing was sent, and done is never called.
 var ErrNotSent = errors.New("the request was not sent")
 
 var errPipelineEnded = fmt.Errorf("%w: the pipeline to the broker is closed", ErrNotSent)
 
-// Pipeline sends requests to one broker on one connection: several of them unanswered, written in the order of Send,
-// their answers handed out in that order by one goroutine. Requests are never repeated, except one of which not a
-// byte was written.
+// Pipeline keeps several requests in flight on one connection to one broker. They are written in the order of Send, and one
+// goroutine delivers their responses in that order. A request is retried only if none of its bytes were written.
 //
-// The client library keeps no order between goroutines, so a request is given to it only when the one before has been
-// serialised, which its AppendTo tells: the library's queue to a broker is first in, first out from there on.
+// The client library keeps no order between goroutines, so it gets a request only after it has called AppendTo on the previous
+// one. From there on, its queue to a broker is first in, first out.
 //
-// The order ends where a connection is cut: a broker may work on the last bytes of the old connection after the first
-// ones of the new. Only the batches' sequences and epochs guard against that.
+// The order does not survive a cut connection: a broker may process the last bytes of the old connection after the first ones
+// of the new. Only the batches' sequences and epochs guard against that.
 type Pipeline struct {
 	cl     *kgo.Client
 	broker int32
 
-	slots chan struct{} // one for each request without its done
+	slots chan struct{} // one entry per request whose done has not returned
 	turn  chan struct{} // held by the Send that waits for its request to be serialised
-	calls chan *call    // in order of issue; never blocks, there are as many places as slots
+	calls chan *call    // in order of issue; never blocks, since it has the capacity of slots
 
-	ctx    context.Context // of all requests: it ends with Run's and with it alone
+	ctx    context.Context // of all requests; cancelled only when Run's context is
 	cancel context.CancelFunc
 
-	mu     sync.Mutex // guards closed, and orders the last entry into calls before Run's last look
+	mu     sync.Mutex // guards closed, and orders the last send on calls before drain empties it
 	closed bool
 }
 
-// call is one request under way.
+// call is one request in flight.
 type call struct {
 	ended chan struct{} // closed once resp and err are set
 	resp  kmsg.Response
@@ -47,8 +46,8 @@ type call struct {
 	done  func(kmsg.Response, error)
 }
 
-// NewPipeline returns a pipeline of at most window unanswered requests to a broker. Nothing else may be sent with cl to
-// the same kind of connection. Run must be called for answers to be handed out.
+// NewPipeline returns a pipeline to a broker with at most window requests in flight. Nothing else may be sent with cl on the
+// same kind of connection. Responses are delivered only while Run runs.
 func NewPipeline(cl *kgo.Client, broker int32, window int) *Pipeline {
 	ctx, cancel := context.WithCancel(context.Background())
 	window = max(window, 1)
@@ -59,13 +58,12 @@ func NewPipeline(cl *kgo.Client, broker int32, window int) *Pipeline {
 	}
 }
 
-// Send issues a request after all earlier ones and returns when it has been serialised, or has failed before that.
-// It waits while window requests are unanswered. A nil error promises exactly one call of done, from Run, after the
-// dones of all earlier requests; an error, which is an ErrNotSent, promises that the request was not sent and that done
-// is never called.
+// Send issues a request after all earlier ones, and returns when it has been serialised or has failed before that. It blocks
+// while window requests are in flight. After a nil error, Run calls done exactly once, after the done of all earlier requests.
+// Any error wraps ErrNotSent: the request was not sent, and done is never called.
 //
-// ctx only ends the waiting for a free place: a request under way is never taken back, because that closes the
-// connection with all that is outstanding on it. done must not call Send.
+// ctx cancels only the wait for a free slot. Cancelling a request in flight would close the connection, with all other
+// requests on it. done must not call Send.
 func (p *Pipeline) Send(ctx context.Context, req kmsg.Request, done func(kmsg.Response, error)) error {
 	if err := p.acquire(ctx, p.turn); err != nil {
 		return err
@@ -88,7 +86,7 @@ func (p *Pipeline) Send(ctx context.Context, req kmsg.Request, done func(kmsg.Re
 	return nil
 }
 
-// acquire takes a place unless the wait, or the pipeline, ends first.
+// acquire takes the semaphore place, unless ctx is done or the pipeline closes first.
 func (p *Pipeline) acquire(ctx context.Context, place chan<- struct{}) error {
 	if ctx.Err() == nil {
 		select {
@@ -120,8 +118,8 @@ func (p *Pipeline) do(c *call, req kmsg.Request) {
 // Outstanding returns the number of requests whose done has not returned yet.
 func (p *Pipeline) Outstanding() int { return len(p.slots) }
 
-// Run hands out answers until ctx ends. Then every outstanding request is given up, its done called with whatever
-// became of it, and Run returns; the connection is closed by that if anything was outstanding. Run is called once.
+// Run delivers responses until ctx is done. It then cancels any requests in flight, which closes the connection, calls their
+// done with the response or error, and returns. Call Run only once.
 func (p *Pipeline) Run(ctx context.Context) {
 	stop := context.AfterFunc(ctx, p.cancel)
 	defer stop()
@@ -157,11 +155,11 @@ func (p *Pipeline) drain() {
 	}
 }
 
-// ordered tells when a request is serialised. The library calls AppendTo right before it writes, and again when
+// ordered signals when its request has been serialised. The library calls AppendTo right before it writes, and again when
 // nothing could be written and it tries a new connection; nothing is written in between.
 //
-// It is a plain request to the library, which would otherwise replace a produce request's acks. Its key chooses the
-// connection and its Timeout the patience, so both are the request's own.
+// The wrapper also hides the request's type from the library, which would replace a produce request's acks. Key selects the
+// connection and Timeout the read timeout, so both are passed through.
 type ordered struct {
 	kmsg.Request
 	once       sync.Once

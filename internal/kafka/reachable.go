@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// Reachable reports, without asking anything, whether a broker takes connections: nil as soon as one does, else why the last
-// one did not. A cluster whose machines are up and whose brokers are gone answers at once; a client would go on asking.
+// Reachable dials the configured brokers without sending a request. It returns nil as soon as one accepts, else the last
+// error. So it fails at once if the machines are up and the brokers are down, where a client would keep retrying.
 func (c *Cluster) Reachable(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

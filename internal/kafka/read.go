@@ -25,20 +25,20 @@ type Read struct {
 	MaxBytes int32
 }
 
-// Fetched is what ReadAt returns, for one partition of ReadMany.
+// Fetched is ReadMany's result for one partition: the two results of ReadAt.
 type Fetched struct {
 	Partition kmsg.FetchResponseTopicPartition
 	Err       error
 }
 
-// ReadAt fetches without a session, from the partition's leader: whole batches from the one that holds offset
-// off on, at most maxBytes of them (the first one always, however large), only committed data when committed is set.
-// It never waits for records to come. A result without records and without an error proves that the log has none from off up to
+// ReadAt fetches from the partition's leader without a session. It returns complete batches, starting with the one that holds
+// offset off, up to maxBytes (but always the first, however large). committed selects read_committed.
+// It never waits for new records. A result without records and without an error proves that the log has none from off up to
 // its high watermark, or its last stable offset when committed is set: other empty responses are retried, and then an [ErrEmpty].
-// The response's offsets (high watermark, last stable offset, log start) are set also when there is an error of the partition,
-// which is returned as a kerr error.
+// A partition's error code is returned as a kerr error, with the response's high watermark, last stable offset and log start
+// offset still set.
 //
-// The leader of an earlier call is tried first; when it moved, the new one is asked.
+// The cached leader is tried first, and the new one if leadership has moved.
 func (c *Cluster) ReadAt(ctx context.Context, p Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error) {
 	got := c.ReadMany(ctx, map[Part]Read{p: {off, maxBytes}}, committed)[p]
 	return got.Partition, got.Err
@@ -61,7 +61,7 @@ func (c *Cluster) readMany(ctx context.Context, cl *kgo.Client, reads map[Part]R
 	return out
 }
 
-// readLeaders fetches from the partitions' leaders, again where a leader has moved. A broker may wait that long for records.
+// readLeaders fetches from the partitions' leaders, and retries where a leader has moved. wait is the fetch's maximum wait.
 func (c *Cluster) readLeaders(ctx context.Context, cl *kgo.Client, reads map[Part]Read, committed bool, wait time.Duration) map[Part]Fetched {
 	out := make(map[Part]Fetched, len(reads))
 	todo := slices.Collect(maps.Keys(reads))
@@ -104,7 +104,7 @@ func smallerAfterTimeout(reads map[Part]Read, got map[Part]Fetched) map[Part]Rea
 
 // leaderInDoubt reports whether a failed read may succeed with fresh metadata.
 func leaderInDoubt(err error, try int) bool {
-	// A leader that was frozen and wakes up does not know yet that it is none any more, and lacks what came since.
+	// A frozen leader that wakes up does not know yet that it was replaced, and lacks the records written since.
 	behind := try == 0 && errors.Is(err, kerr.OffsetOutOfRange)
 	action, _ := Classify(err)
 	return action == Refresh || action == Retry || behind
@@ -204,7 +204,7 @@ func readResponse(resp *kmsg.FetchResponse, requested []located) (map[Part]Fetch
 	return out, nil
 }
 
-// errOmitted says that an answer lacks a partition that was asked for.
+// errOmitted means that a response lacks a requested partition.
 var errOmitted = errors.New("the broker's response omits the partition")
 
 // cachedLeaders is locate with the leaders of earlier reads, and one metadata request for the other partitions. A cached leader
@@ -224,7 +224,7 @@ func (c *Cluster) cachedLeaders(ctx context.Context, parts []Part) (byBroker map
 	if len(unknown) == 0 {
 		return byBroker, nil
 	}
-	// By the reading client, so that it learns the brokers' present addresses.
+	// Use the read client, so that it learns the brokers' current addresses.
 	found, lost := c.locate(ctx, c.read, unknown)
 	c.mu.Lock()
 	defer c.mu.Unlock()

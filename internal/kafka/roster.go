@@ -11,7 +11,7 @@ import (
 // avoidFor is how long a broker is remembered as slow, outdated or silent.
 const avoidFor = 10 * time.Second
 
-// roster is what a Cluster has learnt about its brokers. The zero value is ready to use.
+// roster tracks the addresses and responsiveness of a cluster's brokers. The zero value is ready to use.
 type roster struct {
 	mu      sync.Mutex // guards the fields below
 	brokers map[int32]*member

@@ -5,7 +5,7 @@ import (
 	"maps"
 )
 
-// SameIDError says that a source and a target report one cluster id, by which Lockstep tells clusters apart.
+// SameIDError says that a source and a target report the same cluster id. Lockstep identifies clusters by that id.
 type SameIDError struct{ Cause, Remedy string }
 
 // Error implements error.

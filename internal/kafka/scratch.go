@@ -13,13 +13,12 @@ import (
 )
 
 const (
-	scratchReplicas = 3 // where there are as many brokers
+	scratchReplicas = 3 // capped at the number of brokers
 	scratchPause    = 50 * time.Millisecond
 )
 
-// MakeScratch makes a topic that is only there to try something, replicated like an ordinary one. made says that it was
-// made, also when what comes after that failed: it returns when the leader of each partition answers, since until then
-// they refuse everything.
+// MakeScratch creates a temporary topic for a probe, replicated like an ordinary one. It waits until every partition's leader
+// responds, since they reject all requests until then. made reports that the topic was created, even if the wait failed.
 func (c *Cluster) MakeScratch(ctx context.Context, topic string, partitions int32) (parts []Part, made bool, err error) {
 	meta, err := c.Metadata(ctx, topic)
 	if err != nil {
@@ -40,7 +39,7 @@ func (c *Cluster) MakeScratch(ctx context.Context, topic string, partitions int3
 	}
 }
 
-// answering returns the partitions of a topic when each has a leader that answers for it.
+// answering returns the partitions of a topic if every leader serves ListOffsets, and otherwise an error.
 func (c *Cluster) answering(ctx context.Context, topic string, partitions int32) ([]Part, error) {
 	meta, err := c.Metadata(ctx, topic)
 	if err != nil {

@@ -12,41 +12,40 @@ import (
 	"lockstep/internal/model"
 )
 
-// Position is where a partition is fetched from.
+// Position is a partition's fetch offset, with the other per-partition fields of a fetch request.
 type Position struct {
 	Offset      int64
-	LeaderEpoch int32 // the leader's present epoch, -1 when not known: a leader of another epoch refuses
-	LastEpoch   int32 // epoch of the last record before Offset, -1 when not known: the leader then names the point of divergence
+	LeaderEpoch int32 // the current leader epoch, -1 if unknown; a leader of another epoch rejects the fetch
+	LastEpoch   int32 // epoch of the last record before Offset, -1 if unknown; lets the leader report a diverging epoch
 	MaxBytes    int32
 }
 
 // Epochs of a fetch session (KIP-227).
 const (
-	sessionFirst int32 = 0  // a full request; asks for a new session, and ends the one whose id it carries
-	sessionNone  int32 = -1 // a full request without a session; with an id it ends that one
+	sessionFirst int32 = 0  // a full request that opens a new session, and closes the one whose id it carries
+	sessionNone  int32 = -1 // a full request without a session; with an id it closes that session
 )
 
-// Session builds the fetch requests to one broker and keeps the broker's incremental session with it: after the first
-// request only what changed is sent, and only partitions with news are answered. It does no input or output and is
-// used by one goroutine, in turns: Next, then Answer with what came of it. Set, Forget and Has may be called at any
-// time between, also before the Answer to the request under way.
+// Session builds the fetch requests to one broker and tracks their incremental fetch session: after the first request,
+// requests and responses carry only the partitions that changed. It does no I/O. One goroutine alternates between Next and
+// Answer, and may call Set and Forget at any time, even while a request is in flight.
 //
-// A partition is asked for until it answers. With data, it is left out until it is Set again, because a session keeps
-// the old offset and would send the same bytes; with an error, a diverging epoch or another replica to read from, it
-// is left out too, because a session repeats those without any wait.
+// A partition is fetched until a response has something to act on (see Answered), and is then dropped until it is Set again.
+// Otherwise the broker's session, which keeps the old offset, would send the same records again, or repeat an error, a
+// diverging epoch or a preferred read replica without waiting.
 //
-// A request whose answer is lost may or may not have been counted by the broker. So the one after it is a full one
-// that names the old session: the broker frees that and makes a new one.
+// If a response is lost, the broker may or may not have advanced the session's epoch. So the next request is a full one with
+// the old session id: the broker closes that session and opens a new one.
 type Session struct {
-	want map[partKey]entry        // what is to be asked for
-	have map[partKey]entry        // what the broker's session holds once it has seen the newest request
-	name map[model.TopicID]string // of every topic that was ever Set: answers name ids only
-	// touched is where want may differ from have, so that a request costs nothing for partitions that stay as they are.
+	want map[partKey]entry        // the partitions to fetch
+	have map[partKey]entry        // the partitions in the broker's session once it has seen the newest request
+	name map[model.TopicID]string // of every topic that was ever Set: responses carry only ids
+	// touched holds the keys at which want may differ from have, so that unchanged partitions cost a request nothing.
 	touched map[partKey]struct{}
 
 	id     int32 // 0 while there is no session
 	epoch  int32 // of the next request; sessionFirst makes it a full one
-	pinned bool  // the session names topics by name
+	pinned bool  // the session identifies topics by name, not by id
 }
 
 type entry struct {
@@ -59,8 +58,7 @@ func NewSession() *Session {
 	return &Session{want: map[partKey]entry{}, have: map[partKey]entry{}, name: map[model.TopicID]string{}, touched: map[partKey]struct{}{}}
 }
 
-// Set makes the following requests ask for a partition at a position. The same topic with another id replaces the
-// old one.
+// Set makes the following requests fetch a partition from pos. The same topic with another id replaces the old one.
 func (s *Session) Set(p Part, pos Position) {
 	if old, ok := s.have[p.key()]; ok && old.part.ID != p.ID {
 		s.epoch = sessionFirst // one broker session must not hold two topics of the same name
@@ -77,7 +75,7 @@ func (s *Session) Set(p Part, pos Position) {
 	s.touched[p.key()] = struct{}{}
 }
 
-// Forget leaves a partition out of the following requests.
+// Forget removes a partition from the following requests.
 func (s *Session) Forget(p Part) {
 	delete(s.want, p.key())
 	s.touched[p.key()] = struct{}{}
@@ -138,8 +136,8 @@ func (s *Session) needsNames() bool {
 	return false
 }
 
-// changed moves what is wanted into what the broker has, and returns the difference. The order is Go's random one, so
-// that without a session no partition is always the last to get its share of the bytes.
+// changed copies new and changed entries from want to have, and returns them. Their order is Go's random map order, so that
+// without a session no partition is always the last to get its share of the bytes.
 func (s *Session) changed() []kmsg.FetchRequestTopic {
 	topics := map[Part]*kmsg.FetchRequestTopic{}
 	for key := range s.touched {
@@ -169,8 +167,8 @@ func (e entry) request() kmsg.FetchRequestTopicPartition {
 	return p
 }
 
-// forget takes out of what the broker has what is not wanted any more. A partition is never forgotten and set in one
-// request: brokers forget last.
+// forget removes the partitions that are no longer wanted from have, and returns them. A partition is never forgotten and set
+// in one request, because brokers apply the forgotten topics last.
 func (s *Session) forget() []kmsg.FetchRequestForgottenTopic {
 	topics := map[Part]*kmsg.FetchRequestForgottenTopic{}
 	for key := range s.touched {
@@ -193,8 +191,8 @@ func (s *Session) forget() []kmsg.FetchRequestForgottenTopic {
 	return out
 }
 
-// Answer takes what came of the newest request: its answer, or why there is none. The error is that reason, or the
-// session error of the answer, which then holds no partitions; Next repairs both, so the caller only has to go on.
+// Answer applies the response to the newest request, or that request's error. It returns err, or the response's session error,
+// in which case the response has no partitions. Next recovers from both, so the caller only has to continue.
 func (s *Session) Answer(resp *kmsg.FetchResponse, err error) error {
 	if err != nil {
 		s.epoch = sessionFirst
@@ -214,8 +212,8 @@ func (s *Session) Answer(resp *kmsg.FetchResponse, err error) error {
 	return nil
 }
 
-// advance moves the session on after an answer without error. Id 0 says that the broker has no place for a session,
-// or has just given ours away; then every request is a full one, and asks for a session again.
+// advance updates the session's id and epoch after a successful response. Id 0 means that the broker's session cache is full
+// or has just evicted this session. Every request is then a full one that tries to open a session.
 func (s *Session) advance(id int32) {
 	full := s.epoch == sessionFirst
 	switch {
@@ -232,7 +230,7 @@ func (s *Session) advance(id int32) {
 	}
 }
 
-// settle leaves a partition out that has answered, unless it was Set to another position meanwhile.
+// settle forgets a partition whose response is Answered, unless it was Set to another Position since the request.
 func (s *Session) settle(part Part, p *kmsg.FetchResponseTopicPartition) {
 	if p.ErrorCode == kerr.InconsistentTopicID.Code {
 		s.epoch = sessionFirst // the broker's session holds an id that its log does not have
@@ -243,19 +241,19 @@ func (s *Session) settle(part Part, p *kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-// Answered reports whether a partition of an answer carries something to act on: data, an error, the point of
-// divergence, or another replica to read from. Otherwise it only tells new offsets of the log's ends.
+// Answered reports whether a partition's response carries something to act on: records, an error, a diverging epoch or a
+// preferred read replica. Otherwise it only updates the high watermark, last stable offset or log start offset.
 func Answered(p *kmsg.FetchResponseTopicPartition) bool {
 	return len(p.RecordBatches) > 0 || p.ErrorCode != 0 || p.PreferredReadReplica >= 0 || Diverged(p)
 }
 
-// Diverged reports whether a partition's answer says that the leader's log took another branch before the asked offset.
+// Diverged reports whether a partition's response says that the leader's log diverged before the fetch offset.
 func Diverged(p *kmsg.FetchResponseTopicPartition) bool {
 	return p.DivergingEpoch.EndOffset >= 0
 }
 
-// Parts goes through the partitions of the answer to the newest request, found by id or name as the answer's version
-// has it; partitions that were not asked for are left out. It is to be used before the following Next.
+// Parts iterates over the partitions in the response to the newest request, and skips those that were not requested. It
+// matches topics by id or by name, depending on the response's version. Use it before calling Next again.
 func (s *Session) Parts(resp *kmsg.FetchResponse) iter.Seq2[Part, *kmsg.FetchResponseTopicPartition] {
 	return func(yield func(Part, *kmsg.FetchResponseTopicPartition) bool) {
 		for i := range resp.Topics {
@@ -277,8 +275,8 @@ func (s *Session) Parts(resp *kmsg.FetchResponse) iter.Seq2[Part, *kmsg.FetchRes
 	}
 }
 
-// End returns the request that ends the broker's session and so frees its place, nil when there is none. Its answer
-// means nothing.
+// End returns the request that closes the broker's session and frees its cache slot, or nil if there is no session. The
+// response can be ignored.
 func (s *Session) End() kmsg.Request {
 	if s.id == 0 {
 		return nil

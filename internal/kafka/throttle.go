@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// throttles is a hook of all clients of a cluster: it remembers until when brokers asked to wait.
-type throttles struct{ until atomic.Int64 } // nanoseconds
+// throttles is a hook of all clients of a cluster. It records until when brokers have throttled them.
+type throttles struct{ until atomic.Int64 } // Unix nanoseconds
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle.
 func (t *throttles) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) {
@@ -17,6 +17,6 @@ func (t *throttles) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bo
 	}
 }
 
-// ThrottledSince reports whether a quota of the cluster made clients wait at or after a moment. What was not answered
-// in time since then is late because of it: the broker lives, and asking again gets there.
+// ThrottledSince reports whether a quota throttled any of the cluster's clients at or after t. That explains a timeout since
+// then: the broker is alive, and a retry will reach it.
 func (c *Cluster) ThrottledSince(t time.Time) bool { return c.throttles.until.Load() >= t.UnixNano() }

@@ -20,10 +20,10 @@ type Pinned struct {
 // MaxVersion implements kmsg.Request.
 func (p Pinned) MaxVersion() int16 { return min(p.Max, p.Request.MaxVersion()) }
 
-// Timeout implements kmsg.TimeoutRequest: the library waits that much longer for the answer, in milliseconds.
+// Timeout implements kmsg.TimeoutRequest: the library waits that much longer for the response, in milliseconds.
 func (p Pinned) Timeout() int32 { return waitMillis(p.Request) }
 
-// waitMillis returns how long a broker may hold a request back before it answers.
+// waitMillis returns how long a broker may delay its response to r.
 func waitMillis(r kmsg.Request) int32 {
 	switch r := r.(type) {
 	case *kmsg.FetchRequest:

@@ -6,13 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The most connections to one broker, which serves one request of a connection at a time.
+// The pool sizes, and so the maximum connections to one broker. A broker serves one request per connection at a time.
 const (
 	commitWays = 4
 	bulkWays   = 16
 )
 
-// ways are clients for requests that are many at a time. The first one is there, the others are made when they are needed.
+// ways is a pool of clients for concurrent requests. It starts with one client, and grows on demand up to most.
 type ways struct {
 	most int
 
@@ -21,13 +21,13 @@ type ways struct {
 	ended bool
 }
 
-// way is one client, and how many requests of it are under way.
+// way is a pooled client and the number of its requests in flight.
 type way struct {
 	cl   *kgo.Client
 	busy int
 }
 
-// take returns the client that has least to do. Whoever takes it gives it back.
+// take returns the least busy client, or a new one if all are busy and the pool may grow. The caller releases it with give.
 func (w *ways) take(make func() (*kgo.Client, error)) *way {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -38,7 +38,7 @@ func (w *ways) take(make func() (*kgo.Client, error)) *way {
 		}
 	}
 	if least.busy > 0 && len(w.all) < w.most && !w.ended {
-		if cl, err := make(); err == nil { // without it the others do
+		if cl, err := make(); err == nil { // on an error, share an existing client
 			least = &way{cl: cl}
 			w.all = append(w.all, least)
 		}
@@ -53,7 +53,7 @@ func (w *ways) give(o *way) {
 	o.busy--
 }
 
-// close ends all but the first client, which belongs to somebody else.
+// close closes all clients but the first, which the Cluster owns.
 func (w *ways) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,21 +9,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Certainty is what an answer to produce, or the lack of one, says about a batch.
+// Certainty says whether a batch was written, judging by the produce response or the lack of one.
 type Certainty int
 
-// The zero value is OutcomeUnknown, so that what nobody thought of is never taken for certain.
+// The zero value is OutcomeUnknown, so that an unforeseen case never counts as certain.
 const (
-	OutcomeUnknown    Certainty = iota // it may stand in the log, now or soon
+	OutcomeUnknown    Certainty = iota // the batch may be in the log, now or soon
 	OutcomeNotWritten                  // this request wrote nothing
-	OutcomeWritten                     // it stands in the leader's log, replicated as acks asked
+	OutcomeWritten                     // the batch is in the leader's log, replicated as acks requires
 )
 
-// RefusedError is what a broker answered to produce for one partition.
+// RefusedError is one partition's error in a produce response.
 type RefusedError struct {
 	Err  *kerr.Error
-	Base int64  // the answer's base offset: -1 when the batch was refused before anything was written
-	Text string // the broker's own words, "" for none
+	Base int64  // the response's base offset: -1 if the batch was rejected before the append
+	Text string // the broker's error message, "" for none
 }
 
 // Error implements error.
@@ -34,11 +34,11 @@ func (e *RefusedError) Error() string {
 	return e.Err.Error() + ": " + e.Text
 }
 
-// Unwrap gives the kerr error.
+// Unwrap returns the kerr error.
 func (e *RefusedError) Unwrap() error { return e.Err }
 
-// ProduceError returns the error of one partition in a produce answer with all that the broker said about it, nil for
-// none. The error knows whether the batch was written: see Outcome.
+// ProduceError returns one partition's error in a produce response as a *RefusedError, or nil. Pass it to Outcome to learn
+// whether the batch was written.
 func ProduceError(p *kmsg.ProduceResponseTopicPartition) error {
 	if p.ErrorCode == 0 {
 		return nil
@@ -50,19 +50,19 @@ func ProduceError(p *kmsg.ProduceResponseTopicPartition) error {
 	for _, r := range p.ErrorRecords {
 		if r.ErrorMessage != nil {
 			e.Text = fmt.Sprintf("record %d: %s", r.RelativeOffset, *r.ErrorMessage)
-			break // the first tells enough
+			break // one example is enough
 		}
 	}
 	return e
 }
 
-// Outcome says whether the batch of a produce request stands in the log. Err is of ProduceError, or why there was no
-// answer.
+// Outcome returns whether the batch of a produce request is in the log. err comes from ProduceError, or is the error of a
+// request that got no response.
 //
-// A leader that appended and then lost its leadership, or its disk, while it waited for the replicas answers
-// NOT_LEADER_FOR_PARTITION, UNKNOWN_TOPIC_OR_PARTITION or KAFKA_STORAGE_ERROR just as one that refused at once; only
-// the base offset that it had given tells them apart (kafka.server.DelayedProduce). So these are OutcomeNotWritten only
-// in an error of ProduceError.
+// A leader that appended, and then lost its leadership or its disk while it waited for the replicas, returns
+// NOT_LEADER_FOR_PARTITION, UNKNOWN_TOPIC_OR_PARTITION or KAFKA_STORAGE_ERROR, just like one that rejected the batch at once.
+// Only the base offset distinguishes them (kafka.server.DelayedProduce). So the first two are OutcomeNotWritten only in an
+// error of ProduceError. A storage error is always OutcomeUnknown.
 func Outcome(err error) Certainty {
 	if err == nil {
 		return OutcomeWritten
@@ -84,7 +84,7 @@ func Outcome(err error) Certainty {
 	return OutcomeUnknown
 }
 
-// neverSent finds the failures that are certain: there was no connection, or no attempt to write.
+// neverSent returns OutcomeNotWritten if there was no connection or no attempt to write, and otherwise OutcomeUnknown.
 func neverSent(err error) Certainty {
 	if errors.Is(err, ErrNotSent) {
 		return OutcomeNotWritten
@@ -95,7 +95,7 @@ func neverSent(err error) Certainty {
 	return OutcomeUnknown
 }
 
-// refusedByLeadership lists what a broker answers when it does not lead, before it writes or after.
+// refusedByLeadership reports whether e means that the broker is not the leader. It may have noticed before or after the append.
 func refusedByLeadership(e *kerr.Error) bool {
 	switch e {
 	case kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.UnknownTopicOrPartition, kerr.UnknownTopicID,
@@ -105,20 +105,20 @@ func refusedByLeadership(e *kerr.Error) bool {
 	return false
 }
 
-// refusedBeforeAppend lists what a leader checks before it writes anything, and only then.
+// refusedBeforeAppend reports whether e comes from a check that a leader makes only before the append.
 func refusedBeforeAppend(e *kerr.Error) bool {
 	switch e {
-	case kerr.NotEnoughReplicas: // checked before; its sister NOT_ENOUGH_REPLICAS_AFTER_APPEND is not here
+	case kerr.NotEnoughReplicas: // unlike NOT_ENOUGH_REPLICAS_AFTER_APPEND
 		return true
 	case kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch, kerr.ProducerFenced, kerr.UnknownProducerID,
-		kerr.InvalidProducerIDMapping, kerr.InvalidTxnState, kerr.TransactionCoordinatorFenced: // who writes
+		kerr.InvalidProducerIDMapping, kerr.InvalidTxnState, kerr.TransactionCoordinatorFenced: // producer state
 		return true
 	case kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
-		kerr.SaslAuthenticationFailed, kerr.IllegalSaslState, kerr.SecurityDisabled: // who asks
+		kerr.SaslAuthenticationFailed, kerr.IllegalSaslState, kerr.SecurityDisabled: // authentication and ACLs
 		return true
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidTimestamp, kerr.InvalidRecord, kerr.CorruptMessage,
 		kerr.UnsupportedCompressionType, kerr.UnsupportedForMessageFormat, kerr.InvalidTopicException,
-		kerr.InvalidRequiredAcks, kerr.InvalidRequest, kerr.UnsupportedVersion: // what is written
+		kerr.InvalidRequiredAcks, kerr.InvalidRequest, kerr.UnsupportedVersion: // the request's content
 		return true
 	}
 	return false

@@ -27,7 +27,7 @@ type Client struct {
 	resolver *net.Resolver // nil is the system's
 }
 
-// Load reads a keytab and a krb5.conf. An empty confFile stands for KRB5_CONFIG, or else /etc/krb5.conf.
+// Load reads a keytab and a krb5.conf. An empty confFile means KRB5_CONFIG, or else /etc/krb5.conf.
 func Load(name, keytabFile, confFile string) (c *Client, err error) {
 	c = &Client{}
 	c.conf, err = readConf(confFile)

@@ -24,7 +24,7 @@ var (
 	errKeyPassword   = errors.New("the private key is encrypted, and key_password is wrong or missing")
 )
 
-// Source is a file, or a value of the configuration that stands in for it.
+// Source is a file, or the equivalent content given in the configuration.
 type Source struct {
 	Key      string // the configuration key without _file or _pem
 	File     string
@@ -70,7 +70,7 @@ type store struct {
 	keys   []func(password string) (pkcs8 []byte, err error)
 }
 
-// open decodes a store. It returns nil if data is none.
+// open decodes a store. It returns nil if data is not in a binary store format.
 func open(data []byte, password string) (*store, error) {
 	switch {
 	case bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")):
@@ -86,7 +86,7 @@ func open(data []byte, password string) (*store, error) {
 	return nil, nil
 }
 
-// certificates leaves out what Go cannot parse, as it does in PEM bundles: Java's cacerts has such roots.
+// certificates skips those that Go cannot parse, as Go does in PEM bundles: Java's cacerts has such roots.
 func (s *store) certificates() (certs []*x509.Certificate) {
 	for _, der := range slices.Concat(s.own, s.others) {
 		if cert, err := x509.ParseCertificate(der); err == nil {

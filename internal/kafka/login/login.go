@@ -21,7 +21,7 @@ import (
 
 // Login is one way to log in to one cluster. It is safe for concurrent use.
 type Login interface {
-	// Mechanism returns what the client library logs in with. Its errors about credentials are of type *Error.
+	// Mechanism returns the SASL mechanism for the client library. Its errors about credentials are of type *Error.
 	Mechanism() sasl.Mechanism
 	// Who names the user for messages, such as `user "pat"`.
 	Who() string
@@ -29,7 +29,7 @@ type Login interface {
 	Principal() (string, error)
 	// Remedy says what to check after a broker rejected the login. key is the configuration key of the sasl section.
 	Remedy(key string) string
-	// Rejected tells that a broker rejected the login, so that stored credentials are renewed early.
+	// Rejected records that a broker rejected the login, so that stored credentials are renewed early.
 	Rejected()
 	// Close stops renewals and waits for them.
 	Close()
