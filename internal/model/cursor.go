@@ -1,7 +1,7 @@
 package model
 
-// Cursor is how far a lane came: the next source offset to read, the target offset where the next record will
-// stand, and the number of records copied in this term.
+// Cursor is a lane's progress: the next source offset to read, the target offset of the next record, and the number of records
+// copied in this term.
 type Cursor struct {
 	Src   int64 `json:"src"`
 	Dst   int64 `json:"dst"`
@@ -45,13 +45,13 @@ type Jump struct {
 	Src   int64
 }
 
-// Landing is a landing entry: from Count on, records stand at target offsets Dst, Dst+1, ….
+// Landing is a landing entry: from Count on, records are at target offsets Dst, Dst+1, ….
 type Landing struct {
 	Count int64
 	Dst   int64
 }
 
-// Span says that the records at source offsets Src … Src+N-1 stand at target offsets Dst … Dst+N-1.
+// Span says that the records at source offsets Src … Src+N-1 are at target offsets Dst … Dst+N-1.
 type Span struct {
 	Src int64 `json:"src"`
 	Dst int64 `json:"dst"`

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// FailoverKind is what a run is for.
+// FailoverKind says whether a run is a failover, a failback or a discard.
 type FailoverKind string
 
 // The kinds of runs.
 const (
 	KindFailover FailoverKind = "failover" // the target takes over from the source
-	KindFailback FailoverKind = "failback" // the old source is made the standby of what took over
+	KindFailback FailoverKind = "failback" // the old source becomes the standby of the new primary
 	KindDiscard  FailoverKind = "discard"  // the target is made a standby again, after a failover that production did not follow
 )
 
@@ -23,18 +23,17 @@ func (k FailoverKind) Command() FailoverKind {
 	return k
 }
 
-// FailoverOptions are what an operator chose for a run. A run that is resumed keeps them.
+// FailoverOptions are an operator's choices for a run. A resumed run keeps them.
 type FailoverOptions struct {
-	Planned bool     `json:"planned,omitempty"` // the source is alive: its writers are stopped first, and nothing is lost
+	Planned bool     `json:"planned,omitempty"` // the source is alive: its producers are stopped first, and nothing is lost
 	Topics  []string `json:"topics,omitempty"`  // by their names on the source; empty for the whole link
-	// Suspect says what becomes of groups whose position on the source is not believed: hold, follow, or "" while nobody has
-	// chosen.
+	// Suspect says how to treat groups whose committed offsets on the source are suspect: hold, follow, or "" if not chosen.
 	Suspect string `json:"suspect,omitempty"`
-	// Fence says how a planned run keeps writers from the source: acl, quota, or "" where the operator does it.
+	// Fence says how a planned run blocks producers on the source: acl, quota, or "" if the operator stops them.
 	Fence string `json:"fence,omitempty"`
-	// Quiet is for how many seconds nobody may have written to the source before a planned run goes on; 0 is ten.
+	// Quiet is how many seconds the source must be without writes before a planned run continues; 0 means ten.
 	Quiet float64 `json:"quiet,omitempty"`
-	// Tail says what becomes of records that never arrived, in a failback: keep, forward or rebuild.
+	// Tail says what a failback does with records that never reached the target: keep, forward or rebuild.
 	Tail string `json:"tail,omitempty"`
 	// Reverse is the link that copies the other way, in a failback.
 	Reverse string `json:"reverse,omitempty"`
@@ -42,28 +41,28 @@ type FailoverOptions struct {
 	Discards string `json:"discards,omitempty"`
 }
 
-// RunState is how a run, or a step of it, stands.
+// RunState is the state of a run or of one of its steps.
 type RunState string
 
 // The states of runs and steps.
 const (
-	RunWaiting     RunState = "waiting"     // a step that was not begun
-	RunRunning     RunState = "running"     // somebody is at it, or died at it
-	RunInterrupted RunState = "interrupted" // whoever was at it was told to stop; it can be resumed
-	RunFailed      RunState = "failed"      // it can be resumed once the cause is mended
-	RunPartly      RunState = "partly"      // done but for what the detail names; resuming finishes it
+	RunWaiting     RunState = "waiting"     // a step that has not started
+	RunRunning     RunState = "running"     // a process is executing it, or died while doing so
+	RunInterrupted RunState = "interrupted" // its process was asked to stop; it can be resumed
+	RunFailed      RunState = "failed"      // it can be resumed once the cause is fixed
+	RunPartly      RunState = "partly"      // done except for the items in the detail; resuming finishes it
 	RunDone        RunState = "done"
-	RunAborted     RunState = "aborted" // what had been done was undone
+	RunAborted     RunState = "aborted" // its changes were undone
 	RunSkipped     RunState = "skipped" // a step that had nothing to do
 )
 
-// Over reports whether nothing more can become of a run.
+// Over reports whether the state is final: done or aborted.
 func (s RunState) Over() bool { return s == RunDone || s == RunAborted }
 
 // FailoverStep is one line of a plan, and of the run that follows it.
 type FailoverStep struct {
 	Name    string    `json:"name"`
-	Does    string    `json:"does"` // what it is going to do, in words with figures
+	Does    string    `json:"does"` // describes the step's effect, with counts
 	Lanes   int       `json:"lanes,omitempty"`
 	CanUndo bool      `json:"can_undo"`
 	State   RunState  `json:"state,omitempty"` // absent in a plan
@@ -72,7 +71,7 @@ type FailoverStep struct {
 	Ended   time.Time `json:"ended,omitzero"`
 }
 
-// TopicRisk is what of a topic is not on the target. A figure that is not known is null.
+// TopicRisk measures the records of a topic that the target lacks. An unknown value is null.
 type TopicRisk struct {
 	Topic   string   `json:"topic"`
 	Records *int64   `json:"records"` // source offsets that were not copied
@@ -80,7 +79,7 @@ type TopicRisk struct {
 	Seconds *float64 `json:"seconds"` // for how long the oldest of them had waited
 	// SecondsAtLeast is a lower bound of Seconds, where that is null.
 	SecondsAtLeast *float64 `json:"seconds_at_least,omitempty"`
-	// AsOf is when the source told its ends last: what was written to it since is not counted.
+	// AsOf is when the source last reported its end offsets. Later writes are not counted.
 	AsOf time.Time `json:"as_of,omitzero"`
 	// AtLeast says that the target may lack more than a failback counts and exports: the tail or the mirror was deleted.
 	AtLeast bool `json:"at_least,omitempty"`
@@ -106,7 +105,7 @@ type FailoverPlan struct {
 	Clients string `json:"clients,omitempty"`
 }
 
-// GroupOutcome is what a run does, or did, about a consumer group that does not simply go on where it stood.
+// GroupOutcome is a run's planned or actual effect on a consumer group that does not simply resume at its committed offsets.
 type GroupOutcome struct {
 	Group  string `json:"group"`
 	State  string `json:"state"`
@@ -116,11 +115,11 @@ type GroupOutcome struct {
 
 // The states of a GroupOutcome besides those of a synced group.
 const (
-	GroupActiveOnSource = "active_on_source" // it was still reading there when the run stopped waiting
+	GroupActiveOnSource = "active_on_source" // the group was still consuming on the source when the run stopped waiting
 	GroupHeld           = "held"             // a pipeline resumes before its committed offsets
 )
 
-// FailoverRun is one run, as its journal keeps it.
+// FailoverRun is one run, as stored in its journal.
 type FailoverRun struct {
 	ID     string    `json:"id"`
 	State  RunState  `json:"state"`
@@ -129,14 +128,14 @@ type FailoverRun struct {
 	Host   string    `json:"host,omitempty"` // where it runs, or ran last
 	Began  time.Time `json:"began"`
 	Ended  time.Time `json:"ended,omitzero"`
-	// Plan is the plan that it follows; its steps have states.
+	// Plan is the run's plan, with the state of each step.
 	Plan FailoverPlan `json:"plan"`
-	// Unsealed are target partitions that a stale writer could still append to.
+	// Unsealed are target partitions that a stale producer could still append to.
 	Unsealed []string `json:"unsealed,omitempty"`
 }
 
-// Lost is what of a source partition never arrived on the target: the source offsets [From, To). To is null while the source has not
-// told where it ended.
+// Lost is the source offsets [From, To) of a partition that never reached the target. To is null until the source has reported
+// its end offset.
 type Lost struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -144,7 +143,7 @@ type Lost struct {
 	To        *int64 `json:"to"`
 }
 
-// Stopped returns when the run ended the link, or would have: what is written to the source later is a stranger's.
+// Stopped returns when the run's stop step started, or else when the run did. Later source writes are not the link's.
 func (r *FailoverRun) Stopped() time.Time {
 	if s := r.Step("stop"); s != nil && !s.Began.IsZero() {
 		return s.Began.UTC()

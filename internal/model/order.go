@@ -2,14 +2,14 @@ package model
 
 import "time"
 
-// Order is what an operator asks of a link, of topics or of lanes.
+// Order is an operator's command for a link, or for some of its topics, lanes or groups.
 type Order struct {
 	Kind   OrderKind `json:"kind"`
 	Lanes  []LaneRef `json:"lanes,omitempty"`  // retry, skip, rebuild
 	Topics []string  `json:"topics,omitempty"` // accept, adopt, pause and resume of topics, by their names on the source
 	Groups []string  `json:"groups,omitempty"` // accept of consumer groups, by their names on the source
 	All    bool      `json:"all,omitempty"`    // retry, rebuild: every lane that is stopped
-	To     int64     `json:"to,omitempty"`     // skip: the source offset to go on at
+	To     int64     `json:"to,omitempty"`     // skip: the source offset to resume at
 	From   string    `json:"from,omitempty"`   // adopt: earliest or latest; "" is the link's own start
 	// Match has an adopt compare records and resume after the target's last one. It also takes lanes; from earliest maps the entire log.
 	Match bool     `json:"match,omitempty"`
@@ -20,14 +20,15 @@ type Order struct {
 	Period Period `json:"period,omitzero"`
 	// Confirm is the number of removals on the target that a sync may do; it does none if there are more.
 	Confirm int    `json:"confirm,omitempty"`
-	By      string `json:"by,omitempty"`     // who asks
-	Reason  string `json:"reason,omitempty"` // why; kept with what is written about it
+	By      string `json:"by,omitempty"`     // who requested it
+	Reason  string `json:"reason,omitempty"` // a note that is recorded with the change
 	DryRun  bool   `json:"dry_run,omitempty"`
-	// Elsewhere counts, by topic, lanes of other nodes and of repartitioned topics, which follow what one node stores for all: a plan counts them.
+	// Elsewhere counts, by topic, the lanes of other nodes and of repartitioned topics. One node stores the order for all of them,
+	// so its plan includes them.
 	Elsewhere map[string]int `json:"-"`
 }
 
-// LaneRef names a lane of a link that is known from elsewhere.
+// LaneRef names a lane without its link, which the context supplies.
 type LaneRef struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -38,19 +39,19 @@ type OrderKind string
 
 // The kinds of orders.
 const (
-	OrderPause  OrderKind = "pause"  // the link, or topics: end all lanes cleanly until they are resumed
+	OrderPause  OrderKind = "pause"  // the link, or topics: stop all lanes cleanly until they are resumed
 	OrderResume OrderKind = "resume" // the link, or topics: open their lanes again
-	// OrderAccept of the link: its source was replaced on purpose. Topics: a source topic was made anew. Groups: they are
-	// put where they stand on the source, whatever keeps them from that.
+	// OrderAccept confirms that the link's source was replaced, or a source topic recreated, on purpose. For groups, it syncs
+	// their current committed offsets from the source, overriding whatever holds those back.
 	OrderAccept  OrderKind = "accept"
-	OrderRetry   OrderKind = "retry"   // lanes: look again whether the lane can go on
-	OrderSkip    OrderKind = "skip"    // one lane: go on at another source offset; what is left out goes to the ledger
-	OrderRebuild OrderKind = "rebuild" // lanes: copy anew from the source log's start, into an emptied or new target
-	OrderAdopt   OrderKind = "adopt"   // topics: copy behind what the target holds already
+	OrderRetry   OrderKind = "retry"   // lanes: check again whether the lane can resume
+	OrderSkip    OrderKind = "skip"    // one lane: resume at another source offset, and record the skipped range as a gap
+	OrderRebuild OrderKind = "rebuild" // lanes: copy again from the source's log start offset, into an emptied or new target
+	OrderAdopt   OrderKind = "adopt"   // topics: append after the records that the target already has
 	// OrderRefresh of a staging link or of its topics: empty the mirrors and copy them again from the link's start.
 	OrderRefresh OrderKind = "refresh"
-	// OrderSync of the link or of topics: make partitions, settings, permissions and quotas of the target like the source's
-	// now, also where somebody else changed them there.
+	// OrderSync of the link or of topics: sync partition counts, topic configs, ACLs and quotas to the target now, overwriting
+	// changes that others made there.
 	OrderSync OrderKind = "sync"
 )
 
@@ -59,14 +60,14 @@ const (
 type OrderStep struct {
 	Subject string `json:"subject"` // LINK, LINK:TOPIC or LINK:TOPIC/PARTITION
 	State   string `json:"state"`   // as it is now: state, or state and reason
-	Does    string `json:"does"`    // what is going to happen, in words with positions
-	Leaves  int64  `json:"leaves"`  // source offsets that will not be copied by it, and go to the ledger
+	Does    string `json:"does"`    // describes the step's effect, with offsets
+	Leaves  int64  `json:"leaves"`  // source offsets that the step skips and records as a gap
 	Deletes int64  `json:"deletes"` // records that it deletes on the target
 	CanUndo bool   `json:"can_undo"`
 	Refused string `json:"refused,omitempty"` // why it cannot be done
-	Done    bool   `json:"done"`              // it has been done
-	Error   string `json:"error,omitempty"`   // doing it failed
-	// Match is set once an adopt has matched the lane. Matching says that it is still at it: send the same order again.
+	Done    bool   `json:"done"`              // the step was carried out
+	Error   string `json:"error,omitempty"`   // why carrying it out failed
+	// Match is set once an adopt has matched the lane. Matching says that the comparison is still running: send the same order again.
 	Match    *Match `json:"match,omitempty"`
 	Matching bool   `json:"matching,omitempty"`
 	// Unchecked says what an adopt could not check about other producers.
@@ -75,7 +76,7 @@ type OrderStep struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// Pause holds a link, or one topic of it, until it is lifted.
+// Pause records that a link, or one of its topics, is paused until the pause is lifted.
 type Pause struct {
 	ID     string    `json:"id"`
 	Topic  string    `json:"topic"` // "" is the whole link
@@ -83,6 +84,6 @@ type Pause struct {
 	Reason string    `json:"reason"`
 	At     time.Time `json:"at"`
 	Lifted bool      `json:"lifted,omitempty"`
-	// Final says that a failover ended the topic: nobody resumes it.
+	// Final says that the topic was failed over, and cannot be resumed.
 	Final bool `json:"-"`
 }

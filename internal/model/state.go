@@ -10,14 +10,14 @@ type State string
 
 // The states of a lane.
 const (
-	StateWaiting  State = "waiting"  // known, its target leader does not answer yet
-	StateOpening  State = "opening"  // its position is being established
+	StateWaiting  State = "waiting"  // its target leader does not respond yet
+	StateOpening  State = "opening"  // determining the offsets to start from
 	StateCopying  State = "copying"  // records flow, or would if there were any
-	StateRetrying State = "retrying" // no progress for 10 s because of a fault that is expected to pass
+	StateRetrying State = "retrying" // no progress for 10 s because of an error that is expected to clear
 	StateStopped  State = "stopped"  // an operator has to act; the reason and its remedy say how
-	StatePaused   State = "paused"   // an operator holds it; it ended cleanly
+	StatePaused   State = "paused"   // paused by an operator, after a clean stop
 	StateFinished State = "finished" // it has reached stop_at, and fetches nothing
-	StateDraining State = "draining" // finishing what was sent, before it is closed
+	StateDraining State = "draining" // waiting for its requests in flight before it closes
 	StateClosed   State = "closed"   // ended cleanly, or its topic is gone
 )
 
@@ -32,42 +32,42 @@ const (
 	ReasonCycle             Reason = "cycle"               // the source topic is itself copied from this link's target
 	ReasonRecreated         Reason = "recreated"           // the source topic has another id than before
 	ReasonSourceDeleted     Reason = "source_deleted"      // the source topic is gone
-	ReasonSourceTruncated   Reason = "source_truncated"    // the source log ends before the cursor, or took another branch
+	ReasonSourceTruncated   Reason = "source_truncated"    // the source log ends before the cursor, or has diverged
 	ReasonSourceReplaced    Reason = "source_replaced"     // the whole source is another cluster, or was restored from a copy
 	ReasonTargetLost        Reason = "target_lost"         // the target partition is gone or was created again
 	ReasonTooLarge          Reason = "too_large"           // one record is larger than the target accepts
 	ReasonTimestampRefused  Reason = "timestamp_refused"   // outside of the target's message.timestamp bounds
 	ReasonMissingKey        Reason = "missing_key"         // the target topic is compacted and a record has no key
 	ReasonCorrupt           Reason = "corrupt"             // a source batch fails its checksum or cannot be decoded
-	ReasonRefused           Reason = "refused"             // the target refuses a record for another reason
+	ReasonRefused           Reason = "refused"             // the target rejects a record for another reason
 	ReasonNotAuthorized     Reason = "not_authorized"      // an ACL is missing on one side
 	ReasonDiverged          Reason = "diverged"            // source, state and target disagree about what was copied
 	ReasonGap               Reason = "gap"                 // on_gap: pause, and source records were deleted before they were read
 	ReasonSuperseded        Reason = "superseded"          // another owner or a stop was found in the state topic
-	ReasonPlanLost          Reason = "plan_lost"           // the headers on the target are gone and nothing else tells the position
-	ReasonLeaderUnavailable Reason = "leader_unavailable"  // no leader, or it does not answer
+	ReasonPlanLost          Reason = "plan_lost"           // the batch headers on the target are gone, and nothing else shows the progress
+	ReasonLeaderUnavailable Reason = "leader_unavailable"  // no leader, or it does not respond
 	ReasonMinISR            Reason = "min_isr"             // a target partition has fewer in-sync replicas than min.insync.replicas
 	ReasonNetwork           Reason = "network"             // connections break
 	ReasonThrottled         Reason = "throttled"           // a quota holds the lane back
 	ReasonStateTopic        Reason = "state_topic"         // the state topic cannot be written
 	ReasonStateLost         Reason = "state_lost"          // the state topic was deleted under a running link
-	ReasonUnsealed          Reason = "unsealed"            // no marker that ends the older term stands in the target partition yet
+	ReasonUnsealed          Reason = "unsealed"            // the target partition has no marker yet that fences the older term
 	ReasonPaused            Reason = "paused"              // an operator paused the link or the topic
 	ReasonFailedOver        Reason = "failed_over"         // the target has taken over from the source
-	ReasonHangingTxn        Reason = "hanging_transaction" // an open transaction holds the source's stable offset
+	ReasonHangingTxn        Reason = "hanging_transaction" // an open transaction holds back the source's last stable offset
 	ReasonUnreadable        Reason = "unreadable"          // the topic's rule cannot read a record, and says on_error: stop
 	ReasonRules             Reason = "rules"               // the link's rules do not allow copying the topic
 	ReasonRegistry          Reason = "schema_registry"     // a schema that a record needs cannot be fetched
 	ReasonInternal          Reason = "internal"            // a broken invariant of lockstep's own; please report it
 )
 
-// LaneStatus is a lane's present figures, for status, metrics and the log.
+// LaneStatus is a lane's current state, offsets and counters, for status, metrics and the log.
 type LaneStatus struct {
 	Lane
 	DstTopic string
 	State    State
 	Reason   Reason
-	Detail   string // what was seen, with positions
+	Detail   string // the observation behind Reason, with offsets
 	Since    time.Time
 	Remedy   string
 	Advice   *Advice `json:",omitempty"`
@@ -78,16 +78,17 @@ type LaneStatus struct {
 	Term     uint64
 	Opening  uint64
 	Cursor   Cursor
-	// SrcStart, SrcStable and SrcEnd are the source's log start, stable end and end as last seen; -1 when unknown.
+	// SrcStart, SrcStable and SrcEnd are the source's log start offset, last stable offset and high watermark as last seen; -1
+	// when unknown.
 	SrcStart, SrcStable, SrcEnd int64
-	Readable                    int64     // SrcStable, or SrcEnd on a read-uncommitted link: what can be copied now
+	Readable                    int64     // SrcStable, or SrcEnd on a read-uncommitted link: how far the lane can copy now
 	AfterStop                   int64     // how many of the readable offsets are known to be after stop_at; they are no lag
-	Told                        time.Time // when the source told these, or that they have not changed; zero while it never did
+	Told                        time.Time // when the source last reported or confirmed these offsets; zero if never
 	DstEnd                      int64
 	Records, Bytes              int64 // copied by this process
-	// LagSeconds is how long the oldest record that is not copied yet has waited, as far as (offset, time) points tell.
+	// LagSeconds is how long the oldest uncopied record has waited, estimated from (offset, time) samples.
 	LagSeconds float64
-	// LagAtLeast says that the record was readable before this process looked, so it may have waited longer.
+	// LagAtLeast says that the record was readable before this process took its first sample, so it may have waited longer.
 	LagAtLeast bool `json:",omitempty"`
 	// Bottleneck is what limits a lane that is copying and behind; the zero value for any other lane.
 	Bottleneck Bottleneck
@@ -112,7 +113,7 @@ type RuleStatus struct {
 	Entries EntryCounts `json:",omitempty"`
 }
 
-// Gap is a source range [From, To) that could not be copied. It never leaves the ledger.
+// Gap is a source range [From, To) that could not be copied. Once recorded, a gap is never removed.
 type Gap struct {
 	Lane   Lane      `json:"lane"`
 	From   int64     `json:"from"`

@@ -14,9 +14,9 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Barrier returns when Follow has delivered everything that stood in the log when Barrier was called; Follow has to run,
-// or to be started soon for the first time. It asks each partition's leader for its end and waits until the reader's position is there: a
-// position moves over offsets that compaction emptied too. It returns Follow's error if that ends first.
+// Barrier returns when Follow has delivered every entry that was in the log when Barrier was called. Follow must be running,
+// or about to start for the first time; if it stops first, Barrier returns its error. Barrier lists the high watermarks and
+// waits for the reader's fetch offsets to reach them. Fetch offsets also advance over offsets that compaction emptied.
 func (l *Log) Barrier(ctx context.Context) error {
 	wait := l.beginWait(ctx, "a read of")
 	defer wait.End(ctx)
@@ -41,7 +41,7 @@ func (l *Log) beginWait(ctx context.Context, what string) *waiting.Wait {
 	return waiting.Begin(ctx, fmt.Sprintf("%s state topic %s on cluster %s", what, l.topic, l.dst.Name()), l.dst.TopicsCause(l.topic))
 }
 
-// ends asks until every leader has answered.
+// ends lists the high watermarks, and retries transient errors until every leader has responded.
 func (l *Log) ends(ctx context.Context, wait *waiting.Wait) ([]int64, error) {
 	defer wait.Because("")
 	backoff := newBackoff()
@@ -62,14 +62,14 @@ func (l *Log) ends(ctx context.Context, wait *waiting.Wait) ([]int64, error) {
 	}
 }
 
-// Stats are a Log's figures for metrics.
+// Stats are a Log's values for metrics.
 type Stats struct {
-	Entries int64         // delivered by the present Follow
+	Entries int64         // delivered by the current Follow
 	Bytes   int64         // of their keys and values
 	Read    time.Duration // from the start of Follow until it had reached the end for the first time; 0 before
 }
 
-// Stats returns the figures of the present, or last, Follow.
+// Stats returns the values of the current or last Follow.
 func (l *Log) Stats() Stats {
 	f := &l.follow
 	f.mu.Lock()
@@ -77,7 +77,7 @@ func (l *Log) Stats() Stats {
 	return f.stats
 }
 
-// follower is what Follow shares with Barrier.
+// follower is the read progress that Follow shares with Barrier.
 type follower struct {
 	mu      sync.Mutex // guards the fields below
 	running bool
@@ -134,7 +134,7 @@ func (f *follower) positions() []int64 {
 	return slices.Clone(f.pos)
 }
 
-// deliver sets a position; announce wakes those who wait for it.
+// deliver sets a partition's next offset. The caller then calls announce to wake the waiters.
 func (f *follower) deliver(p int32, pos int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -152,7 +152,7 @@ func (f *follower) announceLocked() {
 	f.changed = make(chan struct{})
 }
 
-// delivered records that fn has returned for these entries and that the positions have moved.
+// delivered records that Follow's callback has returned for entries, and advances the partitions to the offsets in next.
 func (f *follower) delivered(next map[int32]int64, entries []Entry, caughtUp bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -173,11 +173,11 @@ func (f *follower) delivered(next map[int32]int64, entries []Entry, caughtUp boo
 	}
 }
 
-// await waits until every position has reached its end.
+// await waits until every partition has been read up to its offset in ends.
 func (f *follower) await(ctx context.Context, ends []int64, wait *waiting.Wait) error {
 	var last []int64
 	for {
-		if wait != nil { // only positions below the ends count: other partitions may grow while one cannot be read
+		if wait != nil { // only progress below ends counts: other partitions may grow while one cannot be read
 			now := f.positions()
 			for p := range now {
 				now[p] = min(now[p], ends[p])
@@ -211,7 +211,7 @@ func (f *follower) behind(ends []int64, err error) error {
 	return err
 }
 
-// look reports whether every position has reached its end, or else what to wait for.
+// look reports whether every partition has been read up to ends. changed is closed when it is worth checking again.
 func (f *follower) look(ends []int64) (reached bool, changed <-chan struct{}, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -25,8 +25,8 @@ const (
 	answerWait = 30 * time.Second
 )
 
-// Ensure creates the state topic, or checks the one that is there. A topic whose settings would lose state is refused
-// with a [*SettingsError]; settings that only cost time or space are repaired, or warned about where that is not allowed.
+// Ensure creates the state topic, or checks the existing one. It returns a [*SettingsError] if the topic's configs would lose
+// state. It repairs other configs that differ, or logs that it cannot.
 func (l *Log) Ensure(ctx context.Context) error {
 	return l.EnsureFor(ctx, func(context.Context) (Durability, error) { return Durability{}, nil })
 }
@@ -50,12 +50,12 @@ func (l *Log) EnsureFor(ctx context.Context, mirrors func(context.Context) (Dura
 	return l.check(ctx, t)
 }
 
-// found is what the target says about the state topic.
+// found is the target's metadata about the state topic.
 type found struct {
 	kafka.TopicMeta
-	cluster string // its id
+	cluster string // the cluster id
 	brokers int    // how many are up
-	address string // for hints
+	address string // the bootstrap address in repair commands
 }
 
 func (t found) replicas() int {
@@ -90,7 +90,7 @@ func (l *Log) describe(ctx context.Context) (found, bool, error) {
 	return f, true, nil
 }
 
-// bootstrap is the address that hints name.
+// bootstrap returns the --bootstrap-server address for repair commands.
 func (l *Log) bootstrap(meta kafka.Meta) string {
 	if l.opts.Bootstrap != "" {
 		return l.opts.Bootstrap
@@ -122,7 +122,7 @@ func (l *Log) fit(ctx context.Context, validateOnly bool, f found, mirrors Durab
 		return kafka.Fitted{}, err
 	}
 	if mirrors.StateMinISR(replicas) > f.brokers && mirrors.Replicas <= f.brokers {
-		replicas = f.brokers // it would accept no writes, and no mirror needs the other brokers
+		replicas = f.brokers // the topic would accept no writes, and no mirror needs the other brokers
 	}
 	return l.dst.CreateFitted(ctx, validateOnly, mirrors.specFor(l.topic, replicas))
 }
@@ -161,7 +161,7 @@ func (l *Log) Preview(ctx context.Context, mirrors Durability) (kafka.Fitted, er
 	return fitted, nil
 }
 
-// awaitTopic asks until the topic is known with all of its partitions.
+// awaitTopic polls until metadata lists the topic and all its leaders respond.
 func (l *Log) awaitTopic(ctx context.Context) (found, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
@@ -179,7 +179,7 @@ func (l *Log) awaitTopic(ctx context.Context) (found, error) {
 	}
 }
 
-// answering asks every leader for its log's end: a new partition's leader refuses everything until it answers that.
+// answering checks that every leader serves ListOffsets: until then, a new partition's leader rejects all requests.
 func (l *Log) answering(ctx context.Context) error {
 	for p, o := range l.dst.ListOffsets(ctx, l.parts(), kafka.AtEnd, false) {
 		if o.Err != nil {
@@ -189,8 +189,7 @@ func (l *Log) answering(ctx context.Context) error {
 	return nil
 }
 
-// Check is Ensure for those who may not write: it neither creates nor repairs anything, and a topic that is not there is
-// no fault.
+// Check is a read-only Ensure: it neither creates nor repairs anything, and a missing topic is not an error.
 func (l *Log) Check(ctx context.Context) error {
 	t, ok, err := l.describe(ctx)
 	if err != nil || !ok {
@@ -200,7 +199,7 @@ func (l *Log) Check(ctx context.Context) error {
 	return err
 }
 
-// check refuses the topic, or brings its lesser settings in order.
+// check rejects a topic that would lose state, and otherwise repairs its non-vital configs.
 func (l *Log) check(ctx context.Context, t found) error {
 	lesser, err := l.judge(ctx, t)
 	if err != nil {
@@ -213,8 +212,8 @@ func (l *Log) check(ctx context.Context, t found) error {
 	return nil
 }
 
-// judge compares the topic with what it must be. It returns a SettingsError for what would lose state, and the settings
-// that should be otherwise.
+// judge compares the topic's configs and partition count with the wanted ones. It returns the non-vital differences, and a
+// SettingsError for those that would lose state.
 func (l *Log) judge(ctx context.Context, t found) (lesser []Wrong, err error) {
 	is, err := l.configs(ctx)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {

@@ -19,7 +19,7 @@ const (
 	fetchPartBytes = 1 << 20
 )
 
-// fetched is one broker's answer for the partitions that were asked of it.
+// fetched is one broker's fetch response, with the partitions that were requested.
 type fetched struct {
 	parts []int32
 	resp  *kmsg.FetchResponse
@@ -61,7 +61,7 @@ func (r *reader) fetch(ctx context.Context, broker int32, req kmsg.Request, ps [
 	return e
 }
 
-// take delivers an answer: first the entries of all its partitions, then the new positions.
+// take delivers the entries of a fetch response, and only then publishes the new offsets to Barrier.
 func (r *reader) take(f *fetched) error {
 	var entries []Entry
 	next := map[int32]int64{}
@@ -90,7 +90,7 @@ func (r *reader) take(f *fetched) error {
 	return nil
 }
 
-// takePart moves one partition on. It reports false when the partition has an error that passes.
+// takePart decodes one partition's entries and advances its fetch offset. It returns false and no error after a transient failure.
 func (r *reader) takePart(rp *kmsg.FetchResponseTopicPartition) ([]Entry, bool, error) {
 	if rp.Partition < 0 || int(rp.Partition) >= len(r.parts) {
 		return nil, false, fmt.Errorf("the response names partition %d, which does not exist", rp.Partition)
@@ -119,7 +119,7 @@ func (r *reader) takePart(rp *kmsg.FetchResponseTopicPartition) ([]Entry, bool, 
 	return entriesOf(fp.Records), true, nil
 }
 
-// refused decides about a partition's error: nil to look for the leader and ask again.
+// refused handles a partition's error code. It returns nil if the reader should look up the leader and fetch again.
 func (r *reader) refused(rp *kmsg.FetchResponseTopicPartition, pt *part, err error) error {
 	err = fmt.Errorf("partition %d at offset %d: %w", rp.Partition, pt.pos, err)
 	if stands(err) {
@@ -134,12 +134,12 @@ func (r *reader) refused(rp *kmsg.FetchResponseTopicPartition, pt *part, err err
 	if pt.pos != pt.first || pt.pos >= start {
 		return fmt.Errorf("%w: %w (the log starts at %d)", ErrLost, err, start)
 	}
-	// Nothing had been read yet, and the log's start moved after it had been asked for.
+	// Nothing has been read yet, and the log start offset has advanced since it was listed.
 	pt.pos, pt.first = start, start
 	return nil
 }
 
-// caughtUp reports whether the end of every partition has been seen and reached.
+// caughtUp reports whether every partition's high watermark is known and has been reached.
 func (r *reader) caughtUp() bool {
 	for _, p := range r.parts {
 		if p.end < 0 || p.pos < p.end {
@@ -157,9 +157,8 @@ func entriesOf(rs []*kgo.Record) []Entry {
 	return out
 }
 
-// lastEpoch returns the leader epoch of the last whole batch, which the next fetch names so that the leader can tell
-// whether its log still holds what was read. Batches that compaction emptied count too: without them the leader would see
-// a false branch.
+// lastEpoch returns the leader epoch of the last complete batch. The next fetch sends it, so that the leader can detect that
+// its log has diverged. Batches that compaction emptied count too: without them the leader would report a false divergence.
 func lastEpoch(raw []byte) (epoch int32, ok bool) {
 	for len(raw) > 16 {
 		size := int64(int32(binary.BigEndian.Uint32(raw[8:]))) + 12

@@ -23,11 +23,11 @@ var ErrFollowed = errors.New("state log is already being followed")
 // ErrNoTopic is returned by Follow when there is no state topic.
 var ErrNoTopic = errors.New("the topic does not exist")
 
-// ErrLost is wrapped by the errors of Follow that say: what has been delivered is not what the log holds, because the
-// topic was deleted, emptied, or lost its end in an unclean election. Whoever holds a picture has to build it anew.
+// ErrLost is wrapped by Follow's error when the delivered entries no longer match the log, because the topic was deleted,
+// emptied, or truncated by an unclean election. The caller has to rebuild any state that it derived from them.
 var ErrLost = errors.New("records that were already read are no longer in the log")
 
-// metadataAge is the least time between two metadata requests.
+// metadataAge is the minimum pause before a metadata request is retried.
 const metadataAge = 100 * time.Millisecond
 
 // leadersEvery is how often the leaders are looked up while all fetches succeed. A leader that has lost its controllers keeps
@@ -36,17 +36,16 @@ const leadersEvery = 2 * time.Second
 
 func newBackoff() pause.Backoff { return pause.Backoff{First: metadataAge, Max: 2 * time.Second} }
 
-// Follow reads the whole log from its start and then what is added, until ctx ends. It calls fn from one goroutine with
-// entries of one or more partitions; those of one partition come in the order of the log, each once. Keys that were
-// compacted away are left out, so that on the way to the end newer facts of a partition may come before older ones are
-// complete. Entries may be kept; their values share memory.
+// Follow reads the log from its start and then tails it until ctx is done. It calls fn from one goroutine with entries of one
+// or more partitions; each partition's come in log order, once. Compaction removes overwritten entries, so the state delivered
+// before the end of the log may be incomplete. fn may retain entries; their values share memory.
 //
-// It returns why ctx ended, or an error that stands for itself: [ErrNoTopic], [ErrLost], a missing permission, or bytes
-// that cannot be read. Brokers that are away are waited for.
+// Follow waits for unavailable brokers. It returns ctx's cause or a permanent error: [ErrNoTopic], [ErrLost], a missing ACL,
+// or undecodable bytes.
 func (l *Log) Follow(ctx context.Context, fn func([]Entry)) error { return l.Start(ctx, fn)() }
 
-// Start is Follow in a goroutine of its own; wait returns its error. A Barrier after Start is one of this following, whereas one
-// after `go Follow` may still be told why an earlier one ended.
+// Start runs Follow in a new goroutine; wait returns its error. A Barrier after Start always refers to this Follow, whereas
+// one after `go Follow` may still return the error of an earlier one.
 func (l *Log) Start(ctx context.Context, fn func([]Entry)) (wait func() error) {
 	if !l.follow.begin() {
 		return func() error { return ErrFollowed }
@@ -80,8 +79,8 @@ func (l *Log) followOnce(ctx context.Context, fn func([]Entry)) error {
 	return nil
 }
 
-// reader is one Follow. All of it belongs to the goroutine that runs it; fetches and look-ups run in short goroutines
-// that only send an event.
+// reader is the state of one Follow, and belongs to its goroutine. Fetches and metadata requests run in short goroutines that
+// only send an event.
 type reader struct {
 	l  *Log
 	cl *kgo.Client
@@ -94,11 +93,11 @@ type reader struct {
 	outstanding int
 	looking     bool          // a metadata request is outstanding
 	delay       time.Duration // before the next metadata request
-	faults      int           // in a row
+	faults      int           // consecutive errors
 	failure     grace.Failure // lasts until all partitions are readable
 }
 
-// part is where the reader stands in one partition.
+// part is the reader's progress in one partition.
 type part struct {
 	pos       int64 // next offset to deliver
 	first     int64 // pos at the beginning: nothing has been delivered while they are equal
@@ -116,7 +115,7 @@ type fetching struct {
 	abandoned bool // one of its partitions has another leader now
 }
 
-// event is the end of one outstanding request.
+// event is the result of one fetch or metadata request.
 type event struct {
 	broker int32
 	fetch  *fetched
@@ -146,7 +145,7 @@ func (r *reader) run(ctx context.Context) error {
 	}
 }
 
-// drain waits for the goroutines. Their context has ended.
+// drain waits for the outstanding requests, whose context must already be cancelled.
 func (r *reader) drain() {
 	for ; r.outstanding > 0; r.outstanding-- {
 		<-r.events
@@ -158,7 +157,7 @@ func (r *reader) goDo(do func() event) {
 	go func() { r.events <- do() }()
 }
 
-// locate finds the topic and the start of each partition. It asks until all have answered.
+// locate finds the topic's id and log start offsets, and retries transient errors.
 func (r *reader) locate(ctx context.Context) error {
 	for {
 		err := r.locateOnce(ctx)
@@ -196,7 +195,7 @@ func (r *reader) locateOnce(ctx context.Context) error {
 	return nil
 }
 
-// offsets asks for the start or the end of every partition.
+// offsets lists every partition's log start offset (kafka.AtStart) or high watermark (kafka.AtEnd).
 func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 	out := make([]int64, Partitions)
 	for p, o := range l.dst.ListOffsets(ctx, l.parts(), at, false) {
@@ -208,7 +207,7 @@ func (l *Log) offsets(ctx context.Context, at int64) ([]int64, error) {
 	return out, nil
 }
 
-// launch sends what can be sent: a fetch to each broker that has none outstanding, and a look-up of lost leaders.
+// launch starts a fetch from each leader that has none outstanding, and a metadata request if a leader is unknown.
 func (r *reader) launch(ctx context.Context) {
 	byBroker := map[int32][]int32{}
 	lost := false
@@ -240,8 +239,8 @@ func (r *reader) lookUp(ctx context.Context, wait time.Duration) {
 	}
 }
 
-// look asks for the leaders, after a pause when something went wrong before. It asks with the reader's own client, which
-// so learns the brokers' present addresses.
+// look requests metadata after a backoff of wait. It uses the reader's own client, which thereby learns the brokers' current
+// addresses.
 func (r *reader) look(ctx context.Context, wait time.Duration) event {
 	if wait > 0 && !pause.For(ctx, wait) {
 		return event{err: context.Cause(ctx), meta: &kafka.Meta{}}
@@ -277,7 +276,7 @@ func (r *reader) handle(ctx context.Context, e event) error {
 	return r.take(e.fetch)
 }
 
-// found takes over the leaders that metadata names.
+// found updates the leaders from a metadata event. It returns only permanent errors.
 func (r *reader) found(e event) error {
 	if e.err != nil {
 		if !slices.ContainsFunc(r.parts, func(p part) bool { return p.leader < 0 }) {
@@ -322,7 +321,7 @@ func (r *reader) move(pt *part, leader, epoch int32) {
 	pt.leader, pt.epoch = leader, epoch
 }
 
-// refreshProducer makes the producing client look up the leaders, which it does by itself only after a write has timed out.
+// refreshProducer makes the producing client refresh its metadata, which it otherwise does only after a write has timed out.
 func (l *Log) refreshProducer() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -331,7 +330,7 @@ func (l *Log) refreshProducer() {
 	}
 }
 
-// fault makes the next look-up wait longer, and logs once when faults have lasted for the grace period.
+// fault records a transient error: it lengthens the backoff, and logs once when errors have lasted for the grace period.
 func (r *reader) fault(err error) {
 	if r.failure.Failed(r.l.now(), "", true) {
 		r.l.log.Warn("the state topic cannot be read completely at present", "error", err)
@@ -340,7 +339,7 @@ func (r *reader) fault(err error) {
 	r.faults++
 }
 
-// healthy ends a row of faults after a good response from any broker.
+// healthy resets the backoff after a good response from any broker, and logs the recovery once all partitions are readable.
 func (r *reader) healthy() {
 	if !slices.ContainsFunc(r.parts, func(p part) bool { return !p.readable }) && r.failure.Ended(r.l.now()) > 0 {
 		r.l.log.Info("the state topic can be read again")
@@ -348,7 +347,7 @@ func (r *reader) healthy() {
 	r.faults, r.delay = 0, 0
 }
 
-// stands reports whether an error does not go away by waiting for brokers.
+// stands reports whether an error is permanent: waiting for brokers does not clear it.
 func stands(err error) bool {
 	var s *SettingsError
 	return errors.As(err, &s) || errors.Is(err, ErrLost) || errors.Is(err, kerr.TopicAuthorizationFailed) ||

@@ -17,10 +17,10 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Partitions is how many partitions a state topic has. The partition of a lane follows from it, so it never changes.
+// Partitions is a state topic's partition count. PartitionOf depends on it, so it never changes.
 const Partitions = 16
 
-// LinkPartition is where everything stands that concerns a whole link.
+// LinkPartition holds the entries that concern the link as a whole.
 const LinkPartition int32 = 0
 
 // Entry is one record of a state topic. A nil Value is a tombstone: the key's former value is to be forgotten; a
@@ -36,13 +36,13 @@ type Entry struct {
 // Options are what a Log needs besides its cluster. The zero value is usable.
 type Options struct {
 	Logger *slog.Logger // none when nil
-	// Bootstrap is the address that repair hints name; the target's present brokers when empty.
+	// Bootstrap is the address in repair commands; the target's current brokers when empty.
 	Bootstrap string
-	// Poll is how long a broker holds a fetch back at the end of the log; 500 ms when 0.
+	// Poll is a fetch's maximum wait at the end of the log; 500 ms when 0.
 	Poll time.Duration
 }
 
-// Log is one link's state topic. Its methods may be called by many goroutines at once.
+// Log is one link's state topic. It is safe for concurrent use.
 type Log struct {
 	dst    *kafka.Cluster
 	link   string
@@ -60,7 +60,7 @@ type Log struct {
 	closed   bool
 }
 
-// New returns the state log of a link on its target cluster. It does no input or output. The caller closes it.
+// New returns the state log of a link on its target cluster. It does no I/O. The caller closes it.
 func New(dst *kafka.Cluster, link string, opts Options) *Log {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	opts.Poll = cmp.Or(opts.Poll, 500*time.Millisecond)
@@ -88,8 +88,8 @@ func (l *Log) Topic() string { return l.topic }
 // Link returns the name of the link.
 func (l *Log) Link() string { return l.link }
 
-// Partition returns the state partition of a source partition: everything of a lane goes to one, so that its entries
-// have one order. What concerns the link as a whole goes to [LinkPartition].
+// Partition returns the state partition of a source partition. All entries of a lane go to one partition, so they are ordered.
+// Those of the link as a whole go to [LinkPartition].
 func (l *Log) Partition(topic string, partition int32) int32 { return PartitionOf(topic, partition) }
 
 // PartitionOf is [Log.Partition] without a log. The hash is FNV-1a over "topic/partition", folded
@@ -106,7 +106,7 @@ func PartitionOf(topic string, partition int32) int32 {
 	return int32(n % Partitions)
 }
 
-// Close ends the producing client. Entries of a Put that has not returned yet may or may not be written.
+// Close closes the producing client. Entries of a Put that has not returned yet may or may not be written.
 func (l *Log) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

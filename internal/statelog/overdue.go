@@ -10,8 +10,8 @@ import (
 // overdueAfter is how long a write waits before the producer looks for another leader, and between two such lookups.
 const overdueAfter = 2 * time.Second
 
-// refreshWhileOverdue has a producer request metadata until stop is called. By itself it does so only after a produce request
-// has timed out, and meanwhile connects to the frozen leader again.
+// refreshWhileOverdue makes a producer refresh its metadata every overdueAfter until stop is called. Otherwise it refreshes
+// only after a produce request has timed out, and meanwhile reconnects to the frozen leader.
 func refreshWhileOverdue(cl *kgo.Client) (stop func()) {
 	var stopped atomic.Bool
 	var refresh func()

@@ -16,14 +16,13 @@ import (
 // ErrClosed is returned by Put after Close.
 var ErrClosed = errors.New("state log is closed")
 
-// ErrBacklog is returned by Put while so many earlier entries wait for an answer that more would only fill memory: the
-// target cannot be written at present.
+// ErrBacklog is returned by Put while so many entries are unacknowledged that more would only fill memory: the target is not
+// accepting writes.
 var ErrBacklog = errors.New("too many state entries wait for the target's response")
 
-// Put writes entries and returns when all in-sync replicas hold them. Entries of one call for one partition stand in
-// the log in the given order, and behind those of every Put that had queued its entries before; different partitions
-// have no order between them. On an error some of the entries may have been written or, if ctx ended, may still be: the
-// caller has to treat their fate as unknown.
+// Put writes entries and returns when all in-sync replicas have them. Within a partition they are written in the given order,
+// after those that earlier Puts queued; partitions have no order between them. After an error the outcome is unknown: some
+// entries may have been written or, if ctx is done, may still be.
 func (l *Log) Put(ctx context.Context, entries ...Entry) error {
 	wait, err := l.Queue(ctx, entries...)
 	if err != nil {
@@ -32,8 +31,8 @@ func (l *Log) Put(ctx context.Context, entries ...Entry) error {
 	return wait(ctx)
 }
 
-// Queue puts entries in line for writing and returns at once; the order of calls is the order in the log. The returned
-// function waits until they are durable, or ctx ends, with Put's result; calling it is not needed for the writing.
+// Queue enqueues entries and returns at once; the order of calls is the order in the log. wait blocks until they are durable
+// or its context is done, and returns Put's result. The entries are written even if wait is never called.
 func (l *Log) Queue(ctx context.Context, entries ...Entry) (wait func(context.Context) error, err error) {
 	for _, e := range entries {
 		if e.Partition < 0 || e.Partition >= Partitions {
@@ -54,8 +53,7 @@ func (l *Log) Queue(ctx context.Context, entries ...Entry) (wait func(context.Co
 		close(b.done)
 	}
 	for _, e := range entries {
-		// Without the caller's context: the library gives up a whole batch for one record whose context ended, and
-		// with it the entries of other callers.
+		// Ignore the caller's cancellation: the library fails a whole batch for one cancelled record, including other callers' entries.
 		cl.Produce(context.WithoutCancel(ctx), l.record(e), func(r *kgo.Record, err error) { b.settle(string(r.Key), err) })
 	}
 	return func(ctx context.Context) error {
@@ -68,7 +66,7 @@ func (l *Log) record(e Entry) *kgo.Record {
 	return &kgo.Record{Topic: l.topic, Partition: e.Partition, Key: []byte(e.Key), Value: e.Value}
 }
 
-// pending is one call's entries that are not answered yet.
+// pending counts the unacknowledged entries of one Queue call, and holds their first error.
 type pending struct {
 	mu   sync.Mutex // guards left, err
 	left int
@@ -107,9 +105,9 @@ func (l *Log) wait(ctx context.Context, cl *kgo.Client, b *pending) error {
 	return l.errorf("write to", b.err)
 }
 
-// producerIsOver says that this client's producer id will never write again. It is given up instead of letting the
-// library go on under a new id by itself, because that may write a record twice: the later copy of an opening or a
-// claim would survive compaction in a place where it loses against a rival.
+// producerIsOver reports whether err makes the client's producer id unusable. The client is then discarded, because letting
+// the library continue under a new id may write a record twice. Compaction would keep the later copy of an opening or a claim,
+// at an offset where it loses against a competing one.
 func producerIsOver(err error) bool {
 	return errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.UnknownProducerID) ||
 		errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidProducerIDMapping) ||
@@ -126,7 +124,7 @@ func (l *Log) discard(cl *kgo.Client) {
 	cl.Close()
 }
 
-// producerLocked returns the producing client. mu is held.
+// producerLocked returns the producing client, and creates it if there is none.
 func (l *Log) producerLocked() (*kgo.Client, error) {
 	if l.closed {
 		return nil, ErrClosed
@@ -138,7 +136,7 @@ func (l *Log) producerLocked() (*kgo.Client, error) {
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.ProducerLinger(0),
-		// A frozen leader keeps its connection: the sooner it is given up, the sooner the new one is asked.
+		// A frozen leader keeps its connection open: the sooner the request times out, the sooner it goes to the new leader.
 		kgo.ProduceRequestTimeout(produceWait),
 		kgo.RequestTimeoutOverhead(produceOverhead),
 		kgo.StopProducerOnDataLossDetected(),
@@ -152,13 +150,13 @@ func (l *Log) producerLocked() (*kgo.Client, error) {
 	return cl, nil
 }
 
-// How long a leader may wait for its replicas, and how much longer its answer may take.
+// How long a leader may wait for its replicas, and how much longer its response may take.
 const (
 	produceWait     = 5 * time.Second
 	produceOverhead = 3 * time.Second
 )
 
-// retryEvery is the least time between the retries of a rejected write: the library refreshes its metadata before each one.
+// retryEvery is the minimum time between the retries of a rejected write: the library refreshes its metadata before each one.
 const retryEvery = 500 * time.Millisecond
 
 // A Put is refused when maxBacklog entries are outstanding, so that the library's own limit is never reached: at that

@@ -13,7 +13,7 @@ import (
 // rejectedFor is how long a value that the cluster rejected is not sent again.
 const rejectedFor = time.Hour
 
-// errIgnored stands for a service that accepts a config and does not apply it.
+// errIgnored means that a service accepted a config change without applying it.
 var errIgnored = errors.New("the cluster accepts the change and ignores it")
 
 // rejections are the values that a cluster has rejected lately.
@@ -31,8 +31,7 @@ func forbidden(err error) bool {
 	return kafka.Rejects(err) || kafka.Unsupported(err) || errors.Is(err, errIgnored)
 }
 
-// repair sets the lesser configs one by one, so that a rejected one does not hold back the others. A failure is worth a
-// warning, not a stop.
+// repair sets the non-vital configs one by one, so that a rejected one does not block the others. Failures are only logged.
 func (l *Log) repair(ctx context.Context, t found, lesser []Wrong) {
 	for _, w := range lesser {
 		value, err := l.setBest(ctx, w, rejections{})

@@ -11,11 +11,11 @@ import (
 
 const keyMinISR = "min.insync.replicas"
 
-// setting is one topic setting that the design asks for.
+// setting is a topic config that the state topic should have.
 type setting struct {
 	name string
 	want string
-	// vital settings are refused when they differ; the others cost only time or space and are repaired.
+	// vital means that any other value makes the topic unusable. Other configs are repaired.
 	vital bool
 	why   string
 	// fallbacks are tried in order where a policy rejects want. They rise, and a lower value is the better one.
@@ -43,7 +43,7 @@ func (d Durability) StateMinISR(replicas int) int {
 	return max(1, (replicas+1)/2, min(d.MinISR, replicas-1))
 }
 
-// settingsFor returns the wanted settings of a state topic with the given replication factor.
+// settingsFor returns the wanted configs of a state topic with the given replication factor.
 func (d Durability) settingsFor(replication int) []setting {
 	return []setting{
 		{"cleanup.policy", "compact", true, "with any other policy the cluster deletes state that is still needed", nil},
@@ -69,7 +69,7 @@ func (d Durability) specFor(topic string, replication int) kafka.TopicSpec {
 	return spec
 }
 
-// Wrong is one setting of a state topic that is not as it must be.
+// Wrong is a state topic's config, or its partition count, that differs from the wanted value.
 type Wrong struct {
 	Setting string
 	Is      string
@@ -80,8 +80,8 @@ type Wrong struct {
 	fallbacks []string
 }
 
-// SettingsError says that a state topic's settings would lose state. Its text names each setting and the command that
-// repairs it; nothing is written to such a topic.
+// SettingsError says that a state topic's configs or partition count would lose state. Its text names each difference and the
+// command that repairs it. Nothing is written to such a topic.
 type SettingsError struct {
 	Topic   string
 	Cluster string
@@ -105,8 +105,8 @@ func (e *SettingsError) Advice() (all model.Advice) {
 	return all
 }
 
-// compare sorts the settings that differ from the wanted ones into those that forbid to go on and those that do not.
-// Settings that the broker does not report are left alone.
+// compare returns the configs that differ from the wanted ones, split into vital and other ones. It skips configs that the
+// broker does not report.
 func compare(want []setting, is map[string]string) (vital, lesser []Wrong) {
 	for _, s := range want {
 		v, ok := is[s.name]
@@ -133,14 +133,14 @@ func sameValue(a, b string) bool {
 	return errX == nil && errY == nil && x == y
 }
 
-// alterConfig is the command that sets one topic setting.
+// alterConfig returns the command that sets one topic config.
 func alterConfig(bootstrap, topic, name, value string) model.Advice {
 	return model.Command{Line: fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --entity-type topics --entity-name %s --alter --add-config %s=%s",
 		bootstrap, topic, name, value)}.In("", "")
 }
 
-// partitionsWrong says what to do about a wrong number of partitions. Kafka can only add some; a lane's state stands in
-// a partition that follows from their number, so a topic that already holds state must not be changed either.
+// partitionsWrong describes a wrong partition count and its remedy. Kafka can only add partitions, and even that is safe only
+// while the topic is empty: the count determines which partition holds a lane's state.
 func partitionsWrong(bootstrap, topic string, is int) Wrong {
 	repair := model.Command{Line: fmt.Sprintf("kafka-topics.sh --bootstrap-server %s --alter --topic %s --partitions %d", bootstrap, topic, Partitions)}.In("", " (only while the topic is empty)")
 	if is > Partitions {
@@ -157,7 +157,7 @@ func deleteAdvice(bootstrap, topic string) model.Advice {
 	return model.Command{Line: fmt.Sprintf("kafka-topics.sh --bootstrap-server %s --delete --topic %s", bootstrap, topic)}.In("", " (only while the topic is empty), then start again")
 }
 
-// createLine is the command that makes the topic by hand, for clusters on which lockstep may not.
+// createLine returns the command that creates the topic, for clusters on which Lockstep may not.
 func (d Durability) createLine(bootstrap, topic string, replication int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "kafka-topics.sh --bootstrap-server %s --create --topic %s --partitions %d --replication-factor %d", bootstrap, topic, Partitions, replication)
