@@ -19,7 +19,7 @@ import (
 const (
 	// A rejected request is logged at most every rejectedEvery, after a burst.
 	rejectedEvery, rejectedBurst = 10 * time.Second, 20
-	// maxLogged bounds each text of a client in a line, in bytes.
+	// maxLogged bounds each client-supplied text in a log line, in bytes.
 	maxLogged = 500
 	// maxRecorded bounds the response that is read for a change's result: the steps of 50,000 lanes fit.
 	maxRecorded = 16 << 20
@@ -115,7 +115,7 @@ func (r *recorder) Write(p []byte) (int, error) {
 	return r.ResponseWriter.Write(p)
 }
 
-// result says what became of the request. A response with status 200 may still tell of steps that failed.
+// result summarises the response for the audit log. A response with status 200 may still report failed steps.
 func (r *recorder) result() string {
 	var response struct {
 		Error *Error            `json:"error"`

@@ -18,14 +18,14 @@ import (
 	"lockstep/internal/model"
 )
 
-// DefaultServer is where a service listens unless it was told otherwise.
+// DefaultServer is a service's default address.
 const DefaultServer = "http://127.0.0.1:7480"
 
-// maxAnswer bounds what the client reads: a hundred thousand lanes fit.
+// maxAnswer bounds the size of a response: a hundred thousand lanes fit.
 const maxAnswer = 256 << 20
 
-// Client asks a running service. It is a Backend, so that a command need not know whether it asks a service or reads
-// the target itself. Its errors are *Error where the service answered one.
+// Client calls a running service. It is a Backend, so that a command need not know whether it queries a service or reads the
+// target itself. An error that the service sent is an *Error.
 type Client struct {
 	base  *url.URL // without a login, so that errors can name it
 	login *url.Userinfo
@@ -35,14 +35,14 @@ type Client struct {
 
 var _ Backend = (*Client)(nil)
 
-// ErrNoService means that nobody listens where a service was asked.
+// ErrNoService means that the service's address could not be dialled.
 var ErrNoService = errors.New("no service answers")
 
-// ErrNeedsTLS means that a service with api.tls was asked over plain HTTP.
+// ErrNeedsTLS means that a service with api.tls got a plain HTTP request.
 var ErrNeedsTLS = errors.New("the service accepts only HTTPS")
 
 // NewClient returns a client of the service at server ("http://127.0.0.1:7480"; empty: DefaultServer). It does no I/O.
-// A nil hc is a client of its own; a question may take 30 seconds, an order longer.
+// A nil hc means a default HTTP client. Without a deadline, a query times out after 30 seconds, an order later.
 func NewClient(server string, hc *http.Client) (*Client, error) {
 	if server == "" {
 		server = DefaultServer
@@ -95,7 +95,7 @@ func (c *Client) Lanes(ctx context.Context, link string) ([]Lane, error) {
 	return c.FilteredLanes(ctx, link, LaneFilter{})
 }
 
-// FilteredLanes returns the lanes of a link that f chooses; the service chooses, so that few travel.
+// FilteredLanes returns the lanes of a link that f selects. The service filters them, to keep the response small.
 func (c *Client) FilteredLanes(ctx context.Context, link string, f LaneFilter) ([]Lane, error) {
 	var out Lanes
 	err := c.get(ctx, &out, url.Values{"topic": f.Topics, "state": f.States}, "api", "v1", "links", link, "lanes")
@@ -109,8 +109,8 @@ func (c *Client) Lane(ctx context.Context, link, topic string, partition int32) 
 	return out.Lane, err
 }
 
-// GroupFilter chooses groups by state; without states it leaves out, unless All is set, those that are excluded or have
-// nothing to do with the link.
+// GroupFilter selects groups by state. Without States it selects all but those that are excluded or have no committed offset
+// in the link's topics; All includes those too.
 type GroupFilter struct {
 	States []string
 	All    bool
@@ -138,14 +138,14 @@ func (c *Client) Topics(ctx context.Context, link string) ([]Topic, error) {
 	return out.Topics, err
 }
 
-// Diff compares both sides.
+// Diff compares source and target; see TopicReader.
 func (c *Client) Diff(ctx context.Context, link string, topics []string) (Diff, error) {
 	var out Diff
 	err := c.get(ctx, &out, url.Values{"topic": topics}, "api", "v1", "links", link, "diff")
 	return out, err
 }
 
-// FilteredGroups returns the groups of a link that f chooses; the service chooses, so that few travel.
+// FilteredGroups returns the groups of a link that f selects. The service filters them, to keep the response small.
 func (c *Client) FilteredGroups(ctx context.Context, link string, f GroupFilter) ([]Group, error) {
 	q := url.Values{"state": f.States}
 	if f.All {
@@ -156,21 +156,21 @@ func (c *Client) FilteredGroups(ctx context.Context, link string, f GroupFilter)
 	return out.Groups, err
 }
 
-// Group returns one group with its positions.
+// Group returns one group with its committed offsets.
 func (c *Client) Group(ctx context.Context, link, group string) (GroupDetail, error) {
 	var out GroupAnswer
 	err := c.get(ctx, &out, nil, "api", "v1", "links", link, "groups", group)
 	return out.Group, err
 }
 
-// GroupHistory returns where a group stood over time.
+// GroupHistory returns a group's committed offsets over time.
 func (c *Client) GroupHistory(ctx context.Context, link, group string) ([]GroupMoment, error) {
 	var out GroupHistory
 	err := c.get(ctx, &out, nil, "api", "v1", "links", link, "groups", group, "history")
 	return out.History, err
 }
 
-// Gaps returns the gap ledger of a link.
+// Gaps returns the recorded gaps of a link.
 func (c *Client) Gaps(ctx context.Context, link string) ([]Gap, error) {
 	var out Gaps
 	err := c.get(ctx, &out, nil, "api", "v1", "links", link, "gaps")
@@ -207,8 +207,8 @@ func (c *Client) Translate(ctx context.Context, link string, req TranslateReques
 	}
 }
 
-// Order has the service carry out an order, or plan it. The service takes at most the time that ctx leaves, one minute
-// where it has no end.
+// Order has the service execute an operator's command, or plan it. The service may take until ctx's deadline, or one minute if
+// there is none.
 func (c *Client) Order(ctx context.Context, link string, o model.Order) ([]model.OrderStep, error) {
 	body, err := json.Marshal(o)
 	if err != nil {
@@ -218,7 +218,7 @@ func (c *Client) Order(ctx context.Context, link string, o model.Order) ([]model
 	if end, ok := ctx.Deadline(); ok {
 		timeout = min(max(time.Until(end), time.Second), maxOrderTimeout).Round(time.Millisecond)
 	}
-	// The answer tells which subjects got there in time: it is waited for beyond the order's own end.
+	// The response reports which steps finished in time, so wait for it beyond the order's own deadline.
 	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout+answerGrace)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
@@ -232,12 +232,12 @@ func (c *Client) Order(ctx context.Context, link string, o model.Order) ([]model
 	return out.Steps, err
 }
 
-// Ready returns nil when the service does its work, and else what it waits for.
+// Ready returns nil if the service is ready, or an error that says what it waits for.
 func (c *Client) Ready(ctx context.Context) error {
 	return c.do(ctx, http.MethodGet, c.url(nil, "readyz"), nil, nil)
 }
 
-// post sends one value and reads the answer.
+// post sends in as JSON, and decodes the response into out.
 func (c *Client) post(ctx context.Context, in, out any, path ...string) error {
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -288,10 +288,10 @@ func (c *Client) url(q url.Values, path ...string) string {
 	return u
 }
 
-// askTimeout bounds a request whose context has no end.
+// askTimeout bounds a request whose context has no deadline.
 const askTimeout = 30 * time.Second
 
-// do sends one request and reads the answer into out (nil: the body is not looked at).
+// do sends one request and decodes the response into out, unless out is nil.
 func (c *Client) do(ctx context.Context, method, target string, body io.Reader, out any) (err error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -326,7 +326,7 @@ func (c *Client) do(ctx context.Context, method, target string, body io.Reader, 
 	return decode(target, answer, out)
 }
 
-// unheard says that no answer came. Where nobody listens the reader needs to know where that is, not how it was asked.
+// unheard explains a request that got no response. It names the service's address, which helps a user more than the method and path.
 func (c *Client) unheard(ctx context.Context, err error) error {
 	if asking, ok := errors.AsType[*url.Error](err); ok {
 		err = asking.Err
@@ -341,7 +341,7 @@ func (c *Client) unheard(ctx context.Context, err error) error {
 	return fmt.Errorf("query the service at %s: %w", c.base, err)
 }
 
-// decode reads an answer and refuses one of a newer schema: its fields may mean something else.
+// decode unmarshals a response, and rejects one of another schema version: its fields may mean something else.
 func decode(target string, answer []byte, out any) error {
 	var head struct {
 		Schema int `json:"schema"`
@@ -358,7 +358,7 @@ func decode(target string, answer []byte, out any) error {
 	return nil
 }
 
-// refusal turns an answer other than 200 into an error, the service's own one where it sent one.
+// refusal turns a response other than 200 into an error: the service's own *Error, if it sent one.
 func refusal(target string, status int, answer []byte) error {
 	if status == http.StatusBadRequest && bytes.HasPrefix(answer, []byte("Client sent an HTTP request to an HTTPS server")) { // by net/http
 		return fmt.Errorf("request %s: %w: give its configuration with -c, or --server with https:// and --ca-file", target, ErrNeedsTLS)

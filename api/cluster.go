@@ -8,15 +8,15 @@ import (
 	"lockstep/internal/model"
 )
 
-// Cluster is the answer of GET /api/v1/cluster: the nodes that share the work, as the node that leads sees them.
+// Cluster is the response to GET /api/v1/cluster: the Lockstep nodes, as their leader sees them.
 type Cluster struct {
 	Schema int    `json:"schema"`
 	ID     string `json:"id"`     // of the cluster; "" while it has none
-	Node   string `json:"node"`   // that answers
-	Leader string `json:"leader"` // "" while nobody leads: then nobody knows who is alive
-	// Config is a hash of the settings in force that all nodes share.
+	Node   string `json:"node"`   // the responding node
+	Leader string `json:"leader"` // "" while there is no leader; it is then unknown which nodes are alive
+	// Config is a hash of the active configuration that all nodes share.
 	Config string `json:"config"`
-	// Unassigned counts lanes that no living node has.
+	// Unassigned counts the lanes that are assigned to no live node.
 	Unassigned int             `json:"lanes_unassigned"`
 	Members    []ClusterMember `json:"members"`
 	Warnings   []string        `json:"warnings,omitempty"` // about the cluster's configuration
@@ -24,10 +24,10 @@ type Cluster struct {
 
 // The states of a member, the worst first.
 const (
-	MemberSilent   = "silent"          // the leader does not hear of it; others have its lanes
-	MemberUnknown  = "unknown"         // nobody leads
-	MemberConflict = "config_conflict" // its file differs from what is in force: it gets no lanes
-	MemberLeaving  = "leaving"         // its process is about to end
+	MemberSilent   = "silent"          // the leader does not hear from it; other nodes have its lanes
+	MemberUnknown  = "unknown"         // there is no leader
+	MemberConflict = "config_conflict" // its file differs from the active configuration, so it gets no lanes
+	MemberLeaving  = "leaving"         // its process is about to exit
 	MemberDraining = "draining"        // an operator wants it to have no lanes
 	MemberAlive    = "alive"
 )
@@ -42,14 +42,14 @@ type ClusterMember struct {
 	API     string `json:"api"`
 	Version string `json:"version"`
 	Lanes   int    `json:"lanes"`
-	// BytesPerSecond is what its lanes moved lately, HeardSeconds how long ago the leader heard of it; null when not known.
+	// BytesPerSecond is its lanes' recent throughput, HeardSeconds how long ago the leader heard from it; null when unknown.
 	BytesPerSecond *float64 `json:"bytes_per_second"`
 	HeardSeconds   *float64 `json:"heard_seconds"`
-	Config         string   `json:"config"`             // hash of the settings in its file
-	Conflict       []string `json:"conflict,omitempty"` // settings in which its file differs from what is in force
+	Config         string   `json:"config"`             // hash of the configuration in its file
+	Conflict       []string `json:"conflict,omitempty"` // keys in which its file differs from the active configuration
 }
 
-// ClusterOrder is what an operator wants of the cluster.
+// ClusterOrder is an operator's command about one node.
 type ClusterOrder struct {
 	Kind   string `json:"kind"` // drain, undrain, remove
 	Member string `json:"member"`
@@ -65,12 +65,12 @@ const (
 	ClusterRemove  = "remove"
 )
 
-// ClusterKeeper is a Backend of a node that may have others beside it.
+// ClusterKeeper is the Backend of a node that may be part of a Lockstep cluster.
 type ClusterKeeper interface {
-	// Cluster tells the nodes. On a node that works alone it is a NotFound error.
+	// Cluster lists the nodes. A standalone node returns a NotFound error.
 	Cluster(ctx context.Context) (Cluster, error)
 	ClusterOrder(ctx context.Context, o ClusterOrder) ([]model.OrderStep, error)
-	// Backup writes what the nodes agreed on.
+	// Backup writes the nodes' replicated state to w.
 	Backup(ctx context.Context, w io.Writer) error
 }
 
@@ -119,7 +119,7 @@ func (c *Client) ClusterOrder(ctx context.Context, o ClusterOrder) ([]model.Orde
 	return out.Steps, err
 }
 
-// Backup writes what the nodes agreed on to w.
+// Backup writes the nodes' replicated state to w.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	return c.Fetch(ctx, w, nil, "api", "v1", "cluster", "backup")
 }

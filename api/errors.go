@@ -7,7 +7,7 @@ import (
 	"net/http"
 )
 
-// Error is an error with a code that programs act on and a hint for the person in front of them. It is the "error" of
+// Error is an error with a code for programs and a hint for people. It is the "error" of
 // {"schema":1,"error":{"code","message","hint"}}.
 type Error struct {
 	Status  int    `json:"-"` // HTTP status; 0 is 500
@@ -41,28 +41,28 @@ func (e *Error) Error() string {
 	return e.Message + " (" + e.Hint + ")"
 }
 
-// NotFound says that something named in a request does not exist; hint tells where existing names are listed.
+// NotFound returns the error for an unknown name in a request; hint says where existing names are listed.
 func NotFound(hint, format string, args ...any) *Error {
 	return &Error{Status: http.StatusNotFound, Code: CodeNotFound, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// BadRequest says that a request cannot be understood; hint tells what is allowed.
+// BadRequest returns the error for an invalid request; hint says what is allowed.
 func BadRequest(hint, format string, args ...any) *Error {
 	return &Error{Status: http.StatusBadRequest, Code: CodeBadRequest, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// Refused says that something is not done here or now, and hint what to do instead.
+// Refused returns the error for a request that is not allowed here or now; hint says what to do instead.
 func Refused(hint, format string, args ...any) *Error {
 	return &Error{Status: http.StatusConflict, Code: CodeRefused, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// errorAnswer is the body of every answer that is not a success.
+// errorAnswer is the body of every error response.
 type errorAnswer struct {
 	Schema int    `json:"schema"`
 	Error  *Error `json:"error"`
 }
 
-// asError gives any error the form that is sent. A context's end is a time-out, whatever wrapped it.
+// asError converts any error to an *Error. A cancelled or expired context becomes a timeout, even when wrapped.
 func asError(err error) *Error {
 	var known *Error
 	switch {

@@ -8,19 +8,19 @@ import (
 	"lockstep/internal/model"
 )
 
-// FailoverPlan is the answer to what a failover or failback would do now.
+// FailoverPlan is the response to a dry run of a failover or failback.
 type FailoverPlan struct {
 	Schema int                `json:"schema"`
 	Plan   model.FailoverPlan `json:"plan"`
 }
 
-// FailoverRunAnswer is one run.
+// FailoverRunAnswer is the response that describes one run.
 type FailoverRunAnswer struct {
 	Schema int               `json:"schema"`
 	Run    model.FailoverRun `json:"run"`
-	// Lost is, partition by partition, what never arrived; of a failover that has ended its lanes.
+	// Lost lists, by partition, the offsets that never reached the target, once the failover has stopped its lanes.
 	Lost []model.Lost `json:"lost,omitempty"`
-	// SplitBrain tells of a record that was written to the old source since; "" where there is none, or it does not answer.
+	// SplitBrain describes a record written to the old source after the failover; "" if there is none, or the source is unreachable.
 	SplitBrain string `json:"split_brain,omitempty"`
 	// LaterCommits are the groups that have committed on the old source since, and would read those records again.
 	LaterCommits []model.GroupOutcome `json:"later_commits,omitempty"`
@@ -30,7 +30,7 @@ type FailoverRunAnswer struct {
 	FollowedBy *model.FailoverRun `json:"followed_by,omitempty"`
 }
 
-// Loss is what a failover has lost, as the service counted it last.
+// Loss is the service's latest count of the records that a failover lost.
 type Loss struct {
 	Run     string    `json:"run"`
 	Records *int64    `json:"records"`          // null while it is not known; Detail says why
@@ -41,7 +41,7 @@ type Loss struct {
 	MirrorUnreadable bool `json:"mirror_unreadable,omitempty"`
 }
 
-// FailoverRuns is the answer of GET …/failover: the runs of a link, the newest first.
+// FailoverRuns is the response to GET …/failover: the runs of a link, the newest first.
 type FailoverRuns struct {
 	Schema int                 `json:"schema"`
 	Runs   []model.FailoverRun `json:"runs"`
@@ -50,27 +50,27 @@ type FailoverRuns struct {
 // FailoverRequest is the body of POST …/failover and …/failback.
 type FailoverRequest struct {
 	Options model.FailoverOptions `json:"options"`
-	// DryRun asks for the plan alone. Resume and Abort are about the run that is not over; options do not count then.
+	// DryRun requests only the plan. Resume and Abort apply to the unfinished run, and ignore Options.
 	DryRun bool `json:"dry_run,omitempty"`
 	Resume bool `json:"resume,omitempty"`
 	Abort  bool `json:"abort,omitempty"`
 	// Force goes ahead although the plan says that it is not safe.
 	Force bool `json:"force,omitempty"`
-	// TakeOver takes the run from another machine without looking whether that one lives.
+	// TakeOver takes the run from another machine without checking whether that one is alive.
 	TakeOver bool   `json:"take_over,omitempty"`
 	By       string `json:"by,omitempty"`
 	Reason   string `json:"reason,omitempty"`
 }
 
-// FailoverKeeper plans failovers, carries them out and knows the former ones. A run that was begun is ended even if nobody waits
-// for its answer. A Backend that has it serves …/failover.
+// FailoverKeeper plans, runs and lists failovers. A started run continues even if its client disconnects. A Backend that
+// implements it serves …/failover.
 type FailoverKeeper interface {
 	PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error)
 	Failover(ctx context.Context, link string, r FailoverRequest) (model.FailoverRun, error)
 	FailoverRuns(ctx context.Context, link string) ([]model.FailoverRun, error)
 }
 
-// failoverWait bounds waiting for a run's answer; the run itself goes on.
+// failoverWait bounds the wait for a run's response; the run itself continues.
 const failoverWait = 10 * time.Minute
 
 const failoverHint = `send {"dry_run":true} for the plan, {} to start the run`

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// readDeadline ends the context of a route that is not long, early enough for the error to be sent within writeTimeout.
+// readDeadline is the timeout of a route that is not long. It leaves time to send the error within writeTimeout.
 const readDeadline = writeTimeout - answerGrace
 
-// gate stands before the routes. It finds the caller, applies limits and roles, and logs changes. The node that accepts a
-// request does all of that before it forwards it, since the leader may be an older version that knows no roles.
+// gate is the middleware of all routes. It identifies the caller, applies limits and roles, and logs changes. The node that
+// accepts a request does all of that before forwarding it, since the leader may be an older version that knows no roles.
 type gate struct {
 	*handler
 	tokens       func() Tokens

@@ -6,7 +6,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Groups is the answer of GET …/groups.
+// Groups is the response to GET …/groups.
 type Groups struct {
 	Schema int     `json:"schema"`
 	Groups []Group `json:"groups"`
@@ -14,7 +14,7 @@ type Groups struct {
 	Total int `json:"total"`
 }
 
-// Group is one consumer group of the source, and how it stands on the target. Its state is the worst of its positions'.
+// Group is one consumer group of the source, and its sync state on the target: the worst state among its partitions.
 type Group struct {
 	Link        string        `json:"link"`
 	Group       string        `json:"group"`
@@ -24,20 +24,20 @@ type Group struct {
 	Detail      string        `json:"detail"`
 	Remedy      string        `json:"remedy"`
 	Advice      *model.Advice `json:"-"`            // Remedy as data
-	SourceState string        `json:"source_state"` // Kafka's word for the group on the source, "" when not known
+	SourceState string        `json:"source_state"` // Kafka's group state on the source, "" when not known
 	TargetState string        `json:"target_state"` // and on the target, "" when not known or not there
-	// Partitions counts the group's positions in topics of the link, by state.
+	// Partitions counts the group's committed offsets in the link's topics, by state.
 	Partitions Counts `json:"partitions"`
-	// Topics are the source topics of those positions.
+	// Topics are the source topics of those offsets.
 	Topics []string `json:"topics,omitempty"`
-	// LagRecords and LagSeconds are how far the group is behind on the source: all records together, and the oldest
-	// record's wait. LagAtLeast says that the wait may be longer than is remembered.
+	// LagRecords and LagSeconds are the group's lag on the source: the total of unread records, and how long the oldest has
+	// waited. LagAtLeast says that LagSeconds is a lower bound.
 	LagRecords *int64   `json:"lag_records"`
 	LagSeconds *float64 `json:"lag_seconds"`
 	LagAtLeast bool     `json:"lag_at_least,omitempty"`
 	// RecordsAgain is how many records the group would read a second time if it moved to the target now.
 	RecordsAgain *int64 `json:"records_again"`
-	// AgeSeconds is how old this picture of the source's positions is.
+	// AgeSeconds is how long ago the committed offsets were read from the source.
 	AgeSeconds *float64 `json:"age_seconds"`
 	Alarms     []Alarm  `json:"alarms,omitempty"`
 	// Pipeline says that the group's offsets are committed on the target only after its output is copied. WaitsFor is what they
@@ -46,30 +46,30 @@ type Group struct {
 	WaitsFor string `json:"waits_for,omitempty"`
 }
 
-// Aside reports whether a group is left out, or has no position in a topic of the link.
+// Aside reports whether a group is excluded, or has no committed offset in the link's topics.
 func (g Group) Aside() bool { return g.State == GroupExcluded || g.State == GroupNoMirroredTopics }
 
-// The states of groups that are only shown when all are asked for.
+// The states of groups that lists omit by default.
 const (
 	GroupExcluded         = "excluded"
 	GroupNoMirroredTopics = "no_mirrored_topics"
 )
 
-// GroupAnswer is the answer of GET …/groups/{group}.
+// GroupAnswer is the response to GET …/groups/{group}.
 type GroupAnswer struct {
 	Schema int         `json:"schema"`
 	Group  GroupDetail `json:"group"`
-	// Total counts the group's positions on all pages.
+	// Total counts the group's committed offsets on all pages.
 	Total int `json:"total"`
 }
 
-// GroupDetail is a group with each of its positions.
+// GroupDetail is a group with each of its committed offsets.
 type GroupDetail struct {
 	Group
 	Positions []GroupPosition `json:"positions"`
 }
 
-// GroupPosition is one position of a group. Offsets are "next to read"; one that there is not is null.
+// GroupPosition is a group's committed offset in one partition. Offsets are "next to read"; a missing one is null.
 type GroupPosition struct {
 	Topic            string   `json:"topic"` // the name on the source
 	Partition        int32    `json:"partition"`
@@ -88,12 +88,12 @@ type GroupPosition struct {
 	LagAtLeast       bool     `json:"lag_at_least,omitempty"`
 	RecordsAgain     *int64   `json:"records_again"`
 	Metadata         string   `json:"metadata,omitempty"`
-	// HeldOffset is the source offset that TranslatedOffset stands for, where that is not SourceOffset: a pipeline waits for its
-	// output, or the source's log was truncated.
+	// HeldOffset is the source offset that TranslatedOffset was translated from, if that is not SourceOffset: a pipeline waits for
+	// its output, or the source's log was truncated.
 	HeldOffset *int64 `json:"held_offset,omitempty"`
 }
 
-// Alarm is something about a group that wants attention.
+// Alarm is a problem with a group's consumption that needs attention.
 type Alarm struct {
 	Kind     string    `json:"kind"`     // lag, rising, stalled, skew
 	Severity string    `json:"severity"` // warning, critical
@@ -108,13 +108,13 @@ type AlarmCounts struct {
 	Critical int `json:"critical"`
 }
 
-// GroupHistory is the answer of GET …/groups/{group}/history.
+// GroupHistory is the response to GET …/groups/{group}/history.
 type GroupHistory struct {
 	Schema  int           `json:"schema"`
 	History []GroupMoment `json:"history"` // oldest first
 }
 
-// GroupMoment is where a group stood at one time.
+// GroupMoment is a group's committed offsets at one time.
 type GroupMoment struct {
 	Link      string          `json:"link"`
 	Group     string          `json:"group"`
@@ -122,8 +122,8 @@ type GroupMoment struct {
 	Positions []GroupPosition `json:"positions"`
 }
 
-// GroupUnsupportedType and GroupActiveOnTarget are states that a reader of lag has to know: the first keeps no offsets, the
-// second is at work on the target, so that what it has not read on the source says nothing.
+// GroupUnsupportedType and GroupActiveOnTarget are the states in which lag on the source means nothing: the group commits no
+// offsets, or it consumes on the target.
 const (
 	GroupUnsupportedType = "unsupported_type"
 	GroupActiveOnTarget  = "active_on_target"

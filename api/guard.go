@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// foreignHost refuses requests whose Host is not this machine's loopback. A page on the web can make its own name resolve
-// to 127.0.0.1 and then read a loopback service through the browser (DNS rebinding); such requests carry the page's name
-// in Host, and without tokens nothing else tells them apart.
+// foreignHost rejects requests whose Host is not this machine's loopback. A web page can make its own name resolve
+// to 127.0.0.1 and then read a loopback service through the browser (DNS rebinding). Such requests carry the page's name
+// in Host, and without tokens nothing else identifies them.
 func foreignHost(r *http.Request) *Error {
 	if isLoopback(hostOnly(r.Host)) {
 		return nil
@@ -20,8 +20,8 @@ func foreignHost(r *http.Request) *Error {
 	}
 }
 
-// sameOrigin refuses requests that a browser sends on behalf of another site's page and that may change something.
-// Programs send none of the headers by which a browser tells where a request comes from, and pass.
+// sameOrigin rejects cross-origin browser requests that may change something. Other clients send neither Origin nor
+// Sec-Fetch-Site, and pass.
 func (h *handler) sameOrigin(next http.Handler) http.Handler {
 	guard := http.NewCrossOriginProtection()
 	guard.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -33,8 +33,8 @@ func (h *handler) sameOrigin(next http.Handler) http.Handler {
 	return guard.Handler(next)
 }
 
-// isLoopback reports whether a host, without its port, is "localhost" or a loopback address. Names are not resolved:
-// what a name means is up to whoever serves it.
+// isLoopback reports whether a host, without its port, is "localhost" or a loopback address. Names are not resolved, because a
+// name's owner controls its address.
 func isLoopback(host string) bool {
 	if strings.EqualFold(host, "localhost") {
 		return true

@@ -13,7 +13,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// maxBody bounds a request's body: room for some 50,000 positions to translate.
+// maxBody bounds a request's body: room for some 50,000 offsets to translate.
 const maxBody = 4 << 20
 
 // Options are what a handler needs besides its Backend. All are optional.
@@ -23,7 +23,7 @@ type Options struct {
 	Console http.Handler // serves GET /, /assets/… and /docs/…, without a token
 	// Tokens is called for each request. While it is nil or requires none, only requests whose Host is this machine are served.
 	Tokens func() Tokens
-	// Peer makes a handler for requests that other nodes forward. It believes the caller that they name with ForwardCaller,
+	// Peer makes a handler for requests that other nodes forward. It trusts the caller that they name with ForwardCaller,
 	// so only those nodes may be able to reach it.
 	Peer bool
 	// Changes lets the handlers of one node share their list for /audit, so that a leader also lists forwarded changes.
@@ -32,9 +32,9 @@ type Options struct {
 	Forward func(own http.Handler) http.Handler
 }
 
-// Handler serves the JSON interface, health and metrics of one instance. It refuses requests whose Host is not this
-// machine, so it belongs behind ListenLoopback. A nil gatherer leaves /metrics out; a nil logger
-// logs nothing. Each of wrap gets what is inside of it, and sees only requests that passed the guards.
+// Handler serves the JSON interface, health and metrics of one instance. It rejects requests whose Host is not this machine,
+// so it belongs behind ListenLoopback. A nil gatherer omits /metrics; a nil logger logs nothing. wrap is middleware, innermost
+// first, and sees only requests that passed the guards.
 func Handler(b Backend, metrics prometheus.Gatherer, log *slog.Logger, wrap ...func(http.Handler) http.Handler) http.Handler {
 	return NewHandler(b, Options{Metrics: metrics, Log: log, Forward: func(inner http.Handler) http.Handler {
 		for _, w := range wrap {
@@ -76,8 +76,8 @@ type handler struct {
 	joined  joinTimer
 }
 
-// healthz says that the process serves requests; it asks nobody, so that a broken cluster does not get this instance
-// restarted.
+// healthz reports that the process serves requests. It checks nothing else, so that a broken cluster does not get this
+// instance restarted.
 func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) {
 	writeText(w, "ok\n")
 }
@@ -170,12 +170,12 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	h.send(w, e.Status, errorAnswer{Schema: Schema, Error: e})
 }
 
-// WriteError answers a request with an error in the form of all others.
+// WriteError sends e as the API's standard error response.
 func WriteError(w http.ResponseWriter, e *Error) {
 	(&handler{log: orDiscard(nil)}).send(w, e.Status, errorAnswer{Schema: Schema, Error: e})
 }
 
-// send encodes before it writes the status, so that a value that cannot be encoded is an error and not half an answer.
+// send encodes v before it writes the status, so that an encoding failure yields an error response, not a truncated one.
 func (h *handler) send(w http.ResponseWriter, status int, v any) {
 	body, err := json.Marshal(v)
 	if err != nil {
@@ -186,13 +186,13 @@ func (h *handler) send(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_, _ = w.Write(append(body, '\n')) // the client may be gone: nobody is left to tell
+	_, _ = w.Write(append(body, '\n')) // fails only if the client is gone
 }
 
 func writeText(w http.ResponseWriter, s string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
-	_, _ = w.Write([]byte(s)) // the client may be gone: nobody is left to tell
+	_, _ = w.Write([]byte(s)) // fails only if the client is gone
 }
 
 func findLink(links []Link, name string) (Link, error) {
@@ -204,7 +204,7 @@ func findLink(links []Link, name string) (Link, error) {
 	return Link{}, NotFound("lockstep status lists the links", "there is no link %q", name)
 }
 
-// full turns a nil list into an empty one: an answer's list is [] and never null.
+// full turns a nil slice into an empty one, so that a response has [] and never null.
 func full[T any](s []T) []T {
 	if s == nil {
 		return []T{}

@@ -1,6 +1,6 @@
 package api
 
-// LagAnswer is the answer of GET …/lag. The command adds groups and a judgement where it is asked for them.
+// LagAnswer is the response to GET …/lag. The lag command adds Groups and Check on request.
 type LagAnswer struct {
 	Schema int        `json:"schema"`
 	Lag    []Lag      `json:"lag"`
@@ -8,8 +8,8 @@ type LagAnswer struct {
 	Check  *LagCheck  `json:"check,omitempty"`
 }
 
-// Lag is how far one lane is behind: source offsets that can be read (up to the stable end, or to the end on a
-// read-uncommitted link) and are not copied, and for how long the oldest has waited. A figure that is not known is null.
+// Lag is one lane's lag: the uncopied source offsets up to the last stable offset (the high watermark on a read-uncommitted
+// link), and how long the oldest has waited. An unknown value is null.
 type Lag struct {
 	Link      string   `json:"link"`
 	Topic     string   `json:"topic"`
@@ -20,13 +20,12 @@ type Lag struct {
 	AtLeast   bool     `json:"at_least,omitempty"` // the wait may be longer than Seconds
 }
 
-// GroupLag is how far a group, or one position of it, is behind on the source: source offsets that can be read and that it
-// has not read, and for how long the oldest has been readable; with AtLeast it may be longer. A figure that is not known
-// is null.
+// GroupLag is a group's lag on the source, in total or in one partition: the readable offsets that it has not consumed, and
+// how long the oldest has been readable. AtLeast says that Seconds is a lower bound. An unknown value is null.
 type GroupLag struct {
 	Link      string   `json:"link"`
 	Group     string   `json:"group"`
-	Topic     string   `json:"topic,omitempty"` // of one position
+	Topic     string   `json:"topic,omitempty"` // set for the lag in one partition
 	Partition *int32   `json:"partition,omitempty"`
 	State     string   `json:"state"`
 	Records   *int64   `json:"records"`
@@ -35,8 +34,8 @@ type GroupLag struct {
 	Alarms    []Alarm  `json:"alarms,omitempty"`
 }
 
-// GroupLagOf takes the lag out of groups' figures, in the same order. Groups that have no lag are left out: those that are
-// excluded, have nothing to do with the link, or keep no offsets.
+// GroupLagOf returns the lag of each group, in the same order. It skips groups that are excluded, have no committed offset in
+// the link's topics, or are of a type that commits none.
 func GroupLagOf(groups []Group) []GroupLag {
 	out := []GroupLag{}
 	for _, g := range groups {
@@ -48,7 +47,7 @@ func GroupLagOf(groups []Group) []GroupLag {
 	return out
 }
 
-// PositionLagOf takes the lag out of a group's positions, in the same order.
+// PositionLagOf returns a group's lag in each partition, in the order of its Positions.
 func PositionLagOf(g GroupDetail) []GroupLag {
 	out := []GroupLag{}
 	for _, p := range g.Positions {
@@ -58,7 +57,7 @@ func PositionLagOf(g GroupDetail) []GroupLag {
 	return out
 }
 
-// LagCheck is lag judged by thresholds, as monitoring plug-ins do. Warn and Crit are as they were understood, with unit.
+// LagCheck compares lag with thresholds, as monitoring plug-ins do. Warn and Crit are the parsed thresholds, with their units.
 type LagCheck struct {
 	Status   string       `json:"status"` // OK, WARNING, CRITICAL, UNKNOWN
 	Code     int          `json:"code"`   // the exit code: 0, 1, 2, 3

@@ -8,8 +8,8 @@ import (
 	"lockstep/internal/model"
 )
 
-// NewLane gives a lane's figures the form that is shown. A negative offset of the source or the target's end means
-// "not known" and becomes null, and so does every figure that follows from it.
+// NewLane converts a lane's status to its JSON form. A negative log start, last stable or end offset means unknown and becomes
+// null, as does every value derived from it.
 func NewLane(s model.LaneStatus) Lane {
 	l := Lane{
 		Link: s.Link, Topic: s.Topic, Partition: s.Partition, TargetTopic: s.DstTopic,
@@ -28,7 +28,7 @@ func NewLane(s model.LaneStatus) Lane {
 	return l
 }
 
-// NewGap gives a ledger entry the form that is shown.
+// NewGap converts a recorded gap to its JSON form.
 func NewGap(g model.Gap) Gap {
 	return Gap{
 		Link: g.Lane.Link, Topic: g.Lane.Topic, Partition: g.Lane.Partition,
@@ -45,7 +45,7 @@ func (l Lane) Shown() string {
 	return l.State
 }
 
-// LagOf takes the lag out of lanes' figures, in the same order.
+// LagOf returns the lag of each lane, in the same order.
 func LagOf(lanes []Lane) []Lag {
 	out := make([]Lag, 0, len(lanes))
 	for _, l := range lanes {
@@ -58,8 +58,7 @@ func LagOf(lanes []Lane) []Lag {
 	return out
 }
 
-// Summarize says how a link is from how its lanes are: its state, how many lanes are in which state, and what would be
-// missing if the source were gone now.
+// Summarize derives from a link's lanes its state, the number of lanes in each state, and its RPO.
 func Summarize(lanes []Lane) (state string, counts Counts, rpo RPO) {
 	counts = Counts{Total: len(lanes), ByState: map[string]int{}}
 	states, others := map[model.State]int{}, !AllSourceDeleted(lanes)
@@ -85,8 +84,8 @@ func AllSourceDeleted(lanes []Lane) bool {
 	return !slices.ContainsFunc(lanes, func(l Lane) bool { return !l.SourceDeleted() && l.State != string(model.StateClosed) })
 }
 
-// linkState: a lane that waits for an operator weighs more than one that a fault holds back, and that more than one
-// which is about to start. Closed lanes say nothing about the others.
+// linkState derives a link's state from its lanes' states. Stopped lanes outrank retrying ones, which outrank starting ones.
+// Closed lanes count only if all are closed.
 func linkState(states map[model.State]int, total int) string {
 	open := total - states[model.StateClosed]
 	switch {
@@ -109,7 +108,7 @@ func linkState(states map[model.State]int, total int) string {
 	}
 }
 
-// add takes one lane into the figures. A lane that ended cleanly owes nothing: its topic is gone, or failed over.
+// add adds one lane's lag. Closed and failed-over lanes have nothing left to copy, and are skipped.
 func (r *RPO) add(l Lane) {
 	if l.State == string(model.StateClosed) || l.Reason == string(model.ReasonFailedOver) {
 		return
@@ -127,7 +126,7 @@ func (r *RPO) add(l Lane) {
 	}
 }
 
-// Known gives a number the form that is shown: a negative one means "not known" and becomes null.
+// Known converts an offset or count to its JSON form: a negative one means unknown and becomes null.
 func Known(offset int64) *int64 {
 	if offset < 0 {
 		return nil
@@ -135,8 +134,7 @@ func Known(offset int64) *int64 {
 	return &offset
 }
 
-// Seconds rounds seconds to a thousandth: the figure's points are no finer. A negative figure, or one that is no number,
-// is unknown.
+// Seconds rounds to milliseconds, the resolution of the samples. A negative, infinite or NaN value means unknown and becomes null.
 func Seconds(s float64) *float64 {
 	if math.IsNaN(s) || math.IsInf(s, 0) || s < 0 {
 		return nil

@@ -16,8 +16,8 @@ const (
 
 	failedLoginsPerSecond, failedLoginBurst = 1, 20 // per remote address
 	maxAddresses                            = 4096
-	// guessDelay comes before each token of an address past its limit is compared. If only wrong tokens were delayed, a client
-	// could take the absence of a quick response for a failure and go on at once.
+	// guessDelay delays the check of every token from an address that is past its limit. If only wrong tokens were delayed, a
+	// client could take the absence of a quick response for a failure, and try the next one at once.
 	guessDelay = 250 * time.Millisecond
 )
 

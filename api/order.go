@@ -9,15 +9,15 @@ import (
 	"lockstep/internal/model"
 )
 
-// How long an order may take when its request names no timeout, and at most.
+// The default and maximum timeouts of an order.
 const (
 	defaultOrderTimeout = time.Minute
 	maxOrderTimeout     = 10 * time.Minute
-	// answerGrace is what comes on top for sending the answer and for a client that waits for it.
+	// answerGrace is the extra time that server and client allow for sending the response.
 	answerGrace = 10 * time.Second
 )
 
-// OrderAnswer is the answer of POST …/orders: the order's plan, and with which end each of its steps was done.
+// OrderAnswer is the response to POST …/orders: the order's steps, each with its outcome.
 type OrderAnswer struct {
 	Schema int               `json:"schema"`
 	Steps  []model.OrderStep `json:"steps"`
@@ -25,8 +25,8 @@ type OrderAnswer struct {
 
 const orderHint = `send {"kind":"retry","lanes":[{"topic":"orders","partition":0}]}`
 
-// order carries out what an operator orders, or with dry_run plans it. The query timeout (60s, "2m") bounds how long
-// subjects may take; those that did not get there in time have an error in the answer that says so.
+// order executes an operator's command, or with dry_run plans it. The query parameter timeout ("2m"; default 60s) bounds its
+// steps; those that do not finish in time have an error in the response.
 func (h *handler) order(w http.ResponseWriter, r *http.Request) {
 	o, ok := readBody[model.Order](h, w, r, orderHint)
 	if !ok {
@@ -76,7 +76,7 @@ func orderForms() map[model.OrderKind]orderForm {
 	}
 }
 
-// checkOrder refuses an order whose subjects do not fit its kind: what it would do must never be a guess.
+// checkOrder rejects an order whose subjects do not fit its kind, so that its meaning is never guessed.
 func checkOrder(o model.Order) *Error {
 	f, ok := orderForms()[o.Kind]
 	if o.Match && o.Kind == model.OrderAdopt && len(o.Lanes) > 0 {
@@ -141,7 +141,7 @@ func checkOrderFields(o model.Order, f orderForm) *Error {
 	return nil
 }
 
-// SyncKinds are what a sync may be for.
+// SyncKinds are the valid values of model.Order.Kinds.
 var SyncKinds = []string{"partitions", "configs", "acls", "quotas"}
 
 func checkKinds(o model.Order, f orderForm) *Error {

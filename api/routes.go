@@ -12,11 +12,11 @@ import (
 // route is one row of the table of routes.
 type route struct {
 	method, pattern string
-	role            Role // the least; intent may ask for more
+	role            Role // the minimum role; intent may require a higher one
 	serve           http.HandlerFunc
 	// intent reads the body of a request that may change something. It is nil for reads.
 	intent intentReader
-	// local routes are answered by the node that was asked, and never forwarded to the leader.
+	// local routes are served by the node that gets the request, and never forwarded to the leader.
 	local bool
 	// long routes bound their own time. The context of the others ends after readDeadline.
 	long bool

@@ -47,8 +47,8 @@ func Listen(ctx context.Context, addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Serve answers requests on l until ctx ends, then lets running requests finish for five seconds and returns nil. It
-// closes l. Any other end is an error.
+// Serve serves requests on l until ctx is done, then gives running requests five seconds to finish and returns nil. It closes
+// l. If it stops for any other reason, it returns an error.
 func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger) error {
 	srv := &http.Server{
 		Handler:           h,
@@ -67,7 +67,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger
 		return fmt.Errorf("serve http on %s: %w", l.Addr(), err)
 	case <-ctx.Done():
 	}
-	// The context has ended, and the grace must not end with it.
+	// ctx is already done, so the grace period needs a context of its own.
 	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownGrace)
 	defer cancel()
 	err := srv.Shutdown(grace)

@@ -14,7 +14,7 @@ type Tokens struct {
 	Valid    []Token
 }
 
-// Token is the hash of a bearer token, and the caller that it stands for.
+// Token is the hash of a bearer token, and the caller that it identifies.
 type Token struct {
 	caller Caller
 	hash   [sha256.Size]byte

@@ -8,7 +8,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Topics is the answer of GET …/topics.
+// Topics is the response to GET …/topics.
 type Topics struct {
 	Schema int     `json:"schema"`
 	Topics []Topic `json:"topics"`
@@ -28,7 +28,7 @@ type Topic struct {
 	// TargetPartitions is 0 where the target does not have the topic, or that is not known.
 	TargetPartitions int       `json:"target_partitions"`
 	Since            time.Time `json:"since"`
-	// Differs counts, by state, what of the topic differs on the target; see Difference.
+	// Differs counts the topic's differences between source and target, by state; see Difference.
 	Differs Counts `json:"differs"`
 	// Replication is absent for a topic without lanes, and without a running service.
 	Replication *TopicReplication `json:"replication,omitempty"`
@@ -51,7 +51,7 @@ const TopicFailedOver = "failed_over"
 // TopicSkipped is the state of a topic that the link does not copy.
 const TopicSkipped = "skipped"
 
-// Difference is one thing that is not alike on both sides. Values are null where there is none.
+// Difference is one item that differs between source and target. A missing value is null.
 type Difference struct {
 	Link        string  `json:"link"`
 	Kind        string  `json:"kind"` // partitions, replication, configs, acls, quotas, users
@@ -63,7 +63,7 @@ type Difference struct {
 	State       string  `json:"state"` // pending, staged, opened, kept, held, refused, excluded, default, missing, unavailable
 	Why         string  `json:"why"`
 	Remedy      string  `json:"remedy"`
-	Side        string  `json:"side"` // source, target, configuration: who has to change; "" when lockstep sees to it
+	Side        string  `json:"side"` // source, target, configuration: where a change is needed; "" if Lockstep makes it
 	// Effect is the consequence for applications after a failover. Destroys says that the target deletes or compacts away records
 	// that the source keeps.
 	Effect   string `json:"effect,omitempty"`
@@ -72,33 +72,33 @@ type Difference struct {
 	Warning bool `json:"warning,omitempty"`
 }
 
-// Open reports whether an operator has to act for the difference to go.
+// Open reports whether resolving the difference needs an operator.
 func (d Difference) Open() bool {
 	return d.Destroys && d.Side != "configuration" || slices.Contains([]string{"kept", "held", "refused", "missing", "unavailable"}, d.State)
 }
 
-// Kept tells how things of one kind are kept in step on a link.
+// Kept is a link's sync status for one kind of item, such as topic configs or ACLs.
 type Kept struct {
 	Kind      string        `json:"kind"`
 	Condition string        `json:"condition"` // ok, off, not_applicable, partly, unavailable
 	Why       string        `json:"why"`
 	Remedy    string        `json:"remedy"`
 	Advice    *model.Advice `json:"-"` // Remedy as data
-	// Differs counts what differs, by state.
+	// Differs counts the differences, by state.
 	Differs Counts `json:"differs"`
 }
 
 // Unkept reports whether some or all things of the kind cannot be compared or written until an operator acts.
 func (k Kept) Unkept() bool { return k.Condition == "unavailable" || k.Condition == "partly" }
 
-// Diff is the answer of GET …/diff.
+// Diff is the response to GET …/diff.
 type Diff struct {
 	Schema      int          `json:"schema"`
 	Kinds       []Kept       `json:"kinds"`
 	Differences []Difference `json:"differences"`
 }
 
-// diff answers GET …/diff: the topics that are named, or everything.
+// diff serves GET …/diff, for the named topics or for everything.
 func (h *handler) diff(w http.ResponseWriter, r *http.Request) {
 	d, err := h.backend.Diff(r.Context(), r.PathValue("link"), r.URL.Query()["topic"])
 	d.Schema, d.Kinds, d.Differences = Schema, full(d.Kinds), full(d.Differences)

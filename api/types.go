@@ -6,28 +6,27 @@ import (
 	"lockstep/internal/model"
 )
 
-// Schema is the version of every JSON answer. It grows when a field changes its meaning or goes away; new fields do
-// not change it.
+// Schema is the version of every JSON response. It grows when a field changes its meaning or is removed; new fields do not change it.
 const Schema = 1
 
-// Status is the answer of GET /api/v1/status.
+// Status is the response to GET /api/v1/status.
 type Status struct {
 	Schema int           `json:"schema"`
 	Links  []Link        `json:"links"`
 	Config *ConfigStatus `json:"config,omitempty"` // of a running service
-	// Cluster are the nodes that share the work; none when one works alone.
+	// Cluster lists the Lockstep nodes; absent for a standalone node.
 	Cluster  *Cluster              `json:"cluster,omitempty"`
 	Archives []model.ArchiveStatus `json:"archives,omitempty"`
 }
 
-// ConfigStatus says which configuration is in force, and what is in the way of a newer one.
+// ConfigStatus says which configuration is active, and why a newer one is not.
 type ConfigStatus struct {
-	File     string    `json:"file"` // "" when all settings are variables
+	File     string    `json:"file"` // "" when configured by environment variables only
 	Hash     string    `json:"hash"` // SHA-256 of the file's content
 	LoadedAt time.Time `json:"loaded_at"`
-	// Pending are changes in the file that a restart will take over.
+	// Pending are changes in the file that need a restart.
 	Pending []ConfigChange `json:"pending,omitempty"`
-	// Failed is why the file's present content is not in force.
+	// Failed is why the file's current content was not applied.
 	Failed *ConfigFailure `json:"failed,omitempty"`
 }
 
@@ -38,14 +37,14 @@ type ConfigChange struct {
 	New string `json:"new"`
 }
 
-// ConfigFailure is a configuration with faults: when it was seen, and each fault with its place.
+// ConfigFailure is an invalid configuration: when it was seen, and each error with its location.
 type ConfigFailure struct {
 	At     time.Time `json:"at"`
 	Hash   string    `json:"hash"`
 	Faults []string  `json:"faults"`
 }
 
-// LinkStatus is the answer of GET /api/v1/links/{link}.
+// LinkStatus is the response to GET /api/v1/links/{link}.
 type LinkStatus struct {
 	Schema int  `json:"schema"`
 	Link   Link `json:"link"`
@@ -57,7 +56,7 @@ type Link struct {
 	Source string `json:"source"`
 	Target string `json:"target"`
 	State  string `json:"state"` // a LinkState… word
-	// Reason, Detail, Remedy and Since tell what holds the link as a whole, where something does.
+	// Reason, Detail, Remedy and Since describe a condition that blocks the entire link, if there is one.
 	Reason         string        `json:"reason,omitempty"`
 	Detail         string        `json:"detail,omitempty"`
 	Remedy         string        `json:"remedy,omitempty"`
@@ -69,11 +68,11 @@ type Link struct {
 	Term           uint64        `json:"term"`
 	Seal           string        `json:"seal"` // "direct", "transaction", "none" or "unknown"
 	Lanes          Counts        `json:"lanes"`
-	// Groups are the link's consumer groups, without those that are left out or have nothing to do with it.
+	// Groups counts the link's consumer groups, except those for which Group.Aside is true.
 	Groups Counts `json:"groups"`
-	// GroupsUnread is why nothing is known of the link's groups, not even which there are; "" when that is known.
+	// GroupsUnread is why the link's groups could not even be listed; "" if they were.
 	GroupsUnread string `json:"groups_unread,omitempty"`
-	// Alarms counts the alarms of groups that are raised; the groups have them.
+	// Alarms counts the groups' raised alarms; Group.Alarms has the details.
 	Alarms AlarmCounts `json:"alarms"`
 	// SourceID and TargetID are the clusters' own ids, as the link's claim names them.
 	SourceID string `json:"source_id,omitempty"`
@@ -92,11 +91,11 @@ type Link struct {
 	Masks []MaskCount `json:"masks,omitempty"`
 	// RuleEntries has the entries of rules that met a value of another shape, or one that they could not search. An overview leaves it out.
 	RuleEntries []EntryCount `json:"rule_entries,omitempty"`
-	// Kept tells how partitions, settings, permissions, quotas and users are kept in step; empty before the first look.
+	// Kept is the sync status of partition counts, topic configs, ACLs, quotas and users; empty before the first comparison.
 	Kept []Kept `json:"kept,omitempty"`
-	// Pauses are in force.
+	// Pauses are the active pauses.
 	Pauses []Pause `json:"pauses,omitempty"`
-	// Drill tells of the link's rehearsals of a failover; absent before the first one.
+	// Drill summarises the link's failover drills; absent before the first one.
 	Drill *Drill `json:"drill,omitempty"`
 	// Verification is absent while the link has no verify.every and no stored result.
 	Verification *Verification `json:"verification,omitempty"`
@@ -127,12 +126,12 @@ func (l Link) Idle() bool { return l.Reason == "other_direction" }
 // Cause is one thing that is wrong with a link, with its cost and its remedy.
 type Cause = model.Cause
 
-// Drill is the newest rehearsal of a link's failover, and when one was good last.
+// Drill is a link's newest failover drill, and the time of the last good one.
 type Drill struct {
 	ID     string    `json:"id"`
 	At     time.Time `json:"at"`
 	Result string    `json:"result"` // ok, warning, not_run or failed
-	// GoodAt is when the newest one began in which every check was ok, and GoodAgeSeconds how long ago that is; null is never.
+	// GoodAt is the start of the newest drill in which every check was ok, and GoodAgeSeconds its age; null means never.
 	GoodAt         time.Time `json:"good_at,omitzero"`
 	GoodAgeSeconds *float64  `json:"good_age_seconds"`
 }
@@ -143,7 +142,7 @@ type Unmatched struct {
 	Hint    string `json:"hint"`
 }
 
-// Pause holds a link, or one topic of it, until it is resumed.
+// Pause describes a paused link, or one paused topic of it.
 type Pause struct {
 	Topic  string    `json:"topic"` // "" is the whole link
 	By     string    `json:"by"`
@@ -156,8 +155,8 @@ type Pause struct {
 // TopicNotInSync is the state of a topic that is written for readers of MirrorMaker 2 and misses something.
 const TopicNotInSync = "not_in_sync"
 
-// SplitBrain says that somebody writes to the source after the target has taken over: the reason of a link that was failed over
-// as a whole, else the state of a topic.
+// SplitBrain says that a producer writes to the source after a failover. It is the link's reason if the entire link was failed
+// over, and otherwise the state of a topic.
 const SplitBrain = "split_brain"
 
 // TopicProblem is a source topic that is not copied although it should be, or a topic of the link's own.
@@ -173,9 +172,9 @@ type TopicProblem struct {
 const (
 	LinkStateStopped  = "stopped"   // every lane waits for an operator, or another instance owns the link
 	LinkStateDegraded = "degraded"  // some lanes wait for an operator, the others copy
-	LinkStateRetrying = "retrying"  // a lane makes no progress because of a fault that is expected to pass
-	LinkStateOpening  = "opening"   // a lane's position is being established, or no lane is known yet
-	LinkStatePaused   = "paused"    // an operator holds every lane
+	LinkStateRetrying = "retrying"  // a lane makes no progress because of an error that is expected to clear
+	LinkStateOpening  = "opening"   // a lane is determining where to start, or no lane is known yet
+	LinkStatePaused   = "paused"    // every lane is paused
 	LinkStateCopying  = "copying"   // every lane copies, or would if there were records
 	LinkStateFinished = "finished"  // every lane has reached stop_at
 	LinkStateClosed   = "closed"    // every lane ended cleanly
@@ -206,14 +205,14 @@ func SafetyNotApplicable() Safety {
 	return Safety{Answer: "not_applicable", Because: []string{"a staging link refuses failover"}}
 }
 
-// SafetyUnknown is the answer where nobody has looked.
+// SafetyUnknown is the verdict when no check has run.
 func SafetyUnknown() Safety {
 	return Safety{Answer: "unknown", Because: []string{"not checked; lockstep failover plan checks it"}}
 }
 
-// RPO is what would be missing on the target if the source were gone now: source offsets not copied yet, and for how
-// long the oldest of them has waited. A figure that is not known is null. UnknownLanes counts the lanes that
-// the figures leave out because their lag is not known; with any of those the figures are null rather than zero.
+// RPO is the data that would be lost if the source failed now: the source offsets not copied yet, and how long the oldest has
+// waited. An unknown value is null. UnknownLanes counts the lanes that are omitted because their lag is unknown; if there are
+// any, a total of zero becomes null.
 type RPO struct {
 	Records      *int64   `json:"records"`
 	Seconds      *float64 `json:"seconds"`
@@ -227,7 +226,7 @@ type Counts struct {
 	ByState map[string]int `json:"by_state"`
 }
 
-// Lanes is the answer of GET …/lanes.
+// Lanes is the response to GET …/lanes.
 type Lanes struct {
 	Schema int    `json:"schema"`
 	Lanes  []Lane `json:"lanes"`
@@ -235,7 +234,7 @@ type Lanes struct {
 	Total int `json:"total"`
 }
 
-// Lane is one lane's figures. Offsets are "next to read"; one that is not known is null.
+// Lane is one lane's status. Offsets are "next to read"; an unknown one is null.
 type Lane struct {
 	Link               string        `json:"link"`
 	Topic              string        `json:"topic"` // the name on the source
@@ -272,13 +271,13 @@ type Lane struct {
 	Actions *[]LaneAction `json:"actions,omitempty"` // a pointer keeps Lane comparable
 }
 
-// LaneAnswer is the answer of GET …/lanes/{topic}/{partition}.
+// LaneAnswer is the response to GET …/lanes/{topic}/{partition}.
 type LaneAnswer struct {
 	Schema int        `json:"schema"`
 	Lane   LaneDetail `json:"lane"`
 }
 
-// LaneDetail is a lane with what only a look at one lane shows: its topics' ids, its map's size and its gaps.
+// LaneDetail is a lane with the fields that lists omit: its topic ids, the size of its offset map, and its gaps.
 type LaneDetail struct {
 	Lane
 	SourceTopicID     string `json:"source_topic_id"`
@@ -289,7 +288,7 @@ type LaneDetail struct {
 	Gaps              []Gap  `json:"gaps"`
 }
 
-// Gaps is the answer of GET …/gaps.
+// Gaps is the response to GET …/gaps.
 type Gaps struct {
 	Schema int   `json:"schema"`
 	Gaps   []Gap `json:"gaps"`
@@ -315,9 +314,9 @@ type Gap struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// TranslateRequest is the body of POST …/translate. Topic is the name on the source in both directions; Offset is an
-// offset of the source, or with Reverse of the target. Groups, by their names on the source, ask for where these stand
-// on the source, or with Reverse on the target; AllGroups for every group that has a position in a topic of the link.
+// TranslateRequest is the body of POST …/translate. Offsets are source offsets, or with Reverse target offsets. Groups
+// requests those groups' committed offsets on the same cluster, and AllGroups those of every group that has one in the link's
+// topics. Topics and groups have their source names in both directions.
 type TranslateRequest struct {
 	Reverse   bool       `json:"reverse"`
 	Offsets   []Position `json:"offsets"`
@@ -325,7 +324,7 @@ type TranslateRequest struct {
 	AllGroups bool       `json:"all_groups,omitempty"`
 }
 
-// OfGroups reports whether positions of groups are asked for.
+// OfGroups reports whether the request includes committed offsets of groups.
 func (r TranslateRequest) OfGroups() bool { return r.AllGroups || len(r.Groups) > 0 }
 
 // Position is an offset in a lane, "next to read".
@@ -335,13 +334,13 @@ type Position struct {
 	Offset    int64  `json:"offset"`
 }
 
-// Offsets is the answer of POST …/translate.
+// Offsets is the response to POST …/translate.
 type Offsets struct {
 	Schema  int      `json:"schema"`
 	Offsets []Offset `json:"offsets"`
 }
 
-// Offset is one translated offset. The side that was asked for is null where the lane has no answer (OffsetUnknown).
+// Offset is one translated offset. The result (TargetOffset, or SourceOffset in reverse) is null with OffsetUnknown.
 type Offset struct {
 	Link         string `json:"link"`
 	Topic        string `json:"topic"`
@@ -350,35 +349,34 @@ type Offset struct {
 	TargetTopic  string `json:"target_topic"`
 	TargetOffset *int64 `json:"target_offset"`
 	State        string `json:"state"` // an Offset… word
-	// NeverCopied is the number of source offsets between the one asked for and the first that was copied
-	// (before_start only).
+	// NeverCopied is the number of source offsets between the requested one and the first copied one (before_start only).
 	NeverCopied int64 `json:"never_copied,omitempty"`
 	// Unmapped is set with before_start when the topic was adopted and its offset map does not reach back so far. The result is
 	// then the log start offset, so that no record is skipped.
 	Unmapped bool `json:"unmapped,omitempty"`
-	// Ahead is how far the offset asked for lies beyond what was copied (ahead only).
+	// Ahead is how far the requested offset lies beyond the copied records (ahead only).
 	Ahead int64 `json:"ahead,omitempty"`
-	// Group is whose position was asked for, where that is a group's; TargetGroup its name on the target. PositionFrom
-	// is who told it, a From… word, and AsOf when it stood there.
+	// Group is set for a group's committed offset; TargetGroup is its name on the target. PositionFrom, a From… word, is where
+	// that offset was read, and AsOf when it was current.
 	Group        string     `json:"group,omitempty"`
 	TargetGroup  string     `json:"target_group,omitempty"`
 	PositionFrom string     `json:"position_from,omitempty"`
 	AsOf         *time.Time `json:"as_of,omitempty"`
 }
 
-// Who told where a group stands.
+// The origins of a group's committed offset.
 const (
-	FromService    = "service"     // the running service, as of its last look at the groups
-	FromCluster    = "cluster"     // the cluster itself, asked for this answer
-	FromStateTopic = "state_topic" // the state topic, as of the last position that was taken over from the source
+	FromService    = "service"     // the running service, as of its last poll of the groups
+	FromCluster    = "cluster"     // the cluster itself, queried for this response
+	FromStateTopic = "state_topic" // the state topic, as of the last offset that was synced from the source
 )
 
 // The states of a translated offset.
 const (
 	OffsetExact       = "exact"        // the same record
-	OffsetHole        = "hole"         // no record stands there; the start of what comes next
+	OffsetHole        = "hole"         // no record at that offset; the start of the next records
 	OffsetBeforeStart = "before_start" // before the first copied record; the first copied record
 	OffsetAhead       = "ahead"        // not copied yet; the end of what was copied
 	OffsetUnknown     = "unknown"      // no such lane, or nothing of it was copied
-	OffsetNotCopied   = "not_copied"   // a position of a group in a topic that is not the link's
+	OffsetNotCopied   = "not_copied"   // a group's committed offset in a topic that is not the link's
 )
