@@ -11,7 +11,7 @@ import (
 	"lockstep/internal/base/phrase"
 )
 
-// Difference is one thing that is not the same in two snapshots, a and b.
+// Difference is one item that differs between two snapshots, a and b.
 type Difference struct {
 	Part Part   `json:"part"`
 	Name string `json:"name"`
@@ -20,22 +20,22 @@ type Difference struct {
 	rank rank
 }
 
-// rank orders differences by how much they ask for a look.
+// rank orders differences by severity, the worst first.
 type rank int
 
 const (
-	lost    rank = iota // b lacks what a has, or stands before it
-	changed             // both have it
-	added               // only b has it
-	readOn              // what groups do all day
+	lost    rank = iota // b lacks the item, or has a lower offset
+	changed             // both have the item, with different values
+	added               // only b has the item
+	readOn              // a group's committed offsets advanced, which is normal
 )
 
-// None stands for what is not there.
+// None is the text for an absent item.
 const None = "-"
 
-// Comparison is what differs between two snapshots.
+// Comparison is the result of Compare.
 type Comparison struct {
-	Differences []Difference // those that ask for a look first
+	Differences []Difference // the most severe first
 	Notes       []string     // what could not be compared, and why
 }
 
@@ -69,7 +69,7 @@ func (c *comparer) note(format string, args ...any) {
 	c.out.Notes = append(c.out.Notes, fmt.Sprintf(format, args...))
 }
 
-// known reports whether both have a part, and notes what they lack of it.
+// known reports whether both snapshots have a part, and adds a note for each in which it is missing or incomplete.
 func (c *comparer) known(p Part) bool {
 	both := true
 	for name, s := range map[string]*Snapshot{"A": c.a, "B": c.b} {
@@ -103,7 +103,7 @@ func (s *Snapshot) without(p Part) bool {
 	return false
 }
 
-// each pairs things by name, and calls fn with those of both sides; one may be nil.
+// each pairs the items of a and b by name, and calls fn for each pair in order; one of the two may be nil.
 func each[T any](a, b []T, name func(T) string, fn func(name string, a, b *T)) {
 	was, is := make(map[string]*T, len(a)), make(map[string]*T, len(b))
 	for i := range a {
@@ -119,7 +119,7 @@ func each[T any](a, b []T, name func(T) string, fn func(name string, a, b *T)) {
 	}
 }
 
-// presence tells of something that only one side has, and reports whether that is so.
+// presence records a difference if only one snapshot has the item, and reports whether it did.
 func presence[T any](c *comparer, p Part, name string, a, b *T, words func(*T) string) bool {
 	switch {
 	case b == nil:
@@ -153,7 +153,7 @@ func (c *comparer) topics() {
 	})
 }
 
-// shorter tells of logs that ended later before: records were lost.
+// shorter records the partitions whose end offset is lower in b than in a: records were lost.
 func (c *comparer) shorter(name string, a, b *Topic) {
 	for i, p := range a.Partitions {
 		if i < len(b.Partitions) && p.End != nil && b.Partitions[i].End != nil && *b.Partitions[i].End < *p.End {
@@ -162,7 +162,7 @@ func (c *comparer) shorter(name string, a, b *Topic) {
 	}
 }
 
-// configs compares what counts, wherever it comes from. A default that differs is told once and not for each topic.
+// configs compares effective topic configs. A broker default that differs is reported once, not for each topic.
 func (c *comparer) configs() {
 	for _, key := range union(c.a.Defaults, c.b.Defaults) {
 		a, inA := c.a.Defaults[key]
@@ -173,7 +173,7 @@ func (c *comparer) configs() {
 	}
 	each(c.a.Topics, c.b.Topics, func(t Topic) string { return t.Name }, func(name string, a, b *Topic) {
 		if a == nil || b == nil || a.Settings == nil || b.Settings == nil {
-			return // told elsewhere
+			return // reported as a topic difference or in a note
 		}
 		for _, key := range union(a.Settings, a.Inherited, b.Settings, b.Inherited) {
 			va, ownA, okA := c.a.setting(*a, key)

@@ -7,10 +7,10 @@ import (
 	"lockstep/internal/base/phrase"
 )
 
-// place is a topic in which a group has positions.
+// place is a group, and a topic in which it has committed offsets.
 type place struct{ group, topic string }
 
-// byPlace sorts positions by group and topic, and there by partition.
+// byPlace indexes committed offsets by group and topic, and then by partition.
 func byPlace(ps []Position) map[place]map[int32]Position {
 	out := make(map[place]map[int32]Position)
 	for _, p := range ps {
@@ -23,8 +23,8 @@ func byPlace(ps []Position) map[place]map[int32]Position {
 	return out
 }
 
-// groups compares groups, and where they stand in each topic. Offsets of two clusters mean other records: there it only
-// counts who has positions.
+// groups compares groups and their committed offsets. On different clusters the same offset means different records, so there
+// it compares only which partitions have a committed offset.
 func (c *comparer) groups() {
 	was, is := byPlace(c.a.Positions), byPlace(c.b.Positions)
 	positions := func(ps map[place]map[int32]Position, group string) (n int) {
@@ -35,7 +35,7 @@ func (c *comparer) groups() {
 		}
 		return n
 	}
-	there := make(map[string]bool) // on both sides
+	there := make(map[string]bool) // groups that are in both snapshots
 	each(c.a.Groups, c.b.Groups, func(g Group) string { return g.Name }, func(name string, a, b *Group) {
 		from := map[*Group]map[place]map[int32]Position{a: was, b: is}
 		there[name] = !presence(c, Groups, name, a, b, func(g *Group) string { return phrase.Count(positions(from[g], name), "position") })
@@ -55,7 +55,7 @@ func (c *comparer) groups() {
 	}
 }
 
-// positions compares where one group stands in one topic.
+// positions compares one group's committed offsets in one topic.
 func (c *comparer) positions(at place, a, b map[int32]Position) {
 	var gone, fresh, back, on int
 	var backBy, onBy int64
@@ -98,7 +98,7 @@ func (c *comparer) positions(at place, a, b map[int32]Position) {
 	}
 }
 
-// stands tells where a group stood: the offset where it is one.
+// stands describes a group's committed offsets in a topic: the offset if there is only one, else their count.
 func stands(ps map[int32]Position) string {
 	for _, p := range ps {
 		if len(ps) == 1 {

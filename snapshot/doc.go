@@ -1,10 +1,10 @@
-// Package snapshot keeps dated copies of what a Kafka cluster holds besides records: positions of consumer groups, topics
-// with the ends of their logs, settings, permissions, quotas and the names of users.
+// Package snapshot stores dated copies of a Kafka cluster's state other than records: committed offsets (positions, in its
+// names), topics with their start and end offsets, topic configs (settings), ACLs, quotas and user names. Read snapshot.go first.
 //
-// [Take] reads a cluster into a [Snapshot], which is one JSON document. A [Store] keeps them in a folder or an object store
-// and tells the good ones from the damaged, [Compare] says what differs between two, [Targets] and [Undo] say which
-// positions a restore wants; checkpoint/reset plans and writes them. [Keeper] takes snapshots on a schedule.
+// [Take] reads a cluster into a [Snapshot], which is one JSON document. A [Store] holds snapshots in a directory or an object
+// store, and detects damaged ones. [Compare] lists the differences between two. [Targets] and [Before.Undo] return the offsets
+// that a restore should commit; checkpoint/reset plans and commits them. [Keeper] takes snapshots on a schedule.
 //
-// What could not be read is named in [Snapshot.Missing], and is null in the document: a part that is empty was empty. It
-// knows no links and no service, and it never reads a secret.
+// A part that could not be read is listed in [Snapshot.Missing] and is null in the document, so an empty part really was
+// empty. The package knows no links and no service, and never reads a secret.
 package snapshot

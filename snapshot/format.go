@@ -19,19 +19,19 @@ import (
 // A file is gzip, so that zcat prints the document. It begins with a member without content, whose header carries the
 // summary: a list of snapshots reads a few hundred bytes of each, and knows from them how long the whole file has to be.
 
-// Summary is what a list tells of a snapshot.
+// Summary is the header of a snapshot file, which lists show.
 type Summary struct {
 	Schema    int       `json:"schema"`
 	Cluster   string    `json:"cluster"`
 	ClusterID string    `json:"cluster_id"`
 	TakenAt   time.Time `json:"taken_at"`
-	Reason    string    `json:"reason,omitempty"` // cut
-	Before    string    `json:"before,omitempty"` // the restore that it was taken before; cut
+	Reason    string    `json:"reason,omitempty"` // truncated to maxText
+	Before    string    `json:"before,omitempty"` // the restore that the snapshot preceded; truncated
 	Groups    int       `json:"groups"`
 	Positions int       `json:"positions"`
 	Topics    int       `json:"topics"`
-	Missing   []Missing `json:"missing"` // with reasons that are cut
-	// Bytes and SHA256 are of what follows the summary.
+	Missing   []Missing `json:"missing"` // with truncated reasons
+	// Bytes and SHA256 are the length and checksum of the rest of the file.
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
 }
@@ -41,7 +41,7 @@ func (s Summary) Good() bool {
 	return !slices.ContainsFunc(s.Missing, func(m Missing) bool { return !m.Lasting })
 }
 
-// Summary returns what a list tells of s. The file's own figures are in those that a Store returns.
+// Summary returns the summary of s, without Bytes and SHA256: only summaries from a Store have those.
 func (s *Snapshot) Summary() Summary {
 	out := Summary{Schema: s.Schema, Cluster: s.Cluster, ClusterID: s.ClusterID, TakenAt: s.TakenAt, Reason: cut(s.Reason),
 		Groups: len(s.Groups), Positions: len(s.Positions), Topics: len(s.Topics), Missing: []Missing{}}
@@ -69,7 +69,7 @@ func cut(text string) string {
 	return text
 }
 
-// field is the mark of our part of a gzip header's extra field.
+// field is the id of Lockstep's subfield in a gzip header's extra field.
 var field = []byte("LS")
 
 // ErrDamaged is returned for a file that was not written to its end, or changed since.
@@ -79,7 +79,7 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrDamaged, fmt.Errorf(format, args...))
 }
 
-// encode makes the file.
+// encode returns a snapshot's file content and its summary.
 func encode(s *Snapshot) ([]byte, Summary, error) {
 	var document, body bytes.Buffer
 	enc := json.NewEncoder(&document)
@@ -112,7 +112,7 @@ func encode(s *Snapshot) ([]byte, Summary, error) {
 	return out.Bytes(), head, nil
 }
 
-// readSummary reads the beginning of a file, and returns how long it is. in is read no further.
+// readSummary reads only the file's first gzip member, and returns its summary and its length in bytes.
 func readSummary(in *bytes.Reader) (s Summary, head int64, err error) {
 	size := in.Size()
 	zip, err := gzip.NewReader(in)

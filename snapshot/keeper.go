@@ -17,11 +17,11 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// KeeperOptions are what a Keeper needs.
+// KeeperOptions configure a Keeper.
 type KeeperOptions struct {
-	Place    string // of the store
+	Place    string // the store's location, as Open takes it
 	Clusters []string
-	// Dial returns the clients of a cluster, and what gives them back.
+	// Dial returns the clients of a cluster, and a function that releases them.
 	Dial   func(cluster string) (c *kafka.Cluster, done func(), err error)
 	Every  time.Duration
 	Keep   Keep
@@ -29,8 +29,8 @@ type KeeperOptions struct {
 	Logger *slog.Logger
 }
 
-// Keeper takes snapshots of clusters on a schedule, and removes those that are not to be kept any more. When the next one is
-// due follows from what is in the store, whoever took that: another process goes on where this one ended.
+// Keeper takes snapshots of clusters on a schedule, and deletes expired ones. The newest good snapshot in the store determines
+// when the next is due, whichever process took it, so the schedule survives a change of process.
 type Keeper struct {
 	o   KeeperOptions
 	log *slog.Logger
@@ -39,7 +39,7 @@ type Keeper struct {
 	last map[string]Status
 }
 
-// Status tells how it stands with the snapshots of one cluster.
+// Status is the state of one cluster's scheduled snapshots.
 type Status struct {
 	Cluster  string
 	Every    time.Duration
@@ -57,7 +57,7 @@ func NewKeeper(o KeeperOptions) *Keeper {
 	return k
 }
 
-// Run takes snapshots until ctx ends, of all clusters side by side.
+// Run takes snapshots of all clusters concurrently, until ctx is done.
 func (k *Keeper) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, c := range k.o.Clusters {
@@ -70,7 +70,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	wg.Wait()
 }
 
-// Status returns how it stands, by the names of the clusters.
+// Status returns the status of each cluster, in the order of KeeperOptions.Clusters.
 func (k *Keeper) Status() []Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -87,21 +87,21 @@ func (k *Keeper) change(cluster string, to func(*Status)) Status {
 }
 
 const (
-	patience    = 5 * time.Minute  // for one snapshot
+	patience    = 5 * time.Minute  // timeout of one round
 	firstRetry  = 10 * time.Second // after a failure, and twice as long after each further one
 	lastRetry   = 15 * time.Minute
-	toldAgainIn = time.Hour // a failure that lasts
+	toldAgainIn = time.Hour // between log lines about a lasting failure
 )
 
 var errIncomplete = errors.New("the snapshot is incomplete")
 
-// round takes a snapshot if one is due, and returns when to look again.
+// round takes a snapshot if one is due, and returns the delay until the next round.
 func (k *Keeper) round(ctx context.Context, cluster string) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	due, err := k.once(ctx, cluster)
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return 0 // the process ends
+		return 0 // shutting down
 	}
 	if err == nil {
 		k.mended(cluster)
@@ -116,7 +116,7 @@ func (k *Keeper) round(ctx context.Context, cluster string) time.Duration {
 	return min(k.o.Every, lastRetry, firstRetry<<min(s.Failures-1, 10))
 }
 
-// mended ends a row of failures.
+// mended resets a cluster's failure count, and logs the recovery.
 func (k *Keeper) mended(cluster string) {
 	n := 0
 	k.change(cluster, func(s *Status) { n, s.Failures, s.told = s.Failures, 0, time.Time{} })
@@ -125,7 +125,7 @@ func (k *Keeper) mended(cluster string) {
 	}
 }
 
-// once takes a snapshot if the newest good one is old enough, and removes what is not to be kept.
+// once takes a snapshot if the newest good one is old enough, and then deletes expired ones.
 func (k *Keeper) once(ctx context.Context, cluster string) (due time.Duration, err error) {
 	store, err := Open(ctx, k.o.Place, true)
 	if err != nil {
@@ -150,7 +150,7 @@ func (k *Keeper) once(ctx context.Context, cluster string) (due time.Duration, e
 	return k.o.Every, nil
 }
 
-// take takes a snapshot and stores it. One that lacks something is an error; of several such in a row only some are stored.
+// take takes a snapshot and stores it. One that is not Good is an error, and is stored only if the store has none younger than Every.
 func (k *Keeper) take(ctx context.Context, store *Store, cluster string, before []Entry) (e Entry, err error) {
 	c, done, err := k.o.Dial(cluster)
 	if err != nil {
@@ -187,7 +187,7 @@ func lacking(s Summary) error {
 	return fmt.Errorf("%w: %s", errIncomplete, strings.Join(out, "; "))
 }
 
-// good notes a good snapshot. What the cluster never tells is told with the first one.
+// good records and logs a good snapshot. With a cluster's first one, it warns of the parts that are permanently missing.
 func (k *Keeper) good(e Entry) {
 	first := false
 	k.change(e.Cluster, func(s *Status) { first, s.Good = s.Good.IsZero(), e.TakenAt })
@@ -199,7 +199,7 @@ func (k *Keeper) good(e Entry) {
 	k.log.Info("snapshot taken", "cluster", e.Cluster, "name", e.Name, "groups", e.Summary.Groups, "topics", e.Summary.Topics, "store", bucket.Describe(k.o.Place))
 }
 
-// tidy removes what is not to be kept. What cannot be removed now can be later.
+// tidy deletes expired snapshots. It stops at the first failure; a later round tries again.
 func (k *Keeper) tidy(ctx context.Context, store *Store, es []Entry) {
 	for _, e := range k.o.Keep.Surplus(es, time.Now()) {
 		if err := store.Remove(ctx, e.Name); err != nil {

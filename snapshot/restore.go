@@ -9,14 +9,14 @@ import (
 	"lockstep/checkpoint/reset"
 )
 
-// Before is what a restore was about to change when a snapshot was taken before it.
+// Before holds the values that a restore was about to overwrite. It is part of the snapshot taken before that restore.
 type Before struct {
 	Does      string        `json:"does"` // the restore, in words
 	Positions []Overwritten `json:"positions"`
-	Things    []Thing       `json:"things,omitempty"` // settings, permissions and quotas as they were
+	Things    []Thing       `json:"things,omitempty"` // the previous topic configs, ACLs and quotas
 }
 
-// Overwritten is a position before and after a restore; null where there was none.
+// Overwritten is a committed offset before and after a restore; null where there was none.
 type Overwritten struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -26,7 +26,7 @@ type Overwritten struct {
 	Became    *int64 `json:"became"`
 }
 
-// NewBefore makes what has to be kept of moves and changes before they are carried out.
+// NewBefore records the values that moves and changes will overwrite. Call it before applying them.
 func NewBefore(does string, moves []reset.Move, changes []Change) *Before {
 	b := &Before{Does: does, Positions: make([]Overwritten, len(moves))}
 	for _, c := range changes {
@@ -56,7 +56,7 @@ func offsetOf(p *int64) int64 {
 	return *p
 }
 
-// Kept returns the positions in the form of checkpoint/reset, which brings them back.
+// Kept returns the overwritten offsets in the form from which checkpoint/reset restores them.
 func (b *Before) Kept(cluster string) reset.Kept {
 	k := reset.Kept{Does: b.Does, Cluster: cluster, Positions: make([]reset.KeptPosition, len(b.Positions)), Whole: true}
 	for i, p := range b.Positions {
@@ -65,13 +65,13 @@ func (b *Before) Kept(cluster string) reset.Kept {
 	return k
 }
 
-// Choice says which positions are meant. The zero value is all.
+// Choice selects committed offsets by group and topic. The zero value selects all.
 type Choice struct {
 	Groups []string
 	Topics []reset.Topic
 }
 
-// Chosen returns the chosen positions of a snapshot, sorted. A group or topic that is named and has none is an error.
+// Chosen returns the committed offsets that c selects, sorted. It is an error if a named group or topic has none.
 func (s *Snapshot) Chosen(c Choice) ([]Position, error) {
 	groups, topics := make(map[string]bool), make(map[string]bool)
 	var out []Position
@@ -95,7 +95,7 @@ func (s *Snapshot) Chosen(c Choice) ([]Position, error) {
 	return out, nil
 }
 
-// because adds why a part is not whole.
+// because returns an error message's suffix that says why a part is incomplete, or "".
 func (s *Snapshot) because(p Part) string {
 	if why, lacks := s.Lacks(p); lacks {
 		return "; the snapshot is incomplete: " + why
@@ -103,7 +103,7 @@ func (s *Snapshot) because(p Part) string {
 	return ""
 }
 
-// Targets returns what a restore of positions wants: each exactly as it was.
+// Targets returns the reset targets that restore each committed offset exactly, with its metadata.
 func Targets(ps []Position) []reset.Target {
 	out := make([]reset.Target, len(ps))
 	for i, p := range ps {
@@ -112,7 +112,7 @@ func Targets(ps []Position) []reset.Target {
 	return out
 }
 
-// Undo returns what brings back the positions that a restore overwrote. Those that it made are deleted.
+// Undo returns the reset targets that revert a restore. Committed offsets that the restore created are deleted.
 func (b *Before) Undo() []reset.Target {
 	out := b.Kept("").Targets()
 	for i := range out {
@@ -123,8 +123,8 @@ func (b *Before) Undo() []reset.Target {
 	return out
 }
 
-// Refuse marks targets in topics that were made anew since the snapshot: their offsets mean other records. now has the ids of
-// the cluster's present topics.
+// Refuse marks targets in topics that were recreated since the snapshot: their offsets now mean other records. now has the
+// cluster's current topic ids, by name.
 func (s *Snapshot) Refuse(targets []reset.Target, now map[string]string) {
 	was := make(map[string]string, len(s.Topics))
 	for _, t := range s.Topics {
@@ -138,7 +138,8 @@ func (s *Snapshot) Refuse(targets []reset.Target, now map[string]string) {
 	}
 }
 
-// Left returns topics in which groups have positions that the snapshot does not: a restore leaves them where they are.
+// Left returns a note for each topic in which a restored group has committed offsets but no target. A restore does not change
+// those offsets.
 func Left(targets []reset.Target, groups map[string]checkpoint.Group) []string {
 	known := make(map[string]map[string]bool)
 	for _, t := range targets {

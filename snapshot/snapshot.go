@@ -9,8 +9,8 @@ import (
 // Schema is the version of the document. Later versions may add fields; a reader of this version ignores them.
 const Schema = 1
 
-// Snapshot is what one cluster held at one time. Positions have the form that offsets export writes, so that offsets
-// import reads a whole snapshot.
+// Snapshot is one cluster's state at one time. Positions, the committed offsets, have the format of `offsets export`, so that
+// `offsets import` can read a snapshot.
 type Snapshot struct {
 	Schema    int       `json:"schema"`
 	Cluster   string    `json:"cluster"` // its name in the configuration
@@ -19,24 +19,24 @@ type Snapshot struct {
 	Seconds   float64   `json:"took_seconds"`
 	By        string    `json:"by,omitempty"`
 	Reason    string    `json:"reason,omitempty"`
-	// Missing names what is not in it, and why. Such a part is null, or lacks what Missing tells.
+	// Missing lists the data that could not be read, and why. Such a part is null or incomplete.
 	Missing []Missing `json:"missing"`
 
 	Groups    []Group           `json:"groups"`
 	Positions []Position        `json:"positions"`
 	Topics    []Topic           `json:"topics"`
-	Defaults  map[string]string `json:"defaults"` // what the brokers apply where a topic has no setting of its own
+	Defaults  map[string]string `json:"defaults"` // the brokers' defaults for topic configs
 	ACLs      []ACL             `json:"acls"`
 	Quotas    []Quota           `json:"quotas"`
 	Users     []User            `json:"users"`
-	// Authorizer is false on a cluster that checks no permissions.
+	// Authorizer is false on a cluster that enforces no ACLs.
 	Authorizer bool `json:"authorizer"`
 
-	// Before is set where it was taken right before a restore: what that was about to change.
+	// Before is set only in a snapshot that was taken right before a restore.
 	Before *Before `json:"before,omitempty"`
 }
 
-// Part is a kind of thing that a snapshot holds.
+// Part is a section of a snapshot.
 type Part string
 
 // The parts.
@@ -49,18 +49,18 @@ const (
 	Users   Part = "users"
 )
 
-// Parts returns all parts, in the order in which they are told.
+// Parts returns all parts, in the order in which they are reported.
 func Parts() []Part { return []Part{Groups, Topics, Configs, ACLs, Quotas, Users} }
 
 // Missing says what a snapshot lacks.
 type Missing struct {
 	Part Part   `json:"part"`
 	Why  string `json:"why"`
-	// Lasting is true where a permission or the brokers' version stands against it: the next snapshot will lack it too.
+	// Lasting is true if the cause is a missing ACL or the brokers' version, so that the next snapshot will lack the data too.
 	Lasting bool `json:"lasting"`
 }
 
-// Group is a consumer group. Its positions are in the snapshot's.
+// Group is a consumer group. Its committed offsets are in Snapshot.Positions.
 type Group struct {
 	Name     string `json:"name"`
 	Type     string `json:"type"`
@@ -68,7 +68,7 @@ type Group struct {
 	State    string `json:"state"` // "" where it is not known
 }
 
-// Position is the next offset that a group reads in a partition.
+// Position is a group's committed offset in one partition: the next offset that it reads.
 type Position struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -81,7 +81,7 @@ func (p Position) compare(o Position) int {
 	return cmp.Or(cmp.Compare(p.Group, o.Group), cmp.Compare(p.Topic, o.Topic), cmp.Compare(p.Partition, o.Partition))
 }
 
-// Topic is a topic with its settings. Its effective settings are those in Settings, then those in Inherited, then the
+// Topic is a topic with its configs. A config's effective value is the first one found in Settings, Inherited and the
 // snapshot's Defaults.
 type Topic struct {
 	Name        string            `json:"name"`
@@ -89,17 +89,17 @@ type Topic struct {
 	Replication int               `json:"replication"`
 	Partitions  []Partition       `json:"partitions"`
 	Settings    map[string]string `json:"settings"`            // set on the topic itself; null where they may not be read
-	Inherited   map[string]string `json:"inherited,omitempty"` // defaults that are others for it than for most
+	Inherited   map[string]string `json:"inherited,omitempty"` // this topic's defaults, where they differ from Snapshot.Defaults
 }
 
-// Partition has the ends of a log: null where no leader told them.
+// Partition holds a partition's start and end offsets; null if no leader reported them.
 type Partition struct {
 	Partition int32  `json:"partition"`
 	Start     *int64 `json:"start"`
 	End       *int64 `json:"end"`
 }
 
-// ACL is one permission, in Kafka's words.
+// ACL is one ACL binding, with Kafka's names for its values.
 type ACL struct {
 	Permission string `json:"permission"` // ALLOW, DENY
 	Principal  string `json:"principal"`
@@ -110,26 +110,26 @@ type ACL struct {
 	Pattern    string `json:"pattern"` // LITERAL, PREFIXED
 }
 
-// Quota is one limit of clients.
+// Quota is one client quota.
 type Quota struct {
 	Of    []Client `json:"of"`
 	Key   string   `json:"key"`
 	Value float64  `json:"value"`
 }
 
-// Client is one part of whom a quota is for. Without a name it is for all that have none of their own.
+// Client is one component of a quota's entity. A nil Name is the default for all that have no quota of their own.
 type Client struct {
 	Type string  `json:"type"` // user, client-id, ip
 	Name *string `json:"name"`
 }
 
-// User is a SCRAM user. Brokers tell no secrets, and none is asked for.
+// User is a SCRAM user. Secrets are neither requested nor returned.
 type User struct {
 	Name       string   `json:"name"`
 	Mechanisms []string `json:"mechanisms"`
 }
 
-// Lacks returns why a part is not whole, and false where it is.
+// Lacks reports whether a part is missing or incomplete, and why.
 func (s *Snapshot) Lacks(p Part) (why string, lacks bool) {
 	i := slices.IndexFunc(s.Missing, func(m Missing) bool { return m.Part == p })
 	if i < 0 {
@@ -138,7 +138,7 @@ func (s *Snapshot) Lacks(p Part) (why string, lacks bool) {
 	return s.Missing[i].Why, true
 }
 
-// setting returns what counts for a topic, and whether the topic says so itself.
+// setting returns a topic config's effective value, and whether it is set on the topic itself.
 func (s *Snapshot) setting(t Topic, key string) (value string, explicit, ok bool) {
 	if value, ok = t.Settings[key]; ok {
 		return value, true, true
@@ -158,7 +158,7 @@ func (s *Snapshot) Partitions() (n int) {
 	return n
 }
 
-// Explicit counts the settings that topics have of their own.
+// Explicit counts the configs that are set on topics themselves.
 func (s *Snapshot) Explicit() (n int) {
 	for _, t := range s.Topics {
 		n += len(t.Settings)
@@ -166,7 +166,7 @@ func (s *Snapshot) Explicit() (n int) {
 	return n
 }
 
-// Ends returns a function that tells the end of a partition's log.
+// Ends returns a function that looks up a partition's end offset.
 func (s *Snapshot) Ends() func(topic string, partition int32) (int64, bool) {
 	at := make(map[string][]Partition, len(s.Topics))
 	for _, t := range s.Topics {

@@ -17,7 +17,7 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// taker reads the parts of one snapshot side by side. Each part writes fields of its own.
+// taker reads the parts of one snapshot concurrently. Each part writes only its own fields.
 type taker struct {
 	c *kafka.Cluster
 	s *Snapshot
@@ -25,8 +25,8 @@ type taker struct {
 	mu sync.Mutex // guards s.Missing
 }
 
-// Take reads what a cluster holds, in few requests: with 10,000 topics and 5,000 groups it takes some seconds. The error
-// means that the cluster does not answer at all; what it does not tell otherwise is in the snapshot's Missing.
+// Take reads a cluster's state in few requests: with 10,000 topics and 5,000 groups it takes some seconds. It fails only if it
+// gets no metadata or ctx is done. All other failures are listed in the snapshot's Missing.
 func Take(ctx context.Context, c *kafka.Cluster) (*Snapshot, error) {
 	began := time.Now()
 	meta, err := c.Metadata(ctx)
@@ -35,7 +35,7 @@ func Take(ctx context.Context, c *kafka.Cluster) (*Snapshot, error) {
 	}
 	return takeParts(ctx, c, meta, began, (*taker).users, func(t *taker, ctx context.Context) {
 		t.groups(ctx)
-		t.ends(ctx) // later than the positions, so that none is beyond the end
+		t.ends(ctx) // after the committed offsets, so that none is beyond its end offset
 	})
 }
 
@@ -63,7 +63,7 @@ func takeParts(ctx context.Context, c *kafka.Cluster, meta kafka.Meta, began tim
 	return s, nil
 }
 
-// lacks notes what could not be read. The same once more is noted once.
+// lacks adds an entry to the snapshot's Missing, unless it is a duplicate.
 func (t *taker) lacks(p Part, lasting bool, format string, args ...any) {
 	m := Missing{Part: p, Why: fmt.Sprintf(format, args...), Lasting: lasting}
 	t.mu.Lock()
@@ -81,10 +81,10 @@ func (t *taker) failed(p Part, err error) bool {
 	return err != nil
 }
 
-// lasting reports whether the same question will get the same answer until somebody changes the cluster.
+// lasting reports whether err will recur until the cluster's ACLs or version change.
 func lasting(err error) bool { return drift.Denied(err) || drift.Unsupported(err) }
 
-// some notes what could not be read of single things. It names the first.
+// some records the errors of individual items as one Missing entry, which names the first.
 func (t *taker) some(p Part, what string, errs map[string]error) {
 	if len(errs) == 0 {
 		return
@@ -100,8 +100,8 @@ func (t *taker) some(p Part, what string, errs map[string]error) {
 	t.lacks(p, all, "%s %s: %v%s", what, names[0], errs[names[0]], more)
 }
 
-// access notes where a cluster leaves out what its user may not see. Brokers do so without a word, and a list that is too
-// short would look whole.
+// access marks topics or groups as incomplete unless the user may describe all of them. Brokers silently omit the others, so a
+// partial list would seem complete.
 func (t *taker) access(ctx context.Context) {
 	all := grants.Name{Text: "*"}
 	needed := []grants.Grant{{Resource: grants.Topic, Name: all, Operation: grants.Describe}, {Resource: grants.Group, Name: all, Operation: grants.Describe}}

@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	// settles is how often positions are read again that open transactions are about to change: each is true for a moment
-	// between two of them.
+	// settles is how often unstable committed offsets are reread. Open transactions are about to change them, and they can be read
+	// only between two transactions.
 	settles     = 5
 	settlePause = 100 * time.Millisecond // before the first time, and twice as long before each further one
 )
 
-// rehearsing begins the names of groups that live as long as a drill.
+// rehearsing is the name prefix of a drill's temporary groups.
 const rehearsing = "lockstep-drill-"
 
-// groups reads the groups of all types with their positions.
+// groups reads the groups of all types with their committed offsets.
 func (t *taker) groups(ctx context.Context) {
 	p, err := checkpoint.Observe(ctx, t.c, func(group string) bool { return !strings.HasPrefix(group, rehearsing) })
 	if t.failed(Groups, err) {
@@ -46,7 +46,7 @@ func (t *taker) groups(ctx context.Context) {
 	t.some(Groups, "the committed offset of", unstable)
 }
 
-// settle reads groups again that have positions which are about to change, until each was seen at rest.
+// settle rereads groups with unstable offsets until each offset has been read once, at most settles times.
 func (t *taker) settle(ctx context.Context, groups map[string]checkpoint.Group) {
 	for try := range settles {
 		var names []string
@@ -64,7 +64,7 @@ func (t *taker) settle(ctx context.Context, groups map[string]checkpoint.Group) 
 	}
 }
 
-// settled joins two looks at a group: what is about to change in the later one is as it was in the earlier one.
+// settled merges two reads of a group: an offset that is unstable in now keeps its value from was, if it had one.
 func settled(was, now checkpoint.Group) checkpoint.Group {
 	out := now
 	out.Offsets, out.Unstable = maps.Clone(now.Offsets), make(map[checkpoint.Key]error)

@@ -15,8 +15,8 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// Write makes changes that are not refused, and reads back what it wrote. Each change then says how it ended; verified are those
-// that were read back as they were written.
+// Write applies the changes that are not refused, reads them back, and sets Done or Error in each. It returns how many were
+// read back with the written value.
 func Write(ctx context.Context, c *kafka.Cluster, cs []Change) (verified int) {
 	todo := make(map[Part][]*Change)
 	for i := range cs {
@@ -41,7 +41,7 @@ func writeConfigs(ctx context.Context, c *kafka.Cluster, cs []*Change) []error {
 	return configs.Write(ctx, c, ss)
 }
 
-// writeACLs creates before it removes, so that nobody is shut out in between.
+// writeACLs creates ACLs before it removes any, so that no client loses access in between.
 func writeACLs(ctx context.Context, c *kafka.Cluster, cs []*Change) []error {
 	errs := make([]error, len(cs))
 	for _, create := range []bool{true, false} {
@@ -90,12 +90,12 @@ func writeQuotas(ctx context.Context, c *kafka.Cluster, cs []*Change) []error {
 }
 
 const (
-	// Brokers show a change when they have heard of it, some moments after the controller took it.
+	// Brokers show a change only some moments after the controller has accepted it.
 	readBacks     = 6
-	readBackPause = 100 * time.Millisecond // before the second look, and twice as long before each further one
+	readBackPause = 100 * time.Millisecond // before the second read, and twice as long before each further one
 )
 
-// verify reads back what was written.
+// verify rereads the cluster until it shows all changes, at most readBacks times, and sets Error in those that it does not show.
 func verify(ctx context.Context, c *kafka.Cluster, cs []Change) {
 	var err error
 	for try := range readBacks {
@@ -119,7 +119,7 @@ func verify(ctx context.Context, c *kafka.Cluster, cs []Change) {
 
 var errOtherwise = errors.New("the cluster still returns the old value")
 
-// confirm marks changes that are as they were written. The error says that some are not.
+// confirm sets Done in the changes that now shows. It returns an error if any remain.
 func confirm(cs []Change, now *Snapshot) (err error) {
 	has := now.state(Restorable())
 	for i := range cs {

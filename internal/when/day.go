@@ -10,13 +10,13 @@ import (
 
 var dateShape = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
 
-// ParseStart reads the start of a period: a moment as for ParseMoment, or a day, which stands for its first instant. A day is
+// ParseStart reads the start of a period: a moment as for ParseMoment, or a day, which means its first instant. A day is
 // yesterday, today or a date such as 2026-01-31. It is in zone, unless the name of another follows, as in "yesterday Europe/Berlin".
 func ParseStart(text string, zone *time.Location, now time.Time) (Moment, error) {
 	return parseBound(text, 0, zone, now)
 }
 
-// ParseStop reads the exclusive end of a period as ParseStart does. A day is part of the period, so it stands for the first instant
+// ParseStop reads the exclusive end of a period as ParseStart does. A day is part of the period, so it means the first instant
 // of the next one.
 func ParseStop(text string, zone *time.Location, now time.Time) (Moment, error) {
 	return parseBound(text, 1, zone, now)

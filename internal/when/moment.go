@@ -48,7 +48,7 @@ func isDuration(text string) bool {
 // IsZero reports whether m is no time at all.
 func (m Moment) IsZero() bool { return !m.Relative && m.At.IsZero() }
 
-// From returns the time that m stands for when now is the given time.
+// From resolves m to an absolute time, counting a relative moment from now.
 func (m Moment) From(now time.Time) time.Time {
 	switch {
 	case m.Zone != nil:
@@ -59,7 +59,7 @@ func (m Moment) From(now time.Time) time.Time {
 	return m.At
 }
 
-// Name tells relative moments apart. It is stored, so it must not change.
+// Name identifies a relative moment. It is stored, so it must not change.
 func (m Moment) Name() string {
 	if m.Zone != nil {
 		return fmt.Sprintf("day%d-%s", m.Days, m.Zone)

@@ -1,6 +1,5 @@
-// Package when reads moments and durations that an operator writes. It never guesses: a time needs a zone, a number
-// needs a unit, and what could be meant otherwise is refused with both readings. Nothing depends on the machine's own
-// time zone.
+// Package when parses the times and durations that an operator writes. It never guesses: a time needs a zone, a number needs a
+// unit, and the error for an ambiguous value shows both readings. Nothing depends on the machine's own time zone. Read when.go first.
 package when
 
 import (
@@ -21,7 +20,7 @@ var clocks = []string{"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:
 // nameStamp matches the UTC time that starts the names of snapshots, runs, drills and offset changes.
 var nameStamp = regexp.MustCompile(`^(\d{8})[-T](\d{6}(?:\.\d{3})?)(?:-\S+)?$`)
 
-// earliest is the first moment that a number may stand for: there was no Kafka before.
+// earliest is the lower bound of a numeric timestamp: there was no Kafka before.
 var earliest = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Parse reads a moment: 2026-01-31T08:00:00Z, with any offset instead of Z and with a space instead of T; the stamp
@@ -54,7 +53,7 @@ func Parse(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a time: want one such as 2026-01-31T08:00:00Z, 2026-01-31T09:00:00+01:00 or 1769846400s", text)
 }
 
-// number takes a number and what follows it apart.
+// number splits text into an integer and its unit: "s", "ms" or none.
 func number(text string) (n int64, unit string, ok bool) {
 	digits := strings.TrimRight(text, "ms")
 	n, err := strconv.ParseInt(digits, 10, 64)
@@ -86,7 +85,7 @@ func readings(n int64) string {
 	return fmt.Sprintf("as seconds, %ds, it is %s; as milliseconds, %dms, it is %s", n, calendar(seconds(n)), n, calendar(time.UnixMilli(n)))
 }
 
-// seconds is time.Unix for numbers that calendars can hold; others become the last one that they can.
+// seconds is time.Unix with n clamped, so that the time in milliseconds fits an int64.
 func seconds(n int64) time.Time {
 	const most = math.MaxInt64 / 1000
 	return time.Unix(min(max(n, -most), most), 0).UTC()
@@ -103,5 +102,5 @@ func calendar(t time.Time) string {
 	return t.Format("2006-01-02T15:04:05Z")
 }
 
-// Text prints a moment as everything here prints it: in UTC, to the millisecond.
+// Text formats a time in Lockstep's standard form: in UTC, to the millisecond.
 func Text(t time.Time) string { return calendar(t.Truncate(time.Millisecond)) }

@@ -51,7 +51,7 @@ func Suggest(text string) string {
 	return spelled
 }
 
-// addAmount reports whether name is a unit. M is none, since it stands for minutes as well as for months.
+// addAmount adds number of the named unit to amounts, and reports whether name is a unit. M is not: it could mean minutes or months.
 func addAmount(amounts map[string]float64, number, name string) bool {
 	n, err := strconv.ParseFloat(number, 64)
 	if err != nil { // a, an or one

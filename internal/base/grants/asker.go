@@ -21,10 +21,10 @@ type question struct {
 	Operation
 }
 
-// asker collects a cluster's answers.
+// asker probes which operations a cluster allows its user, and collects the verdicts.
 type asker struct {
 	c       *kafka.Cluster
-	broker  int32 // takes the questions that no broker in particular has to answer
+	broker  int32 // gets the requests that any broker can serve
 	answers map[question]verdict
 }
 
@@ -39,7 +39,7 @@ func newAsker(ctx context.Context, c *kafka.Cluster) (*asker, error) {
 	return &asker{c: c, broker: slices.Min(slices.Collect(maps.Keys(meta.Brokers))), answers: map[question]verdict{}}, nil
 }
 
-// verdict returns the answer about a grant's operation on the resource of that name.
+// verdict returns whether a grant's operation is allowed on the named resource.
 func (a *asker) verdict(g Grant, name string) verdict {
 	return a.answers[question{g.Resource, name, g.Operation}]
 }
@@ -54,7 +54,7 @@ func (a *asker) unguarded(ctx context.Context) bool {
 	return errors.Is(err, kerr.SecurityDisabled)
 }
 
-// ask puts all questions that the grants raise. Its error is that the cluster stopped answering.
+// ask probes every operation that the grants need. It returns an error only if ctx is done.
 func (a *asker) ask(ctx context.Context, needed []Grant, existing []string) error {
 	topics := named(needed, Topic)
 	steps := []func() error{
@@ -69,7 +69,7 @@ func (a *asker) ask(ctx context.Context, needed []Grant, existing []string) erro
 		steps = append(steps, func() error { return a.askTransactionalID(ctx, id) })
 	}
 	for _, step := range steps {
-		// What a broker does not understand or answer stays not known.
+		// A probe that is unsupported or gets no response leaves its verdicts notKnown.
 		if err := step(); err != nil && ctx.Err() != nil {
 			return fmt.Errorf("check ACLs on cluster %s: %w", a.c.Name(), err)
 		}
@@ -92,15 +92,15 @@ func namedFor(grants []Grant, r Resource, op Operation) (out []string) {
 	return out
 }
 
-// codes are the bits by which a broker lists operations.
+// codes are the operations' bit positions in a response's authorized operations.
 var codes = map[Operation]kmsg.ACLOperation{
 	Read: kmsg.ACLOperationRead, Write: kmsg.ACLOperationWrite, Create: kmsg.ACLOperationCreate, Delete: kmsg.ACLOperationDelete,
 	Alter: kmsg.ACLOperationAlter, Describe: kmsg.ACLOperationDescribe, DescribeConfigs: kmsg.ACLOperationDescribeConfigs,
 	AlterConfigs: kmsg.ACLOperationAlterConfigs, IdempotentWrite: kmsg.ACLOperationIdempotentWrite,
 }
 
-// listed notes what a broker's list of operations says about a resource. Kafka says nothing by the lowest number. An empty list
-// says nothing either: a user who got the resource described has at least DESCRIBE.
+// listed records verdicts from a resource's authorized operations, and reports whether the broker provided them. Kafka sends
+// MinInt32 when it omits them. 0 counts as omitted too: a user who got the resource described has at least DESCRIBE.
 func (a *asker) listed(r Resource, name string, bits int32, ops ...Operation) bool {
 	if bits == math.MinInt32 || bits == 0 {
 		return false

@@ -12,18 +12,18 @@ import (
 const (
 	// describeDead is the last version in which a group that does not exist is described as a dead one.
 	describeDead = 5
-	// commitByName and addByClient are the last versions that a client which knows no topic ids, and one that is no broker,
-	// may use.
+	// commitByName is the last version of OffsetCommit without topic ids, and addByClient the last version of AddPartitionsToTxn
+	// that clients may use.
 	commitByName, addByClient = 9, 3
 )
 
-// send asks the broker that takes what is asked of none in particular. It is not repeated elsewhere.
+// send sends a request to a.broker, and does not retry it on another broker.
 func (a *asker) send(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return kafka.BrokerOf(ctx, a.c.Admin(), a.broker).Request(ctx, req)
 }
 
-// askGroup asks what may be done with a group. Its coordinator lists it; any other broker refuses what may not be done
-// before it says that it is not the coordinator, so that nobody has to be found.
+// askGroup probes the operations on a group. Its coordinator lists them. Any other broker checks ACLs before it returns
+// NOT_COORDINATOR, so the coordinator need not be found.
 func (a *asker) askGroup(ctx context.Context, group string) error {
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups, req.IncludeAuthorizedOperations = []string{group}, true
@@ -54,7 +54,7 @@ func (a *asker) askGroup(ctx context.Context, group string) error {
 	return a.askDeletePosition(ctx, group)
 }
 
-// askCommit commits a position in a topic that does not exist.
+// askCommit probes READ on a group by committing an offset in a topic that does not exist.
 func (a *asker) askCommit(ctx context.Context, group string) error {
 	t := kmsg.NewOffsetCommitRequestTopic()
 	t.Topic, t.Partitions = all.sample(), []kmsg.OffsetCommitRequestTopicPartition{kmsg.NewOffsetCommitRequestTopicPartition()}
@@ -72,8 +72,8 @@ func (a *asker) askCommit(ctx context.Context, group string) error {
 	return nil
 }
 
-// askDeletePosition deletes a position in a topic that does not exist. Only a broker that does not coordinate the group is
-// asked: a coordinator may take the occasion to forget a group that has no positions.
+// askDeletePosition probes DELETE on a group by deleting its committed offset in a topic that does not exist. a.broker must
+// not be the group's coordinator, which might then remove a group that has no committed offsets.
 func (a *asker) askDeletePosition(ctx context.Context, group string) error {
 	t := kmsg.NewOffsetDeleteRequestTopic()
 	t.Topic, t.Partitions = all.sample(), []kmsg.OffsetDeleteRequestTopicPartition{kmsg.NewOffsetDeleteRequestTopicPartition()}
@@ -86,8 +86,8 @@ func (a *asker) askDeletePosition(ctx context.Context, group string) error {
 	return err
 }
 
-// askTransactionalID adds a partition of a topic that does not exist to a transaction: brokers refuse the id, then the
-// topic, before they look for the coordinator.
+// askTransactionalID probes WRITE on id by adding a partition of a topic that does not exist to a transaction. Brokers
+// authorise the id, then the topic, before they look for the coordinator.
 func (a *asker) askTransactionalID(ctx context.Context, id string) error {
 	t := kmsg.NewAddPartitionsToTxnRequestTopic()
 	t.Topic, t.Partitions = all.sample(), []int32{0}
@@ -105,8 +105,7 @@ func (a *asker) askTransactionalID(ctx context.Context, id string) error {
 	return nil
 }
 
-// askCluster asks what may be done with the cluster itself. Brokers list it to those who may describe it; others are told
-// no operation at all.
+// askCluster probes the operations on the cluster. Brokers list them only to a user with DESCRIBE; others get an empty list.
 func (a *asker) askCluster(ctx context.Context) error {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeClusterAuthorizedOperations = true
@@ -117,7 +116,7 @@ func (a *asker) askCluster(ctx context.Context) error {
 	}
 	if err == nil && resp.ErrorCode == 0 {
 		a.note(Cluster, "", Describe, isDenied)
-		a.note(Cluster, "", Alter, isDenied) // it would include DESCRIBE
+		a.note(Cluster, "", Alter, isDenied) // ALTER would imply DESCRIBE
 	}
 	if err := a.askBrokerSetting(ctx); err != nil && !kafka.Unsupported(err) {
 		return err
@@ -133,7 +132,7 @@ func (a *asker) askBrokerSetting(ctx context.Context) error {
 	return err
 }
 
-// askQuota has the controller look at a request to take a limit from a client that nobody is, without doing it.
+// askQuota probes ALTER_CONFIGS on the cluster by a validate-only request that removes a quota of an unused client id.
 func (a *asker) askQuota(ctx context.Context) error {
 	who := kmsg.NewAlterClientQuotasRequestEntryEntity()
 	who.Type, who.Name = "client-id", kmsg.StringPtr(all.sample())

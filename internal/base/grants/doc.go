@@ -1,9 +1,9 @@
-// Package grants knows which permissions of Kafka a link needs on each of its clusters, finds out which of them its user
-// has, and writes those that are missing as lines of kafka-acls.sh.
+// Package grants computes the ACLs that a link needs on each of its clusters, checks which of them its user has, and prints
+// the missing ones as kafka-acls.sh commands. A Grant is one such ACL; read grant.go first.
 //
-// [Needed] is pure: from a link's settings to the least that it can do everything with. [Look] asks a cluster, without the
-// right to read its permissions: where something exists brokers tell what a user may do with it, and where it does not,
-// requests are sent that brokers judge before they look for it, and that change nothing. [Lines] prints.
+// [Needed] is a pure function from a link's configuration to its minimal ACLs. [Look] checks them without needing to read the
+// cluster's ACLs. For a resource that exists, brokers list the user's authorized operations. For others, Look sends requests
+// that change nothing, and that brokers authorise before they look up the resource. [Lines] prints.
 //
-// It knows nothing of topics' contents, of groups' members or of who joins it. It starts no goroutine.
+// The package knows nothing of topics' contents or groups' members. It starts no goroutine.
 package grants

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Resource is a kind of thing that permissions are about, as kafka-acls.sh names it.
+// Resource is an ACL resource type, as kafka-acls.sh names it.
 type Resource string
 
 // The resources.
@@ -17,7 +17,7 @@ const (
 	TransactionalID Resource = "transactional-id"
 )
 
-// Operation is what a permission allows, in Kafka's words.
+// Operation is an ACL operation, as Kafka names it.
 type Operation string
 
 // The operations.
@@ -33,7 +33,7 @@ const (
 	IdempotentWrite Operation = "IDEMPOTENT_WRITE"
 )
 
-// allows reports whether Kafka takes permission for o as permission for p too.
+// allows reports whether an ACL for o implies p.
 func (o Operation) allows(p Operation) bool {
 	switch p {
 	case o:
@@ -46,16 +46,16 @@ func (o Operation) allows(p Operation) bool {
 	return false
 }
 
-// Name stands for one resource, for all whose names begin so, or for all of a kind.
+// Name is an ACL resource pattern: a literal name, a prefix, or the wildcard.
 type Name struct {
-	Text     string // "*" with Prefixed false is all of them
+	Text     string // "*" with Prefixed false is the wildcard
 	Prefixed bool
 }
 
 // all is every resource of a kind.
 var all = Name{Text: "*"}
 
-// covers reports whether everything that m stands for is in n.
+// covers reports whether n matches every name that m matches.
 func (n Name) covers(m Name) bool {
 	switch {
 	case n == m, n == all:
@@ -66,7 +66,7 @@ func (n Name) covers(m Name) bool {
 	return false
 }
 
-// sample returns a name that n stands for and that nobody uses, or n's own where it stands for one.
+// sample returns a name to probe: n itself if it is a literal, and otherwise an unused name that n matches.
 func (n Name) sample() string {
 	const unused = "lockstep-permission-check"
 	switch {
@@ -81,13 +81,13 @@ func (n Name) sample() string {
 // maxName is the longest name of a topic.
 const maxName = 249
 
-// Grant is one permission.
+// Grant is one ALLOW ACL, and its purpose.
 type Grant struct {
 	Resource Resource
 	Name     Name // zero for the cluster
 	Operation
-	For      string // what lockstep does with it
-	Optional bool   // lockstep can do without it; For says what it is then not able to do
+	For      string // the purpose, for messages
+	Optional bool   // Lockstep runs without it, except for the feature in For
 }
 
 // String names the grant, such as "READ on topics orders.*".
@@ -106,16 +106,15 @@ func (g Grant) String() string {
 	return string(g.Operation) + " on " + name
 }
 
-// covers reports whether who has g needs no h.
+// covers reports whether g makes h redundant.
 func (g Grant) covers(h Grant) bool {
 	return g.Resource == h.Resource && g.Operation.allows(h.Operation) && g.Name.covers(h.Name)
 }
 
-// least leaves out every grant that another one covers, and sorts the rest. What is optional never stands in for what is
-// needed.
+// least removes every grant that another one covers, and sorts the rest. An optional grant never replaces a required one.
 func least(grants []Grant) []Grant {
 	grants = once(grants)
-	// Only what is for several names, or for the same one, can cover another grant: links may spell out thousands of topics.
+	// Links may list thousands of topics, so compare a grant only with prefixes, wildcards and grants of the same name.
 	var wide []Grant
 	same := make(map[Name][]Grant)
 	for _, g := range grants {
@@ -130,7 +129,7 @@ func least(grants []Grant) []Grant {
 	})
 }
 
-// once sorts grants and keeps one of each, the needed one.
+// once sorts grants and removes duplicates, preferring a required grant to an optional one.
 func once(grants []Grant) []Grant {
 	out := slices.Clone(grants)
 	slices.SortStableFunc(out, func(a, b Grant) int {
@@ -139,13 +138,13 @@ func once(grants []Grant) []Grant {
 	return slices.CompactFunc(out, func(a, b Grant) bool { return compare(a, b) == 0 })
 }
 
-// compare orders grants by what they are about; 0 is the same permission.
+// compare orders grants by resource, name and operation; 0 means the same ACL.
 func compare(a, b Grant) int {
 	return cmp.Or(cmp.Compare(place(a.Resource), place(b.Resource)), cmp.Compare(a.Name.Text, b.Name.Text),
 		cmp.Compare(kind(a.Name), kind(b.Name)), cmp.Compare(a.Operation, b.Operation))
 }
 
-// place is where a resource stands in a list.
+// place returns a resource type's sort rank.
 func place(r Resource) int {
 	return slices.Index([]Resource{Topic, Group, TransactionalID, Cluster}, r)
 }

@@ -9,7 +9,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Admin is how the administrator who runs the lines reaches the cluster, and for whom they are.
+// Admin holds the cluster address and the principal for kafka-acls.sh commands.
 type Admin struct {
 	Bootstrap string // host:port, several with commas between
 	Principal string // as Kafka writes it, such as "User:lockstep"
@@ -18,15 +18,15 @@ type Admin struct {
 // namesPerLine bounds a line.
 const namesPerLine = 20
 
-// Line is one command, and what the permissions that it gives are for.
+// Line is one kafka-acls.sh command, and the purpose of its ACLs.
 type Line struct {
 	For     string `json:"for"`
 	Command string `json:"command"`
 }
 
-// Lines returns commands of kafka-acls.sh that add the grants, as few as there can be: one for all resources of a kind
-// that get the same operations for the same uses. They can be given to a shell as they are, and read the administrator's
-// own settings from admin.properties in the folder where they run.
+// Lines returns the kafka-acls.sh commands that add the grants. Resources of one type with the same operations and purposes
+// share a command. The commands are quoted for a shell, and read the administrator's client configuration from
+// admin.properties in the working directory.
 func Lines(a Admin, grants []Grant) (lines []Line) {
 	type bundle struct {
 		resource  Resource
@@ -50,9 +50,8 @@ func Lines(a Admin, grants []Grant) (lines []Line) {
 	return lines
 }
 
-// Hint returns the command that gives an operation, as kafka-acls.sh spells it, on a resource, as Named writes it: for a
-// message of somebody who knows neither the cluster's address nor whom its brokers took him for. Both are the reader's to
-// fill in.
+// Hint returns the command that allows an operation (as kafka-acls.sh spells it) on a resource (as Named writes it). The
+// cluster's address and the principal are placeholders, for callers that know neither.
 func Hint(operation, resource string) string {
 	return line(Admin{Bootstrap: "HOST:PORT", Principal: "User:NAME"}, "--operation "+operation, resource)
 }
@@ -62,7 +61,7 @@ func Advice(operation, resource string) model.Advice {
 	return model.Command{Line: Hint(operation, resource)}.In("grant it: ", "")
 }
 
-// Named returns the options of kafka-acls.sh that name a resource; the name of the cluster is not looked at.
+// Named returns the options of kafka-acls.sh that name a resource. n is ignored for the cluster.
 func Named(r Resource, n Name) string { return resources(r, n.Prefixed, []string{n.Text}) }
 
 func line(a Admin, ops, resources string) string {

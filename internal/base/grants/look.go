@@ -10,36 +10,36 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Report is what a cluster's user has of what a link needs there.
+// Report lists the ACLs that a link needs on a cluster and that its user lacks, or may lack.
 type Report struct {
-	// Authorizer is false on a cluster that checks no permissions: then nothing is missing.
+	// Authorizer is false on a cluster that enforces no ACLs; then nothing is missing.
 	Authorizer bool
-	// Missing are needed and not given.
+	// Missing are required and not granted.
 	Missing []Grant
-	// Later are given for every topic that exists, but not for those to come.
+	// Later are granted for every existing topic, but not for future ones.
 	Later []Grant
-	// Barred are given, but not for single topics that they should be for: a DENY stands against them.
+	// Barred are granted for their pattern, but a DENY overrides them on some topics.
 	Barred []Barred
-	// Unknown may be given or not: the cluster does not tell.
+	// Unknown could not be determined from the cluster's responses.
 	Unknown []Grant
-	// Options are not given, or not known to be, and lockstep can do without them.
+	// Options are optional grants that are missing or unknown.
 	Options []Grant
 }
 
-// Barred is a grant that is refused on single topics.
+// Barred is a grant that is denied on the listed topics.
 type Barred struct {
 	Grant
 	Topics []string
 }
 
-// OK reports whether everything that is needed is given.
+// OK reports whether the user is known to have every required grant.
 func (r Report) OK() bool {
 	return len(r.Missing)+len(r.Later)+len(r.Barred)+len(r.Unknown) == 0
 }
 
-// Look finds out which of the needed grants the cluster's user has. existing are topics of the cluster that patterns among
-// the grants stand for. It changes nothing. The error means that the cluster does not answer; what it answers no question
-// about is in Unknown. The context bounds all of it.
+// Look checks which of the needed grants the cluster's user has, and changes nothing. existing are the cluster's topics that
+// the grants' patterns match. An error means that the cluster does not respond; grants that its responses leave open are in
+// Unknown. ctx bounds the whole check.
 func Look(ctx context.Context, c *kafka.Cluster, needed []Grant, existing []string) (Report, error) {
 	a, err := newAsker(ctx, c)
 	if err != nil {
@@ -58,7 +58,7 @@ func Look(ctx context.Context, c *kafka.Cluster, needed []Grant, existing []stri
 	return r, nil
 }
 
-// sort puts a grant where it belongs.
+// sort adds a grant to the list that fits its verdicts, or to none if it is fully allowed.
 func (r *Report) sort(g Grant, a *asker, existing []string) {
 	general, allowed, denied := a.verdict(g, g.Name.sample()), []string(nil), []string(nil)
 	for _, topic := range among(g, existing) {
@@ -87,7 +87,7 @@ func (r *Report) sort(g Grant, a *asker, existing []string) {
 	}
 }
 
-// among returns the existing topics that a grant's pattern stands for. Whether they may be made again is not asked.
+// among returns the existing topics that a grant's prefix or wildcard matches. CREATE is not checked on existing topics.
 func among(g Grant, existing []string) []string {
 	if g.Resource != Topic || g.Operation == Create || g.Name != all && !g.Name.Prefixed {
 		return nil
@@ -95,7 +95,7 @@ func among(g Grant, existing []string) []string {
 	return slices.DeleteFunc(slices.Clone(existing), func(topic string) bool { return !g.Name.covers(Name{Text: topic}) })
 }
 
-// verdict is what a cluster said about an operation.
+// verdict says whether a cluster allows an operation.
 type verdict int
 
 const (
@@ -104,7 +104,8 @@ const (
 	isDenied
 )
 
-// judgeBeforeTopic judges a resource that brokers check before the topic: if they refuse the topic, they have allowed it.
+// judgeBeforeTopic is judge for a resource that brokers authorise before the topic: a denied topic means that the resource was
+// allowed.
 func judgeBeforeTopic(code int16) verdict {
 	if code == kerr.TopicAuthorizationFailed.Code {
 		return isAllowed
@@ -112,8 +113,8 @@ func judgeBeforeTopic(code int16) verdict {
 	return judge(code)
 }
 
-// judge reads a broker's answer to a request that it judges before it does anything: whatever it is, if it is no refusal,
-// the request got past the authorizer. Answers that come before that say nothing.
+// judge derives a verdict from the error code of a request that brokers authorise first. Any code but an authorisation failure
+// means that the request passed the authorizer, except those that can arise before it.
 func judge(code int16) verdict { return judgeErr(kerr.ErrorForCode(code)) }
 
 // judgeErr is judge for the error of a code.

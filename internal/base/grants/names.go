@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	maxNames = 500 // that one pattern is taken apart into
-	maxRunes = 8   // of a class such as [ab] that is taken apart
+	maxNames = 500 // the most names that one pattern is expanded into
+	maxRunes = 8   // the largest character class, such as [ab], that is expanded
 )
 
-// namesOf returns what a pattern of the configuration can match, as few names as cover it: those that it spells out,
-// else the beginnings of those that it can match. A pattern that could be a name is taken for one: its dots are meant.
+// namesOf converts a regular expression of the configuration to the fewest ACL patterns that cover it: the names that it
+// spells out, or else prefixes. A pattern that is a valid topic name is taken literally, dots included.
 func namesOf(pattern string) []Name {
 	if plain(pattern) {
 		return []Name{{Text: pattern}}
@@ -37,7 +37,7 @@ func plain(text string) bool {
 	})
 }
 
-// head is how what a pattern matches begins; open is that anything may follow.
+// head is the literal start of a pattern's match. open means that anything may follow.
 type head struct {
 	text string
 	open bool
@@ -50,7 +50,7 @@ func (h head) name() Name {
 	return Name{Text: h.text, Prefixed: h.open}
 }
 
-// anything is the head of what is not known.
+// anything matches every name. It is the result for expressions that cannot be expanded.
 var anything = []head{{"", true}}
 
 func heads(re *syntax.Regexp) []head {
@@ -87,7 +87,7 @@ func heads(re *syntax.Regexp) []head {
 	return anything
 }
 
-// classHeads takes a small class apart; bounds are pairs of its first and last characters.
+// classHeads expands a small character class; bounds holds the first and last character of each range.
 func classHeads(bounds []rune) (out []head) {
 	for i := 0; i < len(bounds); i += 2 {
 		if int(bounds[i+1]-bounds[i])+1+len(out) > maxRunes {
@@ -130,7 +130,7 @@ func open(hs []head) []head {
 	return out
 }
 
-// bounded gives up taking apart what has too many parts.
+// bounded falls back to anything if there are more than maxNames heads.
 func bounded(hs []head) []head {
 	if len(hs) > maxNames {
 		return anything
@@ -138,7 +138,7 @@ func bounded(hs []head) []head {
 	return hs
 }
 
-// widest leaves out names that another one covers.
+// widest removes duplicates, and names that another one covers.
 func widest(names []Name) (out []Name) {
 	for i, n := range names {
 		wider := func(o Name) bool { return o != n && o.covers(n) }
@@ -149,7 +149,7 @@ func widest(names []Name) (out []Name) {
 	return out
 }
 
-// renamed returns what names become by a template in which the variable stands for the old name.
+// renamed applies a rename template to names; variable is the placeholder for the old name.
 func renamed(names []Name, template, variable string) []Name {
 	before, after, ok := strings.Cut(template, variable)
 	if !ok {

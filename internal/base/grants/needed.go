@@ -16,28 +16,28 @@ const (
 	Target
 )
 
-// Own is what a link keeps for itself on one cluster, and what it knows there.
+// Own holds the inputs of Needed besides the configuration: the link's own resources on one cluster, and facts about that cluster.
 type Own struct {
-	// Existing are topics of the cluster, by their names there, that the link copies from or to. Those that no pattern
-	// stands for get grants of their own.
+	// Existing are the topics that the link copies from or to, by their names on this cluster. Those that no pattern matches get
+	// grants of their own.
 	Existing []string
-	// State is the state topic and TransactionalID what terms are taken with; both "" on a source. A target
-	// without a seal has no TransactionalID.
+	// State is the state topic, and TransactionalID the id with which terms are acquired; both "" on a source. A target without a
+	// seal has no TransactionalID.
 	State, TransactionalID string
 	// Written are topics for readers of MirrorMaker 2 that are only written, Kept those that are read back too.
 	Written, Kept []string
 	// Read are heartbeats topics that the link copies.
 	Read []string
-	// Scratch begins the names of what a probe makes; "" without one.
+	// Scratch is the prefix of a probe's topics and transactional ids; "" without a probe.
 	Scratch string
-	// Snapshots are taken of the whole cluster, at set times.
+	// Snapshots says that scheduled snapshots of the entire cluster are taken.
 	Snapshots bool
-	// Old brokers, before Kafka 2.8, want a permission of the cluster for producers that number what they write.
+	// Old says that the brokers predate Kafka 2.8, so idempotent producers need IDEMPOTENT_WRITE on the cluster.
 	Old bool
 }
 
-// Needed returns the least that a link needs on one of its clusters, sorted by resource and name. It asks nobody. What is
-// optional is marked so.
+// Needed returns the minimal ACLs of a link on one of its clusters, sorted by resource and name, with the optional ones
+// marked. It does no I/O.
 func Needed(l config.Link, s Side, own Own) []Grant {
 	var n list
 	if s == Source {
@@ -54,7 +54,7 @@ func Needed(l config.Link, s Side, own Own) []Grant {
 	return least(n)
 }
 
-// NeededByArchive returns the least that an archive needs on its source. existing are the topics that it selects now.
+// NeededByArchive returns the minimal ACLs of an archive on its source. existing are the topics that it selects now.
 func NeededByArchive(a config.Archive, existing []string) []Grant {
 	var n list
 	l := a.Selection()
@@ -71,7 +71,7 @@ func NeededByArchive(a config.Archive, existing []string) []Grant {
 // list collects grants.
 type list []Grant
 
-// add notes that operations on resources are needed for something.
+// add appends a required grant for each name and operation; what is their purpose.
 func (n *list) add(r Resource, names []Name, what string, ops ...Operation) {
 	for _, name := range names {
 		for _, op := range ops {
@@ -80,14 +80,14 @@ func (n *list) add(r Resource, names []Name, what string, ops ...Operation) {
 	}
 }
 
-// option notes an operation that lockstep can do without.
+// option appends an optional grant for each name.
 func (n *list) option(r Resource, names []Name, what string, op Operation) {
 	for _, name := range names {
 		*n = append(*n, Grant{Resource: r, Name: name, Operation: op, For: what, Optional: true})
 	}
 }
 
-// cluster stands for the one resource that has no name.
+// cluster is the names argument for the cluster resource, which has no name.
 var cluster = []Name{{}}
 
 func (n *list) source(l config.Link) {
@@ -158,7 +158,7 @@ func (n *list) targetGroups(l config.Link) {
 	n.option(Group, groups, "lockstep offsets undo and import, when they delete a committed offset", Delete)
 }
 
-// drills are what a rehearsal of a failover makes on the target, under names of its own.
+// drills adds the grants for a drill's own topics, transactional ids and groups. They are optional unless drills are scheduled.
 func (n *list) drills(l config.Link) {
 	add := func(r Resource, prefix string, ops ...Operation) {
 		names := []Name{{prefix, true}}
@@ -175,7 +175,7 @@ func (n *list) drills(l config.Link) {
 	add(Group, config.DrillGroups, Read, Describe, Delete)
 }
 
-// snapshots look at all that a cluster has, not only at what the link copies.
+// snapshots adds the grants for snapshots, which describe all topics and groups, not only the link's.
 func (n *list) snapshots() {
 	const what = "snapshots (snapshots.every)"
 	n.add(Topic, []Name{all}, what, Describe, DescribeConfigs)
@@ -183,7 +183,7 @@ func (n *list) snapshots() {
 	n.add(Cluster, cluster, what, Describe, DescribeConfigs)
 }
 
-// state is what the link remembers on its target, and how it takes the right to write.
+// state adds the grants for the state topic, for acquiring terms, and for the probe.
 func (n *list) state(own Own) {
 	topic := []Name{{Text: own.State}}
 	n.add(Topic, topic, "creating the state topic", Create)
@@ -203,7 +203,7 @@ func (n *list) state(own Own) {
 	}
 }
 
-// unnamed adds to all that is needed of topics what it takes for those that no pattern stands for.
+// unnamed gives each existing topic that no pattern matches the same grants as the link's first topic.
 func (n *list) unnamed(existing []string) {
 	named := slices.Clone(*n)
 	for _, topic := range existing {
@@ -228,7 +228,7 @@ func firstTopic(grants []Grant) (out []Grant) {
 	return out
 }
 
-// boards are the topics for readers of MirrorMaker 2.
+// boards adds the grants for the topics that readers of MirrorMaker 2 use.
 func (n *list) boards(own Own) {
 	written, kept := literals(own.Written), literals(own.Kept)
 	n.add(Topic, slices.Concat(written, kept), "writing for readers of MirrorMaker 2 (mirrormaker.topics)", Create, Write, Describe)
@@ -241,7 +241,7 @@ func literals(texts []string) []Name {
 	return xslices.Map(texts, func(t string) Name { return Name{Text: t} })
 }
 
-// topicsOf returns what topics.include stands for on the source and on the target.
+// topicsOf returns the ACL patterns for topics.include on the source and on the target.
 func topicsOf(l config.Link) (src, dst []Name) {
 	names := included(l.Topics.Include, l.Topics.Exclude)
 	if l.RenamesByPattern() && l.ReverseOf != "" {
@@ -254,7 +254,7 @@ func topicsOf(l config.Link) (src, dst []Name) {
 	return renamed(names, source, "{topic}"), renamed(names, target, "{topic}")
 }
 
-// renamedByPattern returns what names become by topics.renames, which for a reverse link are those of its forward link.
+// renamedByPattern applies topics.renames to names. A reverse link uses the renames of its forward link.
 func renamedByPattern(l config.Link, names []Name) (out []Name) {
 	for _, n := range names {
 		switch {
@@ -282,7 +282,7 @@ func groupsOf(l config.Link) (src, dst []Name) {
 	return renamed(names, source, "{group}"), renamed(names, target, "{group}")
 }
 
-// included returns what include stands for without the single names that exclude spells out.
+// included returns the ACL patterns for include, without the literal names that exclude spells out.
 func included(include, exclude []string) []Name {
 	var out, not []Name
 	for _, p := range exclude {

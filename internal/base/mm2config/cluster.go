@@ -199,8 +199,8 @@ func explainClient(client keys, s Section) {
 	}
 }
 
-// nameVariable gives an inline secret the environment variable that stands for it in YAML. The name does not start with LOCKSTEP_,
-// since such variables are settings.
+// nameVariable names the environment variable that replaces an inline secret in YAML. The name does not start with LOCKSTEP_,
+// since Lockstep reads such variables as configuration keys.
 func (c *converter) nameVariable(cluster string, s *Setting) {
 	if s.Secret == nil {
 		return

@@ -52,7 +52,7 @@ type Place struct {
 
 func (p Place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
 
-// Verdict says what became of a key.
+// Verdict is the outcome of converting a key.
 type Verdict string
 
 // The verdicts.

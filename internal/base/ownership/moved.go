@@ -1,8 +1,8 @@
-// Package ownership says to which cluster a topic, a committed offset, an ACL or a quota belongs while a link keeps running after
-// a failover of some topics. Every part that writes to the target asks it.
+// Package ownership decides which cluster owns a topic, a committed offset, an ACL or a quota while a link keeps running after
+// a wave: a failover of some topics. All code that writes to the target consults it. Read moved.go first.
 //
-// The answers come from the state topic alone. They do not depend on the state of a lane, on what the old source has now, or on
-// what the configuration selects.
+// Ownership follows from the state topic alone. It does not depend on the state of a lane, on the old source's current
+// contents, or on the configuration's selection.
 package ownership
 
 import (
@@ -25,7 +25,7 @@ func Stopped(pauses []model.Pause) map[string]bool {
 	return stopped(pauses, func(p model.Pause) bool { return p.Final })
 }
 
-// IsWave reports whether a pause stands for a moved topic. A restore stops its topics in the same way.
+// IsWave reports whether a pause marks a moved topic, as opposed to one that a restore has stopped in the same way.
 func IsWave(p model.Pause) bool {
 	return p.Final && !strings.HasPrefix(p.By, string(model.KindFailback))
 }

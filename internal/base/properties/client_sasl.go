@@ -209,7 +209,7 @@ func (c *client) refuseClass(e Entry, l *login, class string) {
 func (c *client) module(l *login) {
 	e, _ := c.file.Lookup("sasl.jaas.config")
 	_, err := parseJAAS(e.Value)
-	byOption := c.keepSecrets && err == nil // else a variable may stand for several options
+	byOption := c.keepSecrets && err == nil // else a variable may expand to several options
 	e, ok := c.expand(e, l.secret, byOption)
 	if !ok || e.Value == "" {
 		return

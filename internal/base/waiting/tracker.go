@@ -31,7 +31,7 @@ const (
 type Options struct {
 	// Report is given the description of a wait that takes long. Optional.
 	Report func(description string, waited time.Duration)
-	// Working is told that a command takes long although nothing holds it up, with its progress if that is known. Optional.
+	// Working is called when a command takes long although nothing blocks it, with its progress if that is known. Optional.
 	Working func(progress string, took time.Duration)
 	// Limit is how long one wait may last without progress. 0 is no limit.
 	Limit time.Duration
@@ -51,7 +51,7 @@ func (e *LimitError) Error() string {
 // Unwrap makes the error a timeout.
 func (e *LimitError) Unwrap() error { return context.DeadlineExceeded }
 
-// Tracker knows the waits of one command. A nil Tracker does nothing.
+// Tracker watches the waits of one command: it reports slow ones and enforces the limit. A nil Tracker does nothing.
 type Tracker struct {
 	report  func(string, time.Duration)
 	working func(string, time.Duration)

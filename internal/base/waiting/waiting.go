@@ -82,7 +82,7 @@ func (w *Wait) describe(ctx context.Context) (text, cause string) {
 	return w.reported, cause
 }
 
-// Mute stops reports and the limit until the returned function is called, as at a prompt. Waits start anew then.
+// Mute suspends reports and the limit, as at a prompt. unmute restarts the clocks of the open waits.
 func Mute(ctx context.Context) (unmute func()) {
 	t := From(ctx)
 	if t == nil {
