@@ -13,13 +13,14 @@ func (s *Syncer) moved() ownership.Moved {
 	return s.opt.Moved()
 }
 
-// markMoved holds the lanes of moved topics as failed over, whatever else has happened to them.
+// markMoved stops this pass of the group sync from syncing offsets in moved topics. It sets their lanes' Held, which says why
+// an offset map must not be used, and overrides any other reason.
 func (run *passRun) markMoved() {
 	run.moved = run.syncer.moved()
 	if len(run.moved) == 0 {
 		return
 	}
-	run.cache.reusableLanes = nil // a failover can be undone
+	run.cache.reusableLanes = nil // the next pass must not inherit these marks: a failover can be undone
 	for k, lane := range run.lanes {
 		if run.moved[k.Topic] {
 			lane.Held = model.ReasonFailedOver
@@ -28,7 +29,8 @@ func (run *passRun) markMoved() {
 	}
 }
 
-// cancelMoved cancels the commits in moved topics, which may have moved after the rows were planned. It changes rows in place.
+// cancelMoved cancels the planned commits in moved topics, in place. A row is one group in one partition. The moved topics are
+// read again, since a wave may have started after markMoved.
 func (run *passRun) cancelMoved(rows []Row) []Row {
 	moved := run.syncer.moved()
 	for i := range rows {

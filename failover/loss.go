@@ -20,14 +20,18 @@ import (
 	"lockstep/replicator"
 )
 
-// Aftermath reports which records a failover lost, and whether producers still write to the old source.
+// Aftermath reports which records a failover lost, and whether producers still write to the old source. Risks has the loss by topic.
+//
+// A lane's loss reaches from its cursor (State.Cursor.Src, the next source offset to copy) to Lane.Readable, the source's end
+// offset at the link's isolation level. A Readable of -1 means unknown. Only records from before the stop count, which is when
+// the failover stopped the link.
 type Aftermath struct {
 	Source error        // why the old source cannot be read; nil if it can
-	Lost   []model.Lost // source offset ranges that were never copied, sorted by lane
+	Lost   []model.Lost // source offset ranges that were never copied, sorted by lane; To is nil if unknown
 	Risks  []model.TopicRisk
 	// Intruder is a record that was produced to the old source after the failover; nil if none was found.
 	Intruder *Intruder
-	Records  int64 // the sum of Risks; for a topic without a count, the offsets that the run saw missing
+	Records  int64 // the sum of Risks; a topic without a count adds the failover's estimate (Plan.RPO), unless it is Unreadable
 	Known    bool  // false if the source may have held more than Records
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
 	Unreadable []string
@@ -52,9 +56,10 @@ var uncertaintyTexts = map[uncertainty]string{
 	mirrorUnreadable: ": the mirror was deleted or cannot be read, so keep the topic on the old source",
 }
 
-// After determines the loss of a failover. The count is exact once the old source is reachable again, or if the failover was planned.
+// After determines the loss of a failover. An exact count needs a reachable old source, or a planned failover that completed;
+// uncertaintyTexts lists what can still prevent it.
 func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, error) {
-	if err := s.View.Barrier(ctx); err != nil {
+	if err := s.View.Barrier(ctx); err != nil { // read the state topic to its end
 		return Aftermath{}, err
 	}
 	p := Picture{At: run.Stopped()} // lag is measured up to the stop, not up to now
@@ -64,7 +69,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	p.Lanes = s.buildLanes(parts, meta)
 	s.advanceOpenLanes(ctx, p.Lanes)
-	s.listSourceEnds(ctx, &p, nil)
+	s.listSourceEnds(ctx, &p, nil) // only sets p.Source: nil if the old source is reachable
 	stop := offsetsync.Stop{ID: run.ID, At: run.Stopped(), Topics: run.Plan.Options.Topics}
 	a := Aftermath{Source: p.Source}
 	var uncertain map[model.Lane]uncertainty
@@ -79,7 +84,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	a.uncertain = make(map[string]uncertainty)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
-		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // a wave has only its own topics
+		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // Moved means by an earlier wave (partial failover); a wave lists only its own topics
 		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && atRun[l.Topic] != nil {
 			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
 		}
@@ -91,7 +96,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 			d = mirrorUnreadable
 		}
 		a.uncertain[l.Topic] = max(a.uncertain[l.Topic], d)
-		if d != certain && d != tailExpired { // an expired tail still has its offsets
+		if d != certain && d != tailExpired { // offsets that the source has deleted can still be counted
 			l.Readable = -1
 		}
 	}
@@ -114,8 +119,10 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	return a, ctx.Err()
 }
 
-// lostRange returns the source offsets that were never copied. endAtFailover is the source's end offset as the failover saw
-// it. If the loss cannot be counted in the source's present log, lostRange sets l.Readable to -1.
+// lostRange returns the source offsets that were never copied. For a lane without stored state (not Found) they begin at the
+// source's log start offset. endAtFailover is the source's end offset as the failover saw it. lostRange also corrects
+// l.Readable: to endAtFailover if the source partition was deleted, and to -1 if the loss cannot be counted in the source's
+// present log.
 func (l *Lane) lostRange(endAtFailover int64) model.Lost {
 	lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
 	if !l.Found && l.Err == nil && l.Seen.StartKnown {
@@ -128,7 +135,7 @@ func (l *Lane) lostRange(endAtFailover int64) model.Lost {
 		lost.To = new(max(l.Readable, endAtFailover, lost.From))
 	}
 	switch {
-	case endAtFailover <= max(l.Readable, lost.From):
+	case endAtFailover <= max(l.Readable, lost.From): // the failover saw no uncopied offset beyond the present end
 	case l.deleted():
 		l.Readable = endAtFailover
 	default:
@@ -172,7 +179,7 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 	for i, part := range parts {
 		if l := &p.Lanes[i]; !l.Found && l.Err == nil {
 			l.Seen.Start, l.Seen.StartKnown = starts[part].Offset, starts[part].Err == nil
-			cursors[part] = 0
+			cursors[part] = 0 // never copied, so any offset may be the first after the stop
 		}
 	}
 	since := w.firstOffsetsAfter(ctx, stop, cursors)
@@ -188,7 +195,7 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 		case l.deleted():
 		case recreated[key] || end.Err != nil || end.Offset < l.State.Cursor.Src:
 			uncertain[l.Lane] = logDiffers
-		case end.Offset > l.Readable:
+		case end.Offset > l.Readable: // the high watermark is above the last stable offset
 			uncertain[l.Lane] = openTransaction
 		case l.Found && l.Missing() > 0 && starts[parts[i]].Offset > l.State.Cursor.Src:
 			uncertain[l.Lane] = tailExpired
@@ -197,7 +204,8 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 	return uncertain, p.Source
 }
 
-// addUnmirrored adds a lane for each selected partition of the source that the target lacks, such as one that no node has seen.
+// addUnmirrored adds a lane for each selected partition of the source that the target lacks, such as one created while
+// Lockstep was down.
 func (s *Standby) addUnmirrored(ctx context.Context, p *Picture, topics []string) error {
 	meta, err := s.Src.Metadata(ctx, topics...)
 	mirrored, selects := xslices.SetOf(sourceParts(p.Lanes)), selector(s.Link)
@@ -218,7 +226,9 @@ func (s *Standby) addUnmirrored(ctx context.Context, p *Picture, topics []string
 	return err
 }
 
-// countedRisks is risks without the offsets that hold no record, such as markers.
+// countedRisks returns each topic's loss in records, not offsets: it reads the uncopied range, to exclude transaction markers
+// and the like. The callback returns a correction to l.Missing(), the number of uncopied offsets. inHoles adds the records
+// that were already missing from a mirror adopted from another replicator.
 func (s *Standby) countedRisks(ctx context.Context, p Picture) []model.TopicRisk {
 	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
@@ -229,7 +239,8 @@ func (s *Standby) countedRisks(ctx context.Context, p Picture) []model.TopicRisk
 	})
 }
 
-// advanceOpenLanes is advanceFromTarget for the lanes that have not ended yet. A lane that cannot be read is marked as not found.
+// advanceOpenLanes advances stored cursors, which may lag, to the last copied record on the target. It skips lanes whose final
+// cursor a failover has stored (Ended). A lane that cannot be read is marked as not found.
 func (s *Standby) advanceOpenLanes(ctx context.Context, lanes []Lane) {
 	var open []Lane
 	var indexes []int

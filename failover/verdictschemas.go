@@ -12,7 +12,9 @@ import (
 	"lockstep/internal/model"
 )
 
-// checkSchemas accounts for the schemas that consumers need to decode the target's records.
+// checkSchemas adds findings about the schemas that consumers need to the verdict on whether the link can fail over. It judges
+// the status of the last schema sync; CheckOnly means that schemas were only looked up then, not copied. v.add takes a finding
+// and the item that it names, or "" for the whole link. needsSource marks a remedy that cannot work while the source is down.
 func (v *verdict) checkSchemas() {
 	s, syncs := v.Schemas, v.Link.Schemas.Sync
 	if syncs && (s.At.IsZero() || s.CheckOnly) {
@@ -25,7 +27,7 @@ func (v *verdict) checkSchemas() {
 		e := draft{kind: finding.SchemaMissing, key: p.Detail, noun: "schema", needsSource: true,
 			text: "missing on the target, so consumers cannot decode its records: " + p.Detail, remedy: model.Say(p.Remedy).Or(v.copyAdvice())}
 		switch {
-		case p.Subject == "" && p.Record.Part == "":
+		case p.Subject == "" && p.Record.Part == "": // names neither a subject nor a record's key or value
 			e.text = "schemas are missing: " + p.Detail
 			v.add(e, "")
 		case p.Topic == "" || v.covers(p.Topic):
@@ -49,8 +51,10 @@ func (v *verdict) checkSchemas() {
 	}
 }
 
-// checkSchemaComparison warns if the last comparison of the registries may be out of date. That is no evidence of a missing schema.
-// An outage that takes the source's brokers with it is the lesser case, since no record can have a newer schema then.
+// checkSchemaComparison reports if the last comparison of the registries may be out of date. That is no evidence of a missing
+// schema. It warns if a registry's response was not understood or the target's has long been down (s.Unknown), or if syncs
+// keep failing (s.Error) while the source's brokers are reachable (v.Source is nil). If the brokers are down too, the
+// comparison is merely stale, since no record can have a newer schema.
 func (v *verdict) checkSchemaComparison() {
 	s, syncs := v.Schemas, v.Link.Schemas.Sync
 	stale := v.At.Sub(s.At) > model.SchemasValidFor(time.Duration(v.Link.Schemas.Interval))
@@ -70,8 +74,9 @@ func (v *verdict) checkSchemaComparison() {
 	}
 }
 
-// promoteSchemas returns a note for the step's result, or why producers may not be able to register schemas. While the source's
-// registry responds it copies the newest schemas, unless the run is resumed: applications may use the target by then.
+// promoteSchemas takes the target's subjects out of IMPORT mode; after an error, producers may be unable to register schemas.
+// The note counts missing versions. It first copies the newest schemas, unless the last sync failed or the whole link was
+// already failed over (ended[""]), as in a resumed run: applications may use the target by then.
 func (j *job) promoteSchemas(ctx context.Context) (note string, _ error) {
 	if j.Registry == nil {
 		return "", nil

@@ -14,9 +14,12 @@ import (
 	"lockstep/replicator/internal/recovery"
 )
 
-// A topic without an id is fetched by name, so a response may come from a new topic of that name. The opener compares both
-// partitions with what is stored (recreated.go). From then on the lane keeps the header of a source batch that it knows to be of the
-// copied topic, and reads that batch again after each fetch. If it is unchanged, the topic was the same at the fetch too.
+// A topic without an id is fetched by name, so a response may come from a new topic of that name. Three checks detect
+// recreated topics:
+//   - At each opening (one start of a lane), the opener compares both partitions with the stored state (recreated.go).
+//   - After each fetch, the lane reads again a source batch that it knows to be of the copied topic. If that is unchanged, the
+//     topic was the same at the fetch too. Until then the chunk, the partition's part of the fetch response, is not copied.
+//   - watchMirrors polls the mirrors' high watermarks.
 
 // errRecreated says that a source topic without an id was deleted and created again, as its records show.
 var errRecreated = errors.New("the source topic was recreated")
@@ -30,12 +33,13 @@ type nameState struct {
 	fetchFailed   bool          // a fetch has failed since the last check
 	checking      bool
 
-	recreatedAt uint64 // the stored opening whose source topic was found recreated; 0: none
+	recreatedAt uint64 // number of the opening whose source topic was found recreated; 0: none
 	dstEnd      int64  // the mirror's high watermark when it was last listed
 }
 
-// srcByName and dstByName report whether a topic must be recognised by its records, for lack of an id. That includes the first
-// opening after a cluster has gained ids.
+// srcByName and dstByName report whether a topic must be recognised by its records, for lack of an id now (ident) or in the
+// stored opening. That includes the first opening after a cluster has gained ids. An entry is a lane that is being opened;
+// without stored state (not found) there is nothing to compare.
 func (e *entry) srcByName() bool {
 	return e.found && (e.ident.Src.IsZero() || e.state.Opening.Identity.Src.IsZero())
 }
@@ -44,7 +48,8 @@ func (e *entry) dstByName() bool {
 	return e.found && (e.ident.Dst.IsZero() || e.state.Opening.Identity.Dst.IsZero())
 }
 
-// checkTopicsWithoutIDs stops the lanes whose topics have no ids and were recreated, and returns those that may be opened.
+// checkTopicsWithoutIDs stops the lanes whose topics have no ids and were recreated, and returns those that may be opened. A
+// source topic that an operator has accepted as new is not compared. InRounds combines the lanes' requests.
 func (op *opener) checkTopicsWithoutIDs(ctx context.Context, es []*entry) (ok []*entry) {
 	var named []*entry
 	for _, e := range es {
@@ -101,7 +106,7 @@ func (op *opener) sameSource(ctx context.Context, e *entry, src, dst logread.Clu
 	case errors.Is(err, errRecreated), errors.Is(err, recovery.ErrMismatch):
 		op.recoveryFailed(e, err)
 	case err != nil:
-		op.srcLeaders.Stale(e.srcPart(), -1)
+		op.srcLeaders.Stale(e.srcPart(), -1) // look the leader up again
 		op.retryOrStop(e.lane, "check that the source topic was not recreated", err)
 	default:
 		return true
@@ -109,7 +114,8 @@ func (op *opener) sameSource(ctx context.Context, e *entry, src, dst logread.Clu
 	return false
 }
 
-// sameSourceAfter repeats a comparison that found no record to compare, if a recovery has found records beyond the stored cursor.
+// sameSourceAfter repeats a comparison that found no record to compare, if crash recovery has found more copied records on the
+// target (tail) than the stored progress (Cursor) counts.
 func (op *opener) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync.Tailed) error {
 	if !e.srcByName() || e.matched != nil || tail.Cursor.Count == e.state.Cursor.Count {
 		return nil
@@ -126,7 +132,7 @@ func (op *opener) compareSource(ctx context.Context, e *entry, st offsetsync.Lan
 	c := Copy{Src: e.srcPart(), Dst: e.part, Map: st.Map, Epochs: logread.History(st.Cursor, st.Epochs), Rules: op.tuning().Rules}
 	got := sourceComparer{c, src, dst, op.codecs}.compare(ctx)
 	e.matched = got.matched
-	if got.rewritten { // accepting it as a new topic would copy the older records twice
+	if got.rewritten { // truncated, not recreated: accepting it as a new topic would copy the older records twice
 		return fmt.Errorf("%w: %s", recovery.ErrMismatch, got.Recreated)
 	}
 	if got.Recreated != "" {
@@ -142,7 +148,8 @@ func (e *entry) stopRecreated(err error) {
 	e.lane.stopLocked(model.ReasonRecreated, err.Error())
 }
 
-// noteFetchedLocked notes the last batch of a chunk that was just accepted.
+// noteFetchedLocked notes the last batch of a chunk that was just accepted. If the opener found no batch to compare with, the
+// first chunk is trusted.
 func (s *nameState) noteFetchedLocked(last batch.Header) {
 	s.newest = last
 	if s.fetchesByName && s.known == nil {
@@ -157,7 +164,7 @@ func (s *nameState) confirmedLocked(c *chunk) bool {
 }
 
 // nameCheck is one check that a source topic was not recreated: if the batch known is unchanged, all batches up to newest
-// belong to the copied topic.
+// belong to the copied topic. The result is ignored if the lane has dropped its buffers meanwhile, which changes lane.gen.
 type nameCheck struct {
 	lane          *lane
 	gen           uint32
@@ -231,8 +238,8 @@ func (c nameCheck) unchanged(ctx context.Context, src logread.Cluster) (bool, er
 	return start.Offset > off, start.Err
 }
 
-// finishNameCheck releases the chunks that a check covers, and starts the next one. A changed batch may also be the work of compaction
-// or of an unclean election, so the lane is reopened, which compares records.
+// finishNameCheck lets the confirmed chunks be copied, and starts the next check. A changed batch may also be the work of
+// compaction or of an unclean election, so the lane is reopened, which compares records.
 func (fs *fetchers) finishNameCheck(c nameCheck, same bool) (nameCheck, bool) {
 	l := c.lane
 	l.mu.Lock()
@@ -253,8 +260,8 @@ func (fs *fetchers) finishNameCheck(c nameCheck, same bool) (nameCheck, bool) {
 // mirrorsEvery is how often the high watermarks of mirrors without ids are listed.
 const mirrorsEvery = 2 * time.Second
 
-// watchMirrors queues a check for each idle lane whose mirror has no id and an unexpected high watermark. An idle lane gets no
-// produce response that would show that the mirror was recreated.
+// watchMirrors queues a check for each open lane whose mirror has no id and an unexpected high watermark. Idle lanes need
+// this: they get no produce response that would show that the mirror was recreated.
 func (mc *mirrorChecks) watchMirrors(ctx context.Context) {
 	if !mc.byName.Load() {
 		return
@@ -278,7 +285,8 @@ func (mc *mirrorChecks) watchMirrors(ctx context.Context) {
 	}
 }
 
-// mirrorEndUnexpected reports whether the mirror ends before the cursor, or has grown although the lane wrote nothing.
+// mirrorEndUnexpected records the mirror's high watermark, end. It reports whether that is below cursor, the lane's next
+// target offset before the listing, or has moved above it although the lane wrote nothing.
 func (l *lane) mirrorEndUnexpected(cursor, end int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,15 +14,16 @@ import (
 	"lockstep/replicator/internal/flow"
 )
 
-// senders keeps a sender for each connection to a target leader, and wakes the one that a lane has batches for.
+// senders keeps a sender for each connection to a target leader, and wakes the one that a lane has batches for. A route names
+// a connection by broker and slot: slot 0 uses the shared client, and higher slots are extra connections for busy lanes.
 type senders struct {
 	*link
-	crowded        chan *sender        // connections that ask for their lanes to be spread
+	crowded        chan *sender        // saturated senders, some of whose lanes should move to extra connections
 	delay          prometheus.Observer // from a batch's fetch to its acknowledgement
 	producerExpiry time.Duration
-	requests       atomic.Uint64 // numbers the produce requests
+	requests       atomic.Uint64 // numbers the produce requests, so that none takes two batches of a lane
 
-	mu       sync.Mutex // guards the maps below; a leaf, so that it may be taken under a lane's lock
+	mu       sync.Mutex // guards the maps below; may be taken under a lane's lock, never the reverse
 	byRoute  map[route]*sender
 	unrouted map[*lane]struct{} // lanes that may have batches to send, but no target leader
 }
@@ -53,8 +54,8 @@ func (ss *senders) wake(lanes ...*lane) {
 	}
 }
 
-// wakeUnrouted retries the lanes that had no target leader. senderLocked looks leaders up under the same lock, so no lane is added
-// after this for a leader that was known before.
+// wakeUnrouted retries the lanes that had no target leader. No lane misses a new leader: senderLocked looks it up under ss.mu,
+// so it either finds the leader or has added the lane to unrouted before this call.
 func (ss *senders) wakeUnrouted() {
 	ss.mu.Lock()
 	waiting := ss.unrouted
@@ -79,7 +80,7 @@ func (ss *senders) senderLocked(l *lane) *sender {
 	if r.slot == 0 {
 		return ss.startLocked(r, ss.opt.Target.Produce())
 	}
-	// A client has one produce connection to a broker.
+	// A client has one produce connection to a broker, so an extra connection needs its own client.
 	client, err := ss.opt.Target.NewClient("produce")
 	if err != nil {
 		ss.log.Error("open another connection", "broker", r.broker, "error", err)
@@ -149,7 +150,8 @@ func (ss *senders) learnExpiry(ctx context.Context) {
 	}
 }
 
-// mayExpire reports whether a record timestamp is so old that the target may expire the producer which wrote it.
+// mayExpire reports whether a record timestamp, in milliseconds, is so old that the target may expire the producer which wrote
+// it, and then not recognise a retry as a duplicate. Half the expiry leaves a margin.
 func (ss *senders) mayExpire(ts int64) bool {
 	return ss.now().UnixMilli()-ts > ss.producerExpiry.Milliseconds()/2
 }

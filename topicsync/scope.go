@@ -9,7 +9,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Scope returns the link's topics as of the latest pass, for syncing their configs and ACLs; false before the first pass.
+// Scope returns the link's topics as of the latest pass (one run of the topic sync), for syncing their configs and ACLs; false
+// before the first pass.
 func (s *Syncer) Scope() (drift.Scope, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -19,7 +20,8 @@ func (s *Syncer) Scope() (drift.Scope, bool) {
 	return *s.scope, true
 }
 
-// scopeOf lists the pass's error-free mirrors, and divides the target's unrelated topics into internal and foreign ones.
+// scopeOf lists the error-free mirrors of the topics that the link selects (wanted), and divides the target's unrelated topics
+// into internal and foreign ones. A target topic that this link may not write (isClaimRefusal) counts as unrelated.
 func scopeOf(pass *passState) drift.Scope {
 	s := drift.Scope{Link: pass.link}
 	isMirror := make(map[string]bool, len(pass.wanted))
@@ -43,7 +45,7 @@ func scopeOf(pass *passState) drift.Scope {
 }
 
 func (w Wanted) topic() drift.Topic {
-	src, _ := w.Src.SettledReplicas() // if 0, the stored replication factor is used
+	src, _ := w.Src.SettledReplicas() // 0 if no partition has a full ISR; the factor in the state topic is used then
 	dst, inSync := w.Dst.Replicas()
 	return drift.Topic{Src: w.Src.Name, Dst: w.Dst.Name, SrcID: w.Src.ID, DstID: w.Dst.ID,
 		Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts), Replicas: src, DstReplicas: dst, DstInSync: inSync}

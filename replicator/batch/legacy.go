@@ -19,7 +19,9 @@ const (
 	atMessageTime  = 18
 )
 
-// parseMessage reads a message as a [Header]. b must hold the complete message, and at least messageSizeV0 bytes.
+// parseMessage reads a message as a [Header], with -1 for the fields that its format lacks. A wrapper has the offset of its
+// last inner message, and a Count of -1: unknown until decompressed. b must hold the complete message, and at least
+// messageSizeV0 bytes.
 func parseMessage(b []byte) (Header, error) {
 	be := binary.BigEndian
 	h := Header{
@@ -64,7 +66,7 @@ func messageBody(h Header, b []byte) ([]byte, error) {
 		return body, nil
 	}
 	r := reader{b: body}
-	r.bytes32()
+	r.bytes32() // skip the key
 	value := r.bytes32()
 	if r.bad || len(r.b) > 0 || value == nil {
 		return nil, decodeErrorf(h, "compressed message without a readable value")

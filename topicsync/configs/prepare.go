@@ -10,15 +10,16 @@ import (
 )
 
 // Prepare gives mirrors the source's effective configs before their first record, and waits for the target's brokers to apply
-// them. Topics that have had a pass before cost no request. It returns errors by source topic; a config that the target
-// rejects is not an error. It may be called while a pass runs.
+// them. Topics that an earlier pass (one run of the config sync) has finished cost no request. It returns errors by source
+// topic; a config that the target rejects is not an error. It may be called while a pass runs.
 func (p *Part) Prepare(ctx context.Context, s drift.Scope) map[string]error {
 	s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), p.o.Journal.prepared)
 	return p.syncNow(ctx, s, beforeFirstRecord)
 }
 
-// Sync is Prepare for topics that are being copied: it compares them again, without waiting for the next pass. Limits on
-// timestamps and size that another client has reverted are raised again.
+// Sync is Prepare for mirrors that have rejected a record: it compares them again, without waiting for the next pass. Lockstep
+// raises a mirror's limits on timestamps and size so that it accepts every source record; if another client has reverted them,
+// Sync raises them again.
 func (p *Part) Sync(ctx context.Context, s drift.Scope) map[string]error {
 	return p.syncNow(ctx, s, afterRejectedRecord)
 }
@@ -29,7 +30,7 @@ func (p *Part) syncNow(ctx context.Context, s drift.Scope, why trigger) map[stri
 	}
 	r, err := p.run(ctx, s, why)
 	if err != nil {
-		return nil // Pass reports the error
+		return nil // the link's config filter is invalid, which Pass reports
 	}
 	if len(r.written) > 0 {
 		awaitApplied(ctx, p.o.Target, r.brokers.ids, r.written)
@@ -37,8 +38,10 @@ func (p *Part) syncNow(ctx context.Context, s drift.Scope, why trigger) map[stri
 	return r.topicErrs
 }
 
-// markForeignRecords sets hasForeignRecords for target topics that hold records which this link did not copy, or whose offsets
-// cannot be listed. It checks only topics that would start to compact or lose a timestamp config of their own.
+// markForeignRecords sets hasForeignRecords for target topics that are not empty, or whose offsets cannot be listed, unless
+// Lockstep created them (Made) or this link has started to copy to them (Copied). The flag protects another producer's records
+// from two changes: enabling compaction, and overwriting a timestamp config that another client set (overridesDeclared). Only
+// topics with such a change ahead are checked.
 func (r *pass) markForeignRecords(ctx context.Context, states []topicState) {
 	var parts []kafka.Part
 	byDst := make(map[string]*topicState)

@@ -10,7 +10,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Part syncs one Kind for a link. One goroutine at a time calls it.
+// Part syncs one Kind of metadata for a link, such as topic configs, ACLs or quotas. One goroutine at a time calls it.
 type Part interface {
 	Kind() Kind
 	// Pass compares source and target, and applies the changes that Lockstep may make automatically or that the Order allows. It
@@ -27,9 +27,11 @@ type Scope struct {
 	// Foreign and Own are the target's topics that are not this link's mirrors. Own are the internal topics of Kafka and Lockstep,
 	// Foreign the rest.
 	Foreign, Own []string
-	// Orphans are the target names of mirrors whose source topics were deleted or failed over. They are left unchanged.
+	// Orphans are the target names of mirrors that must be left unchanged, for example because their source topics were deleted,
+	// recreated or failed over.
 	Orphans []string
-	// Moved are the applications that waves have moved to the target. In the promotion of a wave, they are that wave's.
+	// Moved are the groups and users of the topics that waves (partial failovers) have moved to the target. When a wave sets
+	// Order.Promote, they are that wave's only.
 	Moved ownership.Applications
 	Now   time.Time
 	// Full reports every difference, including those of broker defaults.
@@ -51,17 +53,19 @@ type Topic struct {
 
 // Order holds the options of a pass that an operator's command or a failover requests.
 type Order struct {
-	Topics []string // source names; empty for all topics, and for items without a topic
+	Topics []string // source names; empty for all topics, and for items without a topic, such as quotas
 	Kinds  []Kind   // empty for all
 	DryRun bool
 	// Takeover overwrites other clients' changes on the target. It removes nothing that another client created.
 	Takeover bool
-	// Confirm is the number of held removals that the operator accepts. If there are more, all stay held.
+	// Confirm is the number of ACL or quota removals that the operator accepts. Mass removals wait for this, since the source's
+	// response may have been incomplete. If there are more than Confirm, all keep waiting.
 	Confirm int
-	// Trim are source topics whose mirrors count as created by Lockstep from now on, so that their records may be deleted.
+	// Trim are source topics whose mirrors count as created by Lockstep from now on, so that it may delete the records that the
+	// source has deleted.
 	Trim []string
-	// Promote prepares the target for applications: it restores Opened items and writes Staged ones. It works from the state
-	// topic, without querying the source.
+	// Promote prepares the target for applications at a failover: it restores the configs that were relaxed for copying (Opened),
+	// and writes the items that were withheld until then (Staged). It works from the state topic, without querying the source.
 	Promote bool
 }
 
@@ -86,7 +90,7 @@ type Outcome struct {
 	Condition Condition
 	Why       string // the reason; "" for OK
 	Remedy    string
-	Advice    *model.Advice // Remedy as data
+	Advice    *model.Advice // Remedy with its commands in structured form
 	Items     []Item        // the differences at the start of the pass, by topic and name
 	// Lasting says that the condition is Partly or Unreachable only because a cluster does not support a request, or its policy
 	// forbids it. No retry or ACL helps, so it is a warning and does not block a failover.
@@ -110,7 +114,7 @@ const (
 	Unreachable   Condition = "unavailable"    // a cluster is unreachable, or denies or does not support the request
 )
 
-// Adoptions knows which topics a link took over from another program.
+// Adoptions knows which mirrors a link took over from another replicator, such as MirrorMaker 2.
 type Adoptions interface {
 	Adopted(Topic) bool
 }

@@ -88,7 +88,8 @@ func HoldsRecords(ctx context.Context, dst Cluster, p kafka.Part, from, to int64
 	return false, nil
 }
 
-// ErrMarker says that an offset holds a marker, so this branch of the log never had a record there.
+// ErrMarker says that an offset holds a transaction marker. Unlike an offset that compaction has emptied, that proves that
+// this log never had a record there, unless it was truncated and rewritten.
 var ErrMarker = errors.New("the offset holds a transaction marker")
 
 // RecordAt reads one record, if the log still has it. For the offset of a marker it returns ErrMarker.
