@@ -144,7 +144,7 @@ func TestRules_RecordsThatAreFetchedAgainCountOnce(t *testing.T) {
 	}
 }
 
-// registry stands for a schema registry that caches nothing: each id takes a request.
+// registry fakes a schema registry without a cache: each id takes a request.
 type registry struct {
 	down  atomic.Bool
 	panic bool
@@ -233,7 +233,7 @@ func TestRules_ComparisonsApplyThem(t *testing.T) {
 			t.Errorf("under other rules: %+v", got)
 		}
 	}
-	// The same map over the records of another topic stands for a recreated topic.
+	// The same offset map over the records of another topic simulates a recreated topic.
 	other := kafkatest.Topic(t, f.src)
 	write(f.src, other, numbered(2, 7))
 	c := CopyOf(f.lane(0), st)

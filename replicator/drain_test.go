@@ -183,7 +183,7 @@ func TestRelease_StoppedLane(t *testing.T) {
 	})
 }
 
-// A target that does not answer holds a lane up; the others leave, and it leaves when the answer comes.
+// A lane with a produce request in flight keeps draining after Release has timed out, and closes when the response arrives.
 func TestRelease_GoesOnAfterItsContext(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -175,8 +175,8 @@ func (f *fakes) stopped(partition int32, r model.Reason) model.LaneStatus {
 	return f.await(partition, func(s model.LaneStatus) bool { return s.State == model.StateStopped && s.Reason == r })
 }
 
-// polls lets a test answer the polls of lanes instead of the source's broker; single reads are left alone. fn returns nil to
-// leave a poll to the broker.
+// polls lets a test respond to the lanes' fetch requests in place of the source broker, except for sessionless ones. fn
+// returns nil to leave a request to the broker.
 func (f *fakes) polls(fn func(*kmsg.FetchRequest) kmsg.Response) {
 	f.src.ControlKey(int16(kmsg.Fetch), func(kreq kmsg.Request) (kmsg.Response, error, bool) {
 		f.src.KeepControl()
@@ -189,8 +189,8 @@ func (f *fakes) polls(fn func(*kmsg.FetchRequest) kmsg.Response) {
 	})
 }
 
-// answerPart is a poll's answer that says something about one partition and nothing about others; it is of no session, so
-// that each poll names all it asks for.
+// answerPart builds a fetch response for one partition, or nil if the request lacks it. The response has no fetch session, so
+// the next request lists all its partitions.
 func answerPart(req *kmsg.FetchRequest, partition int32, say func(*kmsg.FetchResponseTopicPartition)) kmsg.Response {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {

@@ -52,7 +52,7 @@ func TestSource_ReplicaThatLagsIsNoLoss(t *testing.T) {
 	}
 }
 
-// The source itself cannot read what it stored: three tries, then the lane stops and says from where on; other lanes go on.
+// The source returns CORRUPT_MESSAGE: after three tries the lane stops and reports the offset. Other lanes continue.
 func TestSource_CorruptWhereItIsStored(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -120,7 +120,7 @@ func TestSource_UnknownTopicIDStallsNobodyElse(t *testing.T) {
 	}
 }
 
-// A poll that never returns: the fetcher's client is made anew, and the lane goes on.
+// A fetch never returns: the fetcher's client is recreated, and the lane resumes.
 func TestSource_PollThatNeverReturns(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -168,10 +168,10 @@ func TestSource_AcceptedGap(t *testing.T) {
 		t.Errorf("the lane stands at %+v", s.Cursor)
 	}
 	gap := model.Gap{Lane: f.lane(0), From: 5, To: 8, Reason: "retention", At: f.m.now()}
-	if err := f.m.store.Gap(t.Context(), gap); err != nil { // what an order to go on does first
+	if err := f.m.store.Gap(t.Context(), gap); err != nil { // a skip records the gap first
 		t.Fatal(err)
 	}
-	f.stop() // before it went on
+	f.stop() // before the lane has resumed
 	f.start()
 	f.offer()
 	f.copied(0)

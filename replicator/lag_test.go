@@ -57,7 +57,7 @@ func TestLagPoints_WhatWasThereBeforeIsAtLeast(t *testing.T) {
 	}
 }
 
-// sightings is the naive model: every sight of the readable end is kept.
+// sightings is the naive model: it retains every observed end offset of the source.
 type sightings []lagPoint
 
 func (s sightings) age(off int64, now time.Duration) time.Duration {
@@ -122,7 +122,7 @@ func TestLagPoints_AgesAreRightWithinEightPerCent(t *testing.T) {
 	})
 }
 
-// A busy day is the most there is to remember: every fetch answer brings a new end.
+// A busy day is the worst case for memory: every fetch response has a new end offset.
 func TestLagPoints_ABusyDay(t *testing.T) {
 	t.Parallel()
 	var p lagPoints
@@ -153,7 +153,7 @@ func TestAges_OutliveALanesMove(t *testing.T) {
 	t.Parallel()
 	var a Ages
 	id, began := model.Lane{Topic: "orders"}, time.Now()
-	for i, readable := range []int64{10, 20, -1, 30} { // while it moves nobody tells of it
+	for i, readable := range []int64{10, 20, -1, 30} { // -1: no node reports the lane while it moves
 		a.See([]model.LaneStatus{{Lane: id, Readable: readable}}, began.Add(time.Duration(i)*time.Minute))
 	}
 	now := began.Add(4 * time.Minute)
@@ -168,7 +168,7 @@ func TestAges_OutliveALanesMove(t *testing.T) {
 	}
 }
 
-// toldEnds is a source that tells an end, or why it does not.
+// toldEnds is a source that returns a fixed end offset or error.
 type toldEnds struct {
 	cluster
 	end   int64

@@ -90,16 +90,15 @@ func fetchInto(t *testing.T, l *lane, codec int8, age time.Duration, from int64,
 	l.accept(chunk{gen: l.gen, from: first, raw: raw, buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
 }
 
-// A fault of lockstep's own in one lane's batch stops that lane, with its place, and sends nothing of what was half done. The
-// others go on.
+// A panic in one lane's batch stops that lane, reports the source offset, and sends no partly prepared data. Other lanes continue.
 func TestLane_PanicStopsOnlyItsLane(t *testing.T) {
 	t.Parallel()
 	m, l, s := newOpenLane(t)
 	other := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "payments"}, Identity: model.Identity{DstTopic: "payments"}}, m.now())
 	m.lanes[other.id] = other
 	other.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{SrcEpoch: -1}})
-	m.codecs = nil            // whoever decodes stumbles
-	l.prepare.singlyTo = 1000 // which this lane does, since a record of it was refused
+	m.codecs = nil            // decoding now panics
+	l.prepare.singlyTo = 1000 // this lane decodes, as after a rejected record
 	feed(t, l, 100, 1, 5, 1)
 	if got := l.status(m.now()); got.State != model.StateStopped || got.Reason != model.ReasonInternal || !strings.Contains(got.Detail, "source offset 100") {
 		t.Errorf("the lane is %s %s: %s", got.State, got.Reason, got.Detail)
@@ -268,8 +267,8 @@ func TestLane_RefusedBatchIsSentRecordByRecord(t *testing.T) {
 	}
 }
 
-// A batch that a broker answers with a server error again and again is looked into here: what cannot be decoded is corrupt,
-// and does not wait for ever.
+// After repeated UNKNOWN_SERVER_ERRORs for one batch, the lane decodes it and sends its records singly, so that a corrupt
+// batch is not retried for ever.
 func TestLane_ServerErrorsOfOneBatchAreLookedInto(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)
@@ -335,7 +334,7 @@ func TestLane_StoppedAtAGapKeepsNoFetcherBusy(t *testing.T) {
 func TestLater_LeavesAnOpenLaneAlone(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)
-	l.noteFetchResponse(0, 100, 100, m.now()) // its source answers
+	l.noteFetchResponse(0, 100, 100, m.now()) // the source is reachable
 	m.opener.retryLater(l, model.ReasonSuperseded, "another start of the lane was stored first")
 	if !l.fault.since.IsZero() {
 		t.Fatalf("an open lane shows %+v", l.fault.cause)

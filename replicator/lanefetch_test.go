@@ -6,8 +6,7 @@ import (
 	"weak"
 )
 
-// An answer is one array for very many lanes: whoever keeps a pointer into it keeps all of it, and the budget does not
-// know.
+// Many lanes share the buffer of a fetch response. One pointer into it retains all of it, outside the memory budget.
 func TestLane_KeepsNoBytesOfWhatItHasCopied(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)
@@ -23,7 +22,7 @@ func TestLane_KeepsNoBytesOfWhatItHasCopied(t *testing.T) {
 	runtime.KeepAlive(o)
 }
 
-// A broker that hung answers when it does not lead any more, and the lane has read on elsewhere.
+// A former leader's fetch response arrives late, after the lane has fetched further from the new leader.
 func TestLane_LateAnswerOfAFormerLeaderChangesNothing(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)

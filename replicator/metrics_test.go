@@ -40,7 +40,7 @@ func TestCollector_ShowsWhatHoldsALink(t *testing.T) {
 	}
 }
 
-// A lane whose source does not tell its end has no lag, which is not a lag of 0: not as a series, and not in a sum.
+// If the source's end offset is unknown, so is the lane's lag. It must not appear as 0, in a series or in a sum.
 func TestCollector_UnknownLagIsNotZero(t *testing.T) {
 	t.Parallel()
 	deaf := model.LaneStatus{Lane: model.Lane{Topic: "deaf"}, State: model.StateRetrying, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1}

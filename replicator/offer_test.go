@@ -13,7 +13,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Whoever is to get a lane says that it is ready once it knows the leaders, and does not wait for ever for what is not there.
+// A node that expects a lane reports ready once it knows both leaders, or after a timeout if the topic does not exist.
 func TestExpect_LeadersFirst(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -105,7 +105,7 @@ func TestOrder_AdoptOfAYoungTopic(t *testing.T) {
 	r.stopsAs(topic, 0, model.ReasonNotEmpty)
 	l := r.m.lane(r.id(topic, 0))
 	l.mu.Lock()
-	l.newTopic = true // as topicsync tells
+	l.newTopic = true // as topicsync would report
 	l.mu.Unlock()
 	steps := r.does(model.Order{Kind: model.OrderAdopt, Topics: []string{topic}})
 	r.copied(topic, 0)

@@ -38,8 +38,8 @@ func TestOrder_RebuildInTheSameTopic(t *testing.T) {
 	})
 }
 
-// The process dies between the opening that copies a lane anew and the deletion that it promises: whoever comes next keeps
-// the promise before anything is copied.
+// The process dies after storing a rebuild's opening, before it deletes the old records. The next process deletes them before
+// it copies.
 func TestOrder_RebuildDiesBeforeItDeletes(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -116,7 +116,7 @@ func TestOrder_RebuildRefusedByACompactedTopic(t *testing.T) {
 	r.equal(topic, kafkatest.CompareOptions{})
 }
 
-// Case: a target topic of three partitions was deleted and made again with two, by somebody who wrote into it.
+// Another client deletes a mirror of three partitions, recreates it with two, and produces to it.
 func TestOrder_RebuildATopicThatOthersMadeAgain(t *testing.T) {
 	t.Parallel()
 	for _, away := range []bool{false, true} {

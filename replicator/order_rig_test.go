@@ -313,7 +313,7 @@ func ref(topic string, partition int32) []model.LaneRef {
 	return []model.LaneRef{{Topic: topic, Partition: partition}}
 }
 
-// translates checks translations of a lane: pairs of a source offset and the expected answer, as "42 exact".
+// translates checks a lane's offset map. want has the expected translation of each source offset, as "42 exact".
 func (r *rig) translates(topic string, partition int32, want map[int64]string) {
 	r.t.Helper()
 	r.m.Flush(r.t.Context())
@@ -328,7 +328,7 @@ func (r *rig) translates(topic string, partition int32, want map[int64]string) {
 	}
 }
 
-// gaps checks the ledger: entries as "from to reason".
+// gaps checks the recorded gaps, each given as "topic/partition from to reason".
 func (r *rig) gaps(want ...string) {
 	r.t.Helper()
 	if err := r.view.Barrier(r.t.Context()); err != nil {

@@ -216,7 +216,7 @@ func skipUnreadable(t *testing.T, answer *kerr.Error, state model.State, reason 
 	r.produce(topic, 0, 21)
 	r.offer(topic)
 	r.copied(topic, 0)
-	r.does(model.Order{Kind: model.OrderPause}) // no poll is under way that would be answered with what follows
+	r.does(model.Order{Kind: model.OrderPause}) // so that no fetch in flight returns the next records
 	meta, err := r.s.Metadata(t.Context(), topic)
 	if err != nil {
 		t.Fatal(err)
@@ -228,7 +228,7 @@ func skipUnreadable(t *testing.T, answer *kerr.Error, state model.State, reason 
 		l := r.m.lane(r.id(topic, 0))
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		unread := !l.fault.since.IsZero() && l.fault.atSource // a target leader that is looked for passes by itself
+		unread := !l.fault.since.IsZero() && l.fault.atSource // ignores the transient error of an unknown target leader
 		return unread || l.state == model.StateStopped, "the lane reads without a fault"
 	})
 	ahead.Store(int64(time.Minute))
@@ -262,8 +262,8 @@ func unreadableBelow(c *kafkatest.Fake, id model.TopicID, good int64, answer *ke
 	})
 }
 
-// answerBelow lets a simulated source answer every read of partition 0 of a topic that begins below an offset with something
-// else, until the returned switch is set. Reads that begin behind it bring nothing meanwhile.
+// answerBelow makes a fake source apply change to its response to every fetch of partition 0 below the offset good, until the
+// returned flag is set. Meanwhile, fetches from good on return no records.
 func answerBelow(c *kafkatest.Fake, id model.TopicID, good int64, change func(*kmsg.FetchResponseTopicPartition)) *atomic.Bool {
 	var mended atomic.Bool
 	c.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -421,14 +421,14 @@ func growTopic(t *testing.T, c kafkatest.Target, topic string, n int32) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kafkatest.Eventually(t, orderPatience, func() (bool, string) { // it tells clients a little later
+	kafkatest.Eventually(t, orderPatience, func() (bool, string) { // metadata shows the new partitions a little later
 		ds, err := kadm.NewClient(c.Admin()).ListTopics(t.Context(), topic)
 		return err == nil && len(ds[topic].Partitions) == int(n), fmt.Sprint(len(ds[topic].Partitions), " partitions ", err)
 	})
 	kafkatest.AwaitLeaders(t, c, topic)
 }
 
-// An order that was not done in time is not done later either, when whoever gave it has heard that it was not.
+// A command that was reported as timed out is not carried out later.
 func TestOrder_WithdrawnIsNotCarriedOut(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -444,7 +444,7 @@ func TestOrder_WithdrawnIsNotCarriedOut(t *testing.T) {
 			ordered := l.control.intent != nil
 			l.mu.Unlock()
 			if ordered {
-				cancel() // whoever ordered it waits no longer
+				cancel() // the caller stops waiting
 				dst.SleepControl(func() { <-answer })
 			}
 			return nil, nil, false

@@ -81,7 +81,7 @@ func (r *rig) beats() {
 	})
 }
 
-// A topic is paused by itself, the others go on; the pause of the link and of the topic do not lift each other.
+// Pausing one topic leaves the others copying. Resuming the link does not resume that topic.
 func TestOrder_PauseOfATopic(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, src, dst kafkatest.Target) {
@@ -155,8 +155,8 @@ func TestPause_OfAnotherNodeIsFollowed(t *testing.T) {
 	r.equal(topic, kafkatest.CompareOptions{})
 }
 
-// A worker offers what it was told of again and again; a lane that another one has by a later assignment stays closed until
-// a still later one names this worker.
+// A worker offers its assignments repeatedly. A lane that another worker has with a higher assignment epoch stays closed until
+// a still higher one names this worker.
 func TestOffer_LaterAssignmentOfAnotherWorker(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

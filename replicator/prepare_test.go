@@ -161,7 +161,7 @@ func TestEntry_PriorIsHandedOnUnlessTheTargetIsAnotherOne(t *testing.T) {
 	}
 }
 
-// The exact range of a damaged batch is told, so that it can be left out.
+// The lane reports the exact offsets of a corrupt batch, so that an operator can skip it.
 func TestLane_CorruptNamesTheRange(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)

@@ -68,7 +68,7 @@ func TestLane_RepairMeetsWhatItNeverSent(t *testing.T) {
 	}
 }
 
-// A read that took long must not settle what a later opening sends: its counts begin anew, and so it looks the same.
+// A slow repair must not acknowledge a batch of a later opening, whose sequence numbers restart and so can match.
 func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)

@@ -42,7 +42,7 @@ func (f *fakes) endsEarlier(at int64, on *atomic.Bool) {
 		for _, t := range req.Topics {
 			for _, p := range t.Partitions {
 				if p.FetchOffset == at {
-					on.Store(false) // it goes on from there, with what it had before
+					on.Store(false) // the lane is at the truncation point; the broker serves its real log again
 					return nil
 				}
 				if p.FetchOffset > at {
@@ -124,7 +124,8 @@ func TestReplaced_RestoredFromAnOlderCopy(t *testing.T) {
 	}
 }
 
-// Another cluster answers at the source's address. The link stays up and shows it; accepted, its topics are other ones.
+// Another cluster responds at the source's address. The link stays up and reports it. Once that is accepted, its topics count
+// as recreated.
 func TestReplaced_OtherCluster(t *testing.T) {
 	t.Parallel()
 	f := newFakes(t, 1, nil)

@@ -52,7 +52,7 @@ func TestIntent_Repositions(t *testing.T) {
 	}
 }
 
-// What was still under way for the lost topic, such as a look for its leader, must not let the lane forget what it waits for.
+// A late error about the deleted mirror, as from a leader lookup, must not cancel a rebuild that waits for the new mirror.
 func TestIntent_WaitsForItsTargetWhateverIsSaidOfTheLostOne(t *testing.T) {
 	t.Parallel()
 	m := newTestManager(t)
@@ -75,8 +75,8 @@ func TestIntent_WaitsForItsTargetWhateverIsSaidOfTheLostOne(t *testing.T) {
 	}
 }
 
-// The target lost the marker in front of an opening that is copied anew, before the old records were deleted: what is left
-// of them is, since no broker deletes behind the end of its log, and the lane would try that for ever.
+// The target lost the marker before a rebuild's opening, and the old records are not deleted yet. The lane deletes only up to
+// the high watermark: a broker rejects a higher offset, and the lane would retry for ever.
 func TestDue_BehindALostMarker(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

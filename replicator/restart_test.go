@@ -10,8 +10,8 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// sendsInVain produces a record that the target does not answer, and waits until it is on its way. Closing what is returned
-// lets the answer come.
+// sendsInVain produces five records to the source, and waits until the lane has a batch in flight. The target withholds its
+// response until the returned channel is closed.
 func (r *rig) sendsInVain(dst *kafkatest.Fake, topic string) chan struct{} {
 	r.t.Helper()
 	l := r.m.lane(r.id(topic, 0))
@@ -66,7 +66,7 @@ func TestRestart_AcceptedWhilePaused(t *testing.T) {
 	}
 }
 
-// A replaced source is accepted while a lane that stopped for it still waits for an answer: it goes on once that has come.
+// A replaced source is accepted while a stopped lane still has a produce request in flight. The lane resumes after the response.
 func TestRestart_AcceptedBeforeTheLastAnswer(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -100,7 +100,7 @@ func TestRestart_BackWhilePaused(t *testing.T) {
 	r.copied(topic, 0)
 }
 
-// A lane that is wanted again before it has ended comes back by itself: it is offered and resumed only once.
+// A lane that is offered or resumed while it drains restarts automatically, without a second offer or resume.
 func TestRestart_WantedBeforeItHasLeft(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"resumed", "offered"} {

@@ -45,7 +45,7 @@ func TestNewEnding_EveryIDThatTheLaneMayStillBeOpenedIn(t *testing.T) {
 	}
 }
 
-// markers is a sealer whose markers stand one behind the other, except those of a producer id that is refused.
+// markers is a sealer that reports markers at consecutive offsets, and fails for the producer id in refused.
 type markers struct {
 	next    int64
 	refused int64
@@ -140,7 +140,7 @@ func TestShut_RefusesTermsOfAllIDs(t *testing.T) {
 		}
 		refusedFor(t, c, x.Part, first)
 		refusedFor(t, c, x.Part, other)
-		refusedFor(t, c, x.Part, model.Term{N: 2, PID: other.PID, Epoch: 9}) // that somebody got without our knowing
+		refusedFor(t, c, x.Part, model.Term{N: 2, PID: other.PID, Epoch: 9}) // an epoch that the link never recorded
 	}
 	if err := view.Barrier(ctx); err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ func TestSender_OneBatchOfALaneInARequest(t *testing.T) {
 	feed(t, l, 100, 1, 1, 1, 1, 1)
 	first := l.take(s)
 	l.settle(first, 10, nil)
-	s.ready.push(l) // an answer woke it while the request is being filled
+	s.ready.push(l) // as if a produce response woke the lane while the request is being filled
 	r := s.gather(l)
 	if len(r.batches) != 1 {
 		t.Fatalf("request holds %d batches of one partition, a broker refuses more than one", len(r.batches))
@@ -118,7 +118,7 @@ func TestSender_AnswersFindTheirLanesByIDOrName(t *testing.T) {
 	}
 }
 
-// mutedTarget gives a manager a target whose broker takes requests and answers none.
+// mutedTarget gives a manager a target whose broker accepts requests and never responds.
 func mutedTarget(t *testing.T, m *Manager) {
 	t.Helper()
 	fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
@@ -138,8 +138,8 @@ func mutedTarget(t *testing.T, m *Manager) {
 	proxy.Mute(true)
 }
 
-// A sender that is given up has batches without an answer, and one that waits for its turn. They are of one lane: what is
-// sent again later has to be in the old order.
+// A sender is cancelled with batches of one lane in flight, and one more waiting to be sent. They must be retried in their
+// original order.
 func TestSender_GivenUpKeepsTheOrderOfBatches(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)

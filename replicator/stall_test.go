@@ -33,7 +33,7 @@ func TestLane_HangingTransactionShowsAfterAMinute(t *testing.T) {
 	if look(); l.state != model.StateCopying {
 		t.Fatalf("after 59 s the lane is %s", l.state)
 	}
-	l.noteFetchResponse(0, 100, 140, m.now()) // more waits; the stable end stands
+	l.noteFetchResponse(0, 100, 140, m.now()) // the high watermark advances; the last stable offset does not
 	pass(2 * time.Second)
 	look()
 	if l.state != model.StateRetrying || l.reason != model.ReasonHangingTxn || !strings.Contains(l.detail, "producer id 9, epoch 2") ||

@@ -56,7 +56,7 @@ func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
 	}
 }
 
-// A quota makes the client wait for longer than a question may take. Reading goes on where it was.
+// A quota throttles the client for longer than the request timeout. The read resumes at the same offset.
 func TestHeaders_ThrottledReadsGetThrough(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

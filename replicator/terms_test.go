@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// A coordinator that waits for a hanging transaction refuses every term. The lanes that need one say so and go on trying.
+// The coordinator rejects every InitProducerId with CONCURRENT_TRANSACTIONS. Lanes that need a term report that and keep retrying.
 func TestTerms_CoordinatorThatNeverGives(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -43,8 +43,8 @@ func (r *rig) drops(c *kafka.Cluster, topic string, before int64) {
 	}
 }
 
-// A mirror begins where its source begins; after a process that ended the moment after the mirror was trimmed, the next
-// one goes on without loss or repetition, and offsets are translated as before.
+// A mirror is trimmed to the source's log start offset. If the process dies right after that, the next one resumes without
+// loss or duplicates, and offsets translate as before.
 func TestTrim_KilledRightAfter(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, src, dst kafkatest.Target) {
@@ -86,8 +86,8 @@ func TestTrim_KilledRightAfter(t *testing.T) {
 	})
 }
 
-// A source that somebody emptied is followed after a day, and the newest record of the mirror stays even then: the next
-// process still finds how far the lane came.
+// The mirror of an emptied source is trimmed after a day. Its newest record stays, so that the next process can recover the
+// lane's progress.
 func TestTrim_EmptiedSource(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, src, dst kafkatest.Target) {
@@ -120,7 +120,7 @@ func TestTrim_EmptiedSource(t *testing.T) {
 	})
 }
 
-// Topics that lockstep did not make, whose retention somebody set, or that are only compacted are never trimmed.
+// A mirror is never trimmed if Lockstep did not create it, an operator set its retention, or it is only compacted.
 func TestTrim_LeavesOthersAlone(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, src, dst kafkatest.Target) {
@@ -179,7 +179,7 @@ func TestTrim_Denied(t *testing.T) {
 	})
 }
 
-// POLICY_VIOLATION for a topic that is not only compacted means that the cluster deletes records for nobody.
+// POLICY_VIOLATION for a topic that is not only compacted means that the cluster forbids DeleteRecords for all users.
 func TestTrim_ForbiddenByPolicy(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -21,8 +21,8 @@ func adoptionCase() featureCase {
 }
 
 // otherProgram has copied the first lane before the link starts, and may continue until a marker is in the mirror. The link
-// adopts its copy automatically. Comparing records is another package's work, which [Adopting.Prepare] stands for: here the
-// match comes from what the program really wrote.
+// adopts its copy automatically. In production [Adopting.Prepare] compares records; here the match comes from the program's
+// actual writes.
 type otherProgram struct {
 	noFeature
 	w       *world

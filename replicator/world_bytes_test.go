@@ -125,7 +125,7 @@ func (b *stored) thin(drop func(rec) bool) bool {
 	return len(b.recs) > 0
 }
 
-// served joins the bytes of the batches from the one that holds offset from on, as a fetch answer does.
+// served joins the bytes of the batches from the one that holds offset from on, as in a fetch response.
 func served(log []stored, from, below int64, most int) (raw []byte) {
 	for i := range log {
 		if b := &log[i]; b.Next() > from && b.BaseOffset < below && most > 0 {

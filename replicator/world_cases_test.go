@@ -16,7 +16,7 @@ type first struct{}
 
 func (first) pick(int) int { return 0 }
 
-// calmWorld is a world in which nothing happens by itself.
+// calmWorld is a simulation without random events: the test drives every step.
 func calmWorld(t *testing.T) *world {
 	t.Helper()
 	w := newWorld(newShared(t), first{}, noFault, traits{})
@@ -42,7 +42,7 @@ func (w *world) opened(owner string) *proc {
 	return p
 }
 
-// runTo lets a task go on until it is about to make a call.
+// runTo runs a task until it is about to make the named call.
 func (p *proc) runTo(t *testing.T, name, call string) *task {
 	t.Helper()
 	for range 100 {
@@ -183,7 +183,7 @@ func TestCase_NewestTermIsMineAndMarkedOver(t *testing.T) {
 	p := w.runWorker("a")
 	p.finishTask("own")
 	p.runTo(t, "enter", "describe before the seal")
-	w.coordinator.open = []*target{w.targets[0]} // somebody died between the two calls of a seal by transaction
+	w.coordinator.open = []*target{w.targets[0]} // a process died between a seal's AddPartitionsToTxn and EndTxn
 	w.coordinator.timeOut()
 	w.coordinator.write()
 	w.sources[0].append(-1, 3)
@@ -307,7 +307,7 @@ func (p *proc) flushed() {
 	p.finishTask("flush")
 }
 
-// orphansAre compares what the ledger says of copies that the source lost.
+// orphansAre checks the first lane's gaps, which record copies that the source has lost.
 func (w *world) orphansAre(t *testing.T, want ...model.Gap) {
 	t.Helper()
 	var got []model.Gap
@@ -643,8 +643,8 @@ func (w *world) restarted(t *testing.T, p *proc) *proc {
 	return w.opened("a")
 }
 
-// A log that begins inside a batch shows all of that batch. What stood below its start is not known for certain, and says
-// nothing about what stands behind it.
+// If the log start offset is inside a batch, a fetch returns all of that batch. The records below that offset are uncertain,
+// and prove nothing about later ones.
 func TestCase_ComparedOnlyWhatTheTargetStillHolds(t *testing.T) {
 	t.Parallel()
 	w := calmWorld(t)
@@ -665,8 +665,8 @@ func TestCase_ComparedOnlyWhatTheTargetStillHolds(t *testing.T) {
 	w.mustRest(t)
 }
 
-// What the cleaner took from the replica that leads cannot be known to be what was copied: the ledger names it, and where
-// the other replica brings it back it is copied once more. The records that both logs hold stand once.
+// A record that compaction removed from the source's leader cannot be compared with its copy. It is recorded as a gap, and
+// copied again if another replica brings it back. Records that both logs hold are not duplicated.
 func TestCase_OtherReplicaBringsBackWhatTheCleanerTook(t *testing.T) {
 	t.Parallel()
 	w := earlierReleaseWorld(t)

@@ -16,8 +16,8 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// fault is a way in which the design can be built wrongly. The world builds it in, the product never has it: what a
-// manager asks is answered wrongly, what it orders is not done, or its lanes are changed behind its back.
+// fault is a deliberate design bug. The simulation injects it from outside the product: it falsifies responses to a manager,
+// drops its writes, or changes its lanes.
 type fault string
 
 const (
@@ -177,7 +177,7 @@ func goesOn(value []byte) bool {
 	return json.Unmarshal(value, &v) == nil && v.Closed != nil && v.Closed.Cursor == v.Origin
 }
 
-// unseen takes out what a process does not look at while it copies.
+// unseen hides the state topic's stops and claims from a process that already owns the link.
 func (w *world) unseen(p *proc, es []statelog.Entry) (seen []statelog.Entry) {
 	for _, e := range es {
 		if p.owned && (strings.HasPrefix(e.Key, "stop/") || strings.HasPrefix(e.Key, "claim/")) {
@@ -244,7 +244,7 @@ func (w *world) lieAboutEpochs(asked int32, a *kafka.EpochEnd) {
 	}
 }
 
-// stays writes an opening as if it went on where its predecessor ended.
+// stays rewrites an opening so that it never starts below the source offset at which its predecessor ended.
 func stays(value []byte) []byte {
 	var v map[string]any
 	if json.Unmarshal(value, &v) != nil || v["closed"] == nil {

@@ -18,10 +18,10 @@ type feature interface {
 	// configure changes the options of a process that is about to start.
 	configure(p *proc, opt *Options)
 
-	// sent is told what a process sends to a target, and appended what the target has written of the link's.
+	// sent is called for each batch that a process sends to a target, and appended for each of the link's that the target writes.
 	sent(p *proc, t *target, b stored)
 	appended(t *target, b stored)
-	// landed is told each entry of the state topic by the parts of its key, and opened each opening that counts.
+	// landed is called for each record of the state topic, with the parts of its key, and opened for each valid opening.
 	landed(key []string, value []byte)
 	opened(t *target, o storedOpening)
 
@@ -110,7 +110,7 @@ func (w *world) outdated(g model.Gap) bool {
 	return slices.ContainsFunc(w.features, func(f feature) bool { return f.outdated(g) })
 }
 
-// wipedKey is what features are told has landed when the state topic is deleted.
+// wipedKey is the key passed to the features' landed when the state topic is deleted.
 const wipedKey = "wiped"
 
 // unblocked returns t, or the task that t might wait for. Storing cursors and trimming exclude each other through channels, and

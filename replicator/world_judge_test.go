@@ -25,7 +25,7 @@ func (w *world) noteSeal(e statelog.Entry) {
 	w.targets[partition].sealed = max(w.targets[partition].sealed, seal.Term.N)
 }
 
-// judgeAppend looks at a batch of the link's that the target has just taken.
+// judgeAppend checks a batch of the link's that the target has just appended.
 func (w *world) judgeAppend(t *target, b stored) {
 	n, ok := w.terms[producerOf(b.PID, b.Epoch)]
 	switch {
@@ -54,18 +54,17 @@ func (w *world) judgeAppend(t *target, b stored) {
 	}
 }
 
-// standsTwice reports whether a record that is about to land is one too many. A copy that the ledger calls one of a lost
-// branch may be followed by another one where nobody could know better. Either log may have lost the record by then: the
-// target's its copy, or the source's leader the record itself, to the cleaner. Replicas are cleaned each for itself, so that
-// another unclean election can bring back a record which was gone when the branches were compared. (Where both logs hold
-// it, the ledger must not say so: see observeGap.)
+// standsTwice reports whether appending a record would make a forbidden duplicate. A copy that a gap records as truncated from
+// the source may be repeated if the two could not be compared: the target had lost the copy, or compaction had removed the
+// record from the source's leader. Replicas are compacted independently, so another unclean election can bring that record
+// back. (If both logs hold it, no gap may cover it: see observeGap.)
 func (w *world) standsTwice(t *target, tr *truth) bool {
 	if len(tr.landed) == 0 {
 		return false
 	}
 	last := placed{tr, tr.landed[len(tr.landed)-1]}
 	switch {
-	case w.lost: // and with the state the ledger of before
+	case w.lost: // the earlier gaps were deleted with the state topic
 		return last.at >= t.start && (t.holds(last) && !w.rulesChanged || !t.orphan(last)) && !t.unseen(last)
 	case !t.orphan(last):
 		return true
@@ -126,7 +125,7 @@ func (w *world) failOverForGood() {
 	}
 }
 
-// oneStaysWeak lets one partition stay below its min ISR while processes die and come: the other lanes go on all the same.
+// oneStaysWeak keeps one partition below its min ISR while processes die and restart. The other lanes must keep copying.
 func (w *world) oneStaysWeak() {
 	for _, p := range w.alive(true) {
 		p.end("killed")
@@ -173,7 +172,7 @@ func (w *world) arriveState() {
 	}
 }
 
-// round lets everybody do all that they can.
+// round lets every process and broker do all its pending work.
 func (w *world) round() {
 	if len(w.alive(true)) == 0 && !w.stopped {
 		w.runWorker("a")
@@ -256,7 +255,7 @@ func (w *world) restlessAt(p *proc) string {
 	return ""
 }
 
-// judge looks at everything when the world has come to rest.
+// judge checks all lanes once the simulation is idle.
 func (w *world) judge() {
 	for i := range w.exist {
 		w.judgeStop(i)
@@ -285,8 +284,8 @@ func (w *world) cleaned() [statelog.Partitions][]statelog.Entry {
 	return c.parts
 }
 
-// judgeDisaster is the moment at which the source and every process die: what stands on the target has to be enough to
-// translate all that ever landed there.
+// judgeDisaster assumes that the source and every process die now. The target alone must suffice to translate the offset of
+// every copied record.
 func (w *world) judgeDisaster() {
 	r := w.reader(w.state.parts)
 	for i := range w.exist {
@@ -294,7 +293,7 @@ func (w *world) judgeDisaster() {
 	}
 }
 
-// judgeReader looks at a view that has read some of the state topic: a group is never set behind a record that was copied.
+// judgeReader checks a view that has read part of the state topic: no translated offset may make a group skip a copied record.
 func (w *world) judgeReader(p *proc) {
 	for _, t := range w.targets {
 		st, found := p.view.Lane(t.lane)
@@ -326,7 +325,7 @@ func (w *world) reader(parts [statelog.Partitions][]statelog.Entry) *proc {
 	return r
 }
 
-// judgeStop looks at a lane that has stopped: was there a reason?
+// judgeStop checks that a stopped lane had a valid reason to stop.
 func (w *world) judgeStop(i int) {
 	for _, p := range w.alive(true) {
 		l := p.lane(i)
@@ -336,7 +335,7 @@ func (w *world) judgeStop(i int) {
 		t := w.targets[i]
 		switch {
 		case l.reason == model.ReasonNotEmpty && (t.taken || w.lost):
-		case l.reason == model.ReasonPlanLost && !t.knew: // nobody could tell
+		case l.reason == model.ReasonPlanLost && !t.knew: // at the seal, the leader no longer knew the term's last sequence
 		case l.reason == model.ReasonDiverged && t.hid(): // see stepWipe
 		case p.endedByFeature(i):
 		default:
@@ -345,7 +344,7 @@ func (w *world) judgeStop(i int) {
 	}
 }
 
-// judgeLane compares the picture of a lane that the target alone gives with the truth. At the end everything that the
+// judgeLane compares a lane's state, as recovered from the target alone, with the truth. If end is set, every record that the
 // source still has must have been copied.
 func (w *world) judgeLane(r *proc, i int, end bool) {
 	t := w.targets[i]
@@ -387,7 +386,7 @@ func (w *world) excused(i int) bool {
 	return false
 }
 
-// extended moves a stored picture on by what the headers on the target say.
+// extended advances a lane's stored state by the batch headers on the target.
 func (w *world) extended(r *proc, t *target, st offsetsync.LaneState) (offsetsync.LaneState, bool) {
 	running := w.running
 	w.running = nil
@@ -424,7 +423,7 @@ func (w *world) extended(r *proc, t *target, st offsetsync.LaneState) (offsetsyn
 	return out, err == nil
 }
 
-// judgeOrder looks whether records stand in the order of the source.
+// judgeOrder checks that the copies are in source offset order.
 func (w *world) judgeOrder(t *target) {
 	last := int64(-1)
 	for _, c := range t.living() {
@@ -470,7 +469,7 @@ func (w *world) judgeMap(t *target, m *offsetsync.Map) {
 	}
 }
 
-// judgeWhole looks for records below the cursor that were neither copied nor written to the ledger.
+// judgeWhole checks that every record below the cursor was copied or is in a gap.
 func (w *world) judgeWhole(i int, st offsetsync.LaneState, end bool) {
 	t := w.targets[i]
 	gaps := st.Gaps
@@ -487,7 +486,7 @@ func (w *world) judgeWhole(i int, st offsetsync.LaneState, end bool) {
 		}
 		c, copied := copies[tr]
 		in := slices.ContainsFunc(gaps, func(g model.Gap) bool {
-			return g.From <= tr.off && tr.off < g.To && g.DstTo == 0 && // others name what stands on the target only
+			return g.From <= tr.off && tr.off < g.To && g.DstTo == 0 && // gaps with a DstTo cover records that only the target has
 				(!copied || !w.outdated(g))
 		})
 		switch {
@@ -559,8 +558,8 @@ func (t *target) opens(n uint64, origin int64) {
 	}
 }
 
-// observeGap notes what the ledger says of copies that the source does not have any more. Where both logs hold a record, it
-// can be known that both have it.
+// observeGap notes a gap for copies that the source has lost. The gap must not cover a record that both logs hold, since these
+// can be compared.
 func (w *world) observeGap(t *target, from string, value []byte) {
 	g, v := model.Gap{}, struct {
 		To      int64 `json:"to"`

@@ -146,7 +146,7 @@ func (w *world) newProc(owner string) *proc {
 	}
 	_ = p.view.Run(context.Background()) // hands its function to the log, and returns
 	p.m = newManager(opt, w.codecs, offsetsync.NewStore(p.state, p.view, p.name))
-	p.m.opt.Source, p.m.opt.Target = nil, nil // nobody goes past the outside
+	p.m.opt.Source, p.m.opt.Target = nil, nil // all requests must use the simulated environment
 	p.m.environment = environment{
 		src: sourceSide{p}, dst: targetSide{p}, sealer: &worldSealer{p}, atOnce: 1,
 		run: func(f func(context.Context)) { p.start("spawned", f) },
@@ -288,7 +288,7 @@ func (p *proc) fetch(i, most int) {
 	p.pump()
 }
 
-// takeTerm is the coordinator's answer to InitProducerId, as term.Take makes a term of it.
+// takeTerm simulates InitProducerId, and builds a term from the response as term.Take does.
 func (p *proc) takeTerm(_ context.Context, last model.Term) (model.Term, error) {
 	for {
 		p.step("init producer id")
@@ -432,7 +432,7 @@ func (s targetSide) ReadAt(_ context.Context, part kafka.Part, off int64, _ int3
 	return p, nil
 }
 
-// worldSealer seals as package term does, whose own tests hold what it makes of each broker's answers.
+// worldSealer seals as package term does. That package's tests cover the handling of broker responses.
 type worldSealer struct{ p *proc }
 
 // sealing is one partition on its way through a seal.
@@ -525,8 +525,8 @@ func (j *sealing) direct(f fault) {
 	}
 }
 
-// byTransaction adds healthy partitions to a transaction and aborts it. The coordinator answers before it writes the
-// markers, and leaves out partitions without a leader; only the log itself is proof.
+// byTransaction adds healthy partitions to a transaction and aborts it. The coordinator responds before it writes the markers,
+// and skips partitions without a leader, so only the log proves a seal.
 func (s *worldSealer) byTransaction(t model.Term, jobs []*sealing) {
 	w := s.p.w
 	c := &w.coordinator
@@ -610,7 +610,7 @@ type coordinator struct {
 	known bool
 	pid   int64
 	epoch int16
-	open  []*target    // a transaction that nobody has ended
+	open  []*target    // the partitions of the open transaction
 	late  []lateMarker // markers that it has promised
 }
 

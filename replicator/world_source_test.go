@@ -206,7 +206,7 @@ func (s *source) elect() {
 	s.epochs = append(s.epochs, epochStart{s.epoch, s.end})
 }
 
-// truncate loses the log's end from an offset on, as an unclean election does, and goes on in a newer epoch.
+// truncate drops the log from an offset on, as an unclean election does, and starts a new leader epoch.
 func (s *source) truncate(off int64) {
 	s.aside = s.replica()
 	s.log = slices.DeleteFunc(s.log, func(b stored) bool {
@@ -282,7 +282,7 @@ func (s *source) read() {
 	}
 }
 
-// endOf answers OffsetForLeaderEpoch: the newest epoch that is not above the asked one, and where it ends.
+// endOf serves OffsetForLeaderEpoch: it returns the newest epoch that is not above the requested one, and its end offset.
 func (s *source) endOf(epoch int32) (int32, int64) {
 	for i := len(s.epochs) - 1; i >= 0; i-- {
 		if s.epochs[i].epoch > epoch {
@@ -299,7 +299,7 @@ func (s *source) endOf(epoch int32) (int32, int64) {
 	return -1, -1
 }
 
-// fetch answers a consumer that reads committed data.
+// fetch serves a read_committed fetch.
 func (s *source) fetch(pos kafka.Position, most int) *kmsg.FetchResponseTopicPartition {
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.HighWatermark, p.LogStartOffset, p.LastStableOffset, p.PreferredReadReplica = s.part.Partition, s.end, s.start, s.stable(), -1

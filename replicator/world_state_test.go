@@ -40,7 +40,7 @@ type stateClient struct {
 	p     *proc
 	apply func([]statelog.Entry)
 	read  [statelog.Partitions]int64 // next offset
-	// out are entries that were handed to the client and do not stand in the log yet. A dead process's may still land.
+	// out are entries that were produced and are not in the log yet. Those of a dead process may still be appended.
 	out [statelog.Partitions][]*outEntry
 }
 
@@ -62,7 +62,7 @@ func (c *stateClient) Start(_ context.Context, apply func([]statelog.Entry)) (wa
 	return func() error { return nil }
 }
 
-// Barrier returns when all that stands in the topic now has been read.
+// Barrier reads the state topic to its current end.
 func (c *stateClient) Barrier(context.Context) error {
 	c.p.step("state barrier")
 	if c.p.w.fault == faultStateNotReadAgain && c.p.justSealed {
@@ -119,7 +119,7 @@ func (c *stateClient) Queue(_ context.Context, es ...statelog.Entry) (func(conte
 	return func(context.Context) error { return c.wait(left) }, nil
 }
 
-// wait returns when a call's entries have landed, or without an answer when the world says so.
+// wait returns once a call's entries are appended, or with errUnsure if the simulation drops the response.
 func (c *stateClient) wait(left *int) error {
 	unsure := c.p.step("state answer") == orderFail
 	if unsure {

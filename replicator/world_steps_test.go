@@ -244,7 +244,7 @@ func (p *proc) finishTask(name string) {
 	p.w.failf("%s: task %s does not end", p.name, name)
 }
 
-// stepTask lets one task of a process go on, for one call or for many.
+// stepTask runs one task of a process, for one call or for many.
 func (w *world) stepTask() {
 	p, ok := w.pickProc(func(p *proc) bool { return len(p.tasks) > 0 })
 	if !ok {
@@ -291,7 +291,7 @@ func (w *world) stepRetainSource() {
 	}
 }
 
-// stepTruncate loses the source's end, often while nobody runs, and lets it grow again.
+// stepTruncate truncates the source's log and appends new records, or elects the replica from before an earlier truncation.
 func (w *world) stepTruncate() {
 	s := w.sources[w.pickLane()]
 	if s.recreated {
@@ -555,7 +555,7 @@ func (w *world) stepStateRead() {
 	}
 }
 
-// stepReader is somebody who has read each partition of the state topic up to somewhere.
+// stepReader checks a view that has read each partition of the state topic up to a random offset.
 func (w *world) stepReader() {
 	r := w.newProc("reader")
 	r.alive = false
@@ -571,13 +571,13 @@ func (w *world) stepStateCompacted() {
 	w.state.compact(int64(w.choose.pick(int(w.state.next)+1)), w.choose.pick(2) == 0)
 }
 
-// stepWipe loses the state topic. Whoever runs ends; what they have under way never arrives.
+// stepWipe deletes the state topic. All processes exit, and their requests in flight are dropped.
 //
-// What a leader has appended and its followers have not is behind the high watermark: ListOffsets and fetches show such a
-// partition as empty, for as long as replication lags. A lane without state is opened on it as a new one, as if the batch
-// were still under way. The design promises nothing to a link whose state somebody deletes while it runs, and says how that
-// ends: the old batch is found in front of the first new one or when headers are read next, and the lane stops as diverged.
-// By then no more than one batch can stand twice, since a lane sends one until it has the first answer.
+// A batch that only the leader has is above the high watermark, so ListOffsets and fetches can show its partition as empty
+// while replication lags. A lane without state then opens as a new one, as if the batch were still in flight. The design
+// guarantees nothing if a running link's state is deleted, but defines the outcome: the old batch is found before the first
+// new one or at the next read of headers, and the lane stops as diverged. At most one batch is duplicated by then, since a
+// lane sends only one until its first produce response.
 func (w *world) stepWipe() {
 	for _, p := range w.procs {
 		p.end("the state topic is gone")
@@ -592,7 +592,7 @@ func (w *world) stepWipe() {
 		f.landed([]string{wipedKey}, nil)
 	}
 	for _, t := range w.targets {
-		t.taken, t.origin, t.copies, t.orphans, t.pending, t.openings, t.sealed = t.end > t.start, -1, nil, nil, nil, 0, 0 // terms are counted anew
+		t.taken, t.origin, t.copies, t.orphans, t.pending, t.openings, t.sealed = t.end > t.start, -1, nil, nil, nil, 0, 0 // term numbers restart
 		t.hiddenFrom, t.hiddenTo = t.hw, t.end
 		if t.hw > t.start {
 			t.hiddenTo = t.hw // the lane is seen not to be empty
@@ -646,7 +646,7 @@ func (w *world) stepSweep() {
 		c.queue = nil
 	}
 	i := w.pickLane()
-	if p, ok := w.pickProc(owns); ok && w.choose.pick(2) == 0 && p.send(i) { // between a batch and its answer
+	if p, ok := w.pickProc(owns); ok && w.choose.pick(2) == 0 && p.send(i) { // between a produce request and its response
 		p.handleAll()
 		p.cut(errCut)
 	}
@@ -710,7 +710,7 @@ func (p *proc) failOver(ctx context.Context) error {
 		return err
 	}
 	var t model.Term
-	for t == (model.Term{}) || t != p.m.terms.newest() { // until nobody took one at the same moment
+	for t == (model.Term{}) || t != p.m.terms.newest() { // retry if another process took a term concurrently
 		var err error
 		if t, err = p.takeTerm(ctx, p.m.terms.newest()); err != nil {
 			return err

@@ -24,7 +24,7 @@ type remembered struct {
 	ts    int64      // record time of the newest batch
 }
 
-// accepted is a batch by its sequences: a leader never looks at content.
+// accepted identifies a batch by its sequence numbers: a leader detects duplicates without comparing content.
 type accepted struct {
 	first, last int32
 	base        int64
@@ -43,30 +43,30 @@ type target struct {
 
 	leaderless, weak bool
 	refuses          int    // so many produce requests get NOT_LEADER, as right after the topic was created
-	sealed           uint64 // newest term that a sealer was told to stand here
+	sealed           uint64 // newest term whose seal of this partition was confirmed
 
 	unmarked bool            // a failover has ended it without a marker: no node appends a marker either
 	shut     bool            // a failover has reported it as sealed: the link appends nothing any more
 	copies   []placed        // the link's records in the order of their appends
-	orphans  []model.Gap     // what the ledger says of copies that the source lost
+	orphans  []model.Gap     // the gaps that record copies which the source has lost
 	pending  []model.Gap     // such entries that no opening has followed yet
-	alone    map[placed]bool // copies of which the source had no record when the ledger said so
+	alone    map[placed]bool // copies whose record the source lacked when their gap was recorded
 	openings uint64
 	origin   int64        // source offset from which on the lane is copied, -1 before it is opened
-	taken    bool         // something stood here before the lane was opened
-	stored   model.Cursor // the newest that stands in the state topic
+	taken    bool         // the partition held records before the lane was opened
+	stored   model.Cursor // the newest cursor in the state topic
 	knew     bool         // at the newest seal the leader knew how far the ended term came
 
 	hiddenFrom, hiddenTo int64 // what a log that looked empty held when the state topic was wiped
 }
 
-// placed is one copy of a source record. A record stands twice where nobody could know that the source still has it.
+// placed is one copy of a source record. A record can have two: see standsTwice.
 type placed struct {
 	*truth
 	at int64
 }
 
-// orphan reports whether the ledger says that a copy stands on the target only.
+// orphan reports whether a gap records that only the target has this copy.
 func (t *target) orphan(c placed) bool {
 	return slices.ContainsFunc(t.orphans, func(g model.Gap) bool { return t.within(g, c) })
 }
@@ -75,10 +75,10 @@ func (t *target) within(g model.Gap, c placed) bool {
 	return g.From <= c.off && c.off < g.To && c.at < g.DstTo && (g.DstFrom <= c.at || c.at < t.start) // retention moves DstFrom
 }
 
-// cleanedUnseen reports whether the newest header of a lane's term that readers could see is gone: the cleaner took it, which
-// keeps a producer's newest batch, or the log's start moved, and the newest batch is still behind the high watermark. Until it
-// is replicated, a picture made of headers lags, or counts by the leader's memory what it cannot place yet; no record is
-// left in what it misses. (A recovery seals before it reads, and so sees all.)
+// cleanedUnseen reports whether compaction or deletion has removed a term's newest batch below the high watermark, while a
+// newer one is above it. (Compaction spares only a producer's very last batch.) Until that is replicated, a state built from
+// headers lags, or counts records from the leader's producer state that it cannot place yet. No record is left in the range
+// that it misses. A recovery seals before it reads, and so sees every batch.
 func (t *target) cleanedUnseen(st offsetsync.LaneState) bool {
 	term, newest, unseen := st.Opening.Term, int64(-1), false
 	for _, c := range t.copies {
@@ -104,7 +104,7 @@ func (t *target) hid() bool { return t.hiddenFrom < t.hiddenTo }
 // unseen reports whether a copy was behind the high watermark of a log that looked empty when the state topic was wiped.
 func (t *target) unseen(c placed) bool { return t.hiddenFrom <= c.at && c.at < t.hiddenTo }
 
-// living returns the copies that are of the branch that is copied, as far as the ledger says.
+// living returns the copies that no gap records as lost by the source.
 func (t *target) living() (cs []placed) {
 	for _, c := range t.copies {
 		if !t.orphan(c) {
@@ -226,7 +226,7 @@ func (t *target) mark(pid int64, epoch int16) (int64, error) {
 	return b.BaseOffset, nil
 }
 
-// stranger is somebody else who writes into the mirror.
+// stranger appends n records of another producer to the mirror.
 func (t *target) stranger(n int64) {
 	b := stored{Header: batch.Header{BaseOffset: t.end, LastOffsetDelta: int32(n - 1), PID: -1, Epoch: -1, BaseSeq: -1, MaxTimestamp: t.w.now.UnixMilli()}}
 	for i := range n {

@@ -60,7 +60,7 @@ type world struct {
 	state       stateTopic
 	coordinator coordinator
 	procs       []*proc
-	ghosts      []*conn // connections that nobody has any more, and whose requests may still arrive
+	ghosts      []*conn // abandoned connections, whose requests may still arrive
 	running     *task
 	later       []func()
 
@@ -70,7 +70,7 @@ type world struct {
 	born    int
 	healing bool // no more faults
 	lost    bool // the state topic was wiped
-	stopped bool // a failover's stop stands in the state topic
+	stopped bool // a failover's stop is stored in the state topic
 	// rulesChanged says that a recovery may be unable to compare copies: see TestCase_RulesChangeAfterACrashAndElections.
 	rulesChanged bool
 
@@ -93,16 +93,15 @@ type traits struct {
 	twoOwners   bool
 	compacted   bool // the target topic is compacted
 	trims       bool // the target deletes records
-	strangers   bool // somebody else writes into the mirror
+	strangers   bool // another producer writes to the mirror
 	truncations bool
 	noEpochEnds bool // the source does not offer OffsetForLeaderEpoch
 	lateEpochs  bool // source epochs are stored only with cursors, as earlier releases do
 	failover    bool
 	restarts    bool // processes are restarted in a loop
-	wiped       bool // somebody deletes the state topic
+	wiped       bool // the state topic gets deleted
 	manyRecords bool // the lane's count is near the end of the sequences
-	// workers says that several processes of one owner share the lanes. Runs draw it by themselves: see
-	// TestWorld_WorkersOfOneOwner.
+	// workers says that several processes of one owner share the lanes. It has runs of its own: see TestWorld_WorkersOfOneOwner.
 	workers bool
 	// stress says that lanes merge whatever waits, and move between two connections. Two runs in three have it.
 	stress bool
@@ -176,7 +175,7 @@ type conn struct {
 	p       *proc
 	s       *sender
 	queue   []*request // sent
-	handled []*request // answered by the broker; the answer is on its way
+	handled []*request // processed by the broker; the response is in flight
 }
 
 // request is one batch under way.
@@ -256,7 +255,7 @@ func (p *proc) handleAll() {
 	}
 }
 
-// answer delivers the oldest answer of one of the process's connections.
+// answer delivers the oldest produce response of one of the process's connections.
 func (p *proc) answer() bool {
 	for _, c := range p.shuffled() {
 		if p.alive && c.answer() {
@@ -282,7 +281,7 @@ func (c *conn) handle() {
 	c.handled = append(c.handled, r)
 }
 
-// answer delivers the oldest answer, if the replicas have what it speaks of.
+// answer delivers the oldest produce response, unless its batch still awaits replication.
 func (c *conn) answer() bool {
 	if len(c.handled) == 0 {
 		return false
@@ -310,7 +309,7 @@ func (p *proc) cut(err error) {
 	}
 }
 
-// cut breaks the connection: nobody learns what became of what was sent.
+// cut breaks the connection: all requests in flight fail with an unknown outcome.
 func (c *conn) cut(err error) {
 	p := c.p
 	lost := append(c.handled, c.queue...)
@@ -357,7 +356,7 @@ func (p *proc) drain() {
 	p.m.drainer.beginDrain()
 }
 
-// finish ends a draining process once all was answered.
+// finish shuts a draining process down once no request is in flight.
 func (p *proc) finish() {
 	if !p.draining || p.has("finish") || p.has("enter") || p.has("flush") || p.has("trim") || !p.m.drainer.drained() {
 		return

@@ -19,7 +19,7 @@ import (
 // worldWorkers is how many there are at most.
 const worldWorkers = 3
 
-// mine returns what the process was told to copy.
+// mine returns the assignments that the process has received.
 func (p *proc) mine() (as []Assignment) {
 	all := p.w.assignments()
 	if !p.w.traits.workers {
@@ -73,7 +73,7 @@ func (w *world) stepReassign() {
 		return
 	}
 	if was == nil || !was.alive || was == p || w.choose.pick(2) == 0 {
-		w.assign(i, p) // whoever had it hears nothing
+		w.assign(i, p) // the previous worker is not notified
 		return
 	}
 	busy := slices.ContainsFunc([]string{"flush", "finish", "trim", "plan"}, was.has) // which would wait for each other, and this is one thread
@@ -103,7 +103,7 @@ func (w *world) stepWorker() {
 	w.startProc("a")
 }
 
-// gather gives all lanes to one worker that lives, and lets the others be: they find out by themselves.
+// gather assigns all lanes to one live worker. The others must learn of that from the state topic.
 func (w *world) gather() {
 	if s := w.survivor; s == nil || !s.alive || s.draining {
 		w.survivor = nil
@@ -144,7 +144,7 @@ func (w *world) restlessWorkers(ps []*proc) string {
 			return p.name + " has a task " + p.tasks[0].name + " in " + p.tasks[0].at
 		}
 		for i := range w.exist {
-			mine := w.survivor.lane(i) // where it stopped it has opened nothing, and nobody has to give way
+			mine := w.survivor.lane(i) // if it has stopped, it stored no opening that would displace other workers
 			if l := p.lane(i); l != nil && (l.phase.open() || l.phase == phaseOpening || len(l.send.inflight) > 0) && (mine == nil || mine.state != model.StateStopped) {
 				return p.name + " has not given up lane " + l.id.String() + ": " + string(l.state)
 			}
@@ -161,8 +161,8 @@ func workersTraits(c chooser, n uint64) traits {
 	return t
 }
 
-// TestWorld_WorkersOfOneOwner has several workers of one owner in every run, some of them cut off from whoever assigns the
-// lanes, and not from the brokers. LOCKSTEP_WORLD_SEED makes one run.
+// TestWorld_WorkersOfOneOwner has several workers of one owner in every run. Some receive no new assignments, but still reach
+// the brokers. LOCKSTEP_WORLD_SEED selects a single run.
 func TestWorld_WorkersOfOneOwner(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
