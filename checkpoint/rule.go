@@ -29,8 +29,6 @@ type partitionPlan struct {
 // plan fills in the row. It syncs the source's offset only if both that offset and the lane are usable.
 func (pp *partitionPlan) plan() {
 	r := pp.row
-	r.Target, pp.targetErr = pp.group.target.committedOffset(Key{pp.lane.DstTopic, r.Partition})
-	r.TargetUnknown = pp.targetErr != nil || pp.group.blocked == StateTargetUnreadable
 	switch {
 	case pp.lane.Held == model.ReasonFailedOver:
 		r.State, r.Detail = StateFailedOver, failedOverDetail

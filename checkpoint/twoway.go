@@ -55,6 +55,7 @@ func (c *oppositeCommits) base(r *Row) (b Base, from oppositeGroup, ok bool) {
 func (pp *partitionPlan) planTwoWay() {
 	r := pp.row
 	r.Target, pp.targetErr = pp.group.target.committedOffset(r.dstKey())
+	r.TargetUnknown = pp.targetErr != nil || pp.group.blocked == StateTargetUnreadable
 	if pp.lane.Inverse != nil && pp.lane.Map == nil {
 		pp.planWithoutInverseMap()
 		pp.carryMetadata()
@@ -82,9 +83,10 @@ func (pp *partitionPlan) planTwoWay() {
 }
 
 // committedBy reports whether the source's offset is a commit of the opposite link. If the target's offset is also a commit
-// of this link, the newer base decides: the opposite link may not have run since the consumer moved to the source.
+// of this link, or may be, the newer base decides: the opposite link may not have run since the consumer moved to the source.
 func (pp *partitionPlan) committedBy(opposite Base) bool {
-	ownIsNewer := pp.baseApplies && pp.base.Next == pp.row.Target && pp.base.At.After(opposite.At)
+	mayBeOwn := pp.row.TargetUnknown || pp.base.Next == pp.row.Target
+	ownIsNewer := pp.baseApplies && mayBeOwn && pp.base.At.After(opposite.At)
 	return opposite.isOwnCommit(pp.row.Source, pp.planner.Now) && !ownIsNewer
 }
 
@@ -119,9 +121,9 @@ func (pp *partitionPlan) planWithoutInverseMap() {
 		pp.decide()
 	}
 	pp.finishRow()
-	if r.State != StateSynced && r.Translated >= 0 {
+	if r.State != StateSynced && r.Translated >= 0 && !r.TargetUnknown {
 		r.Again = r.Translated - max(r.Target, pp.lane.DstStart, 0) // in offsets: without a map, holes are not known
-		r.Blocked = !r.TargetUnknown && pp.blocked()
+		r.Blocked = pp.blocked()
 		r.Committer = pp.committer()
 	}
 }

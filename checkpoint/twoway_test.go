@@ -78,3 +78,32 @@ func TestTwoWay_WithoutTheInverseMap(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoWay_TargetOffsetUnknown(t *testing.T) {
+	t.Parallel()
+	older := func(b *Base) { b.At = b.At.Add(-time.Hour) }
+	unstable := group(600)
+	unstable.Offsets = nil
+	unstable.Unstable = map[Key]error{orders: kerr.UnstableOffsetCommit}
+	for name, c := range map[string]struct {
+		base   *Base
+		lane   Lane
+		state  State
+		forget bool
+	}{
+		"no inverse map":            {base: base(510, 500), lane: inverseLane("orders", &Inverse{Link: "ba"}), state: StateTargetUnreadable},
+		"this link's base is newer": {base: base(610, 600), lane: opposed(t, "billing", base(500, 510).with(older)), state: StateTargetUnreadable},
+		// In these cases there is nothing to commit, whatever the target has.
+		"this link's base is older": {base: base(410, 400).with(older), lane: opposed(t, "billing", base(500, 510)), state: StateSynced, forget: true},
+		"this link has no base":     {lane: opposed(t, "billing", base(500, 510)), state: StateSynced},
+	} {
+		for why, s := range map[string]situation{
+			"no coordinator":   {source: at(510), base: c.base, lane: c.lane, targetFailed: kerr.CoordinatorNotAvailable},
+			"open transaction": {source: at(510), base: c.base, lane: c.lane, target: &unstable},
+		} {
+			if r := s.row(t); !r.TargetUnknown || r.State != c.state || r.Forget != c.forget || r.Write || r.Again != 0 {
+				t.Errorf("%s, %s: %#v", name, why, r)
+			}
+		}
+	}
+}
