@@ -34,7 +34,8 @@ func runHook(ctx context.Context, args []string, run model.FailoverRun, timeout 
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	timedOut := fmt.Errorf("%s did not finish within %s (hooks.timeout)", args[0], timeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, timedOut)
 	defer cancel()
 	defer waiting.BeginUnlimited(ctx, "the hook "+args[0]).End(ctx)
 	var out bytes.Buffer
@@ -46,14 +47,16 @@ func runHook(ctx context.Context, args []string, run model.FailoverRun, timeout 
 	err = cmd.Run()
 	line := lastLine(out.String())
 	switch {
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return line, fmt.Errorf("%s did not finish within %s (hooks.timeout)", args[0], timeout)
-	case err != nil && line != "":
+	case err == nil, errors.Is(err, exec.ErrWaitDelay): // exit code 0, though a background process may still have the output open
+		return line, nil
+	case errors.Is(context.Cause(ctx), timedOut):
+		return line, timedOut
+	case errors.Is(ctx.Err(), context.DeadlineExceeded): // the caller's deadline
+		return line, fmt.Errorf("%s: %w", args[0], context.Cause(ctx))
+	case line != "":
 		return line, fmt.Errorf("%s: %w: %s", args[0], err, line)
-	case err != nil:
-		return line, fmt.Errorf("%s: %w", args[0], err)
 	}
-	return line, nil
+	return line, fmt.Errorf("%s: %w", args[0], err)
 }
 
 func lastLine(text string) string {
