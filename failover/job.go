@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -94,7 +95,7 @@ func (f *Job) run(ctx context.Context, r Request, changed func(model.FailoverRun
 		}
 	}
 	runner := Runner{Log: f.Standby.Log, Changed: changed}
-	return runner.Run(ctx, hold, run, f.Actions(hold))
+	return runner.Run(ctx, hold, cloneRun(run), f.Actions(hold))
 }
 
 // Abort undoes the steps of the unfinished run, unless a step that cannot be undone has started.
@@ -109,5 +110,14 @@ func (f *Job) Abort(ctx context.Context, r Request, changed func(model.FailoverR
 		run = now // another machine may have sealed since
 	}
 	runner := Runner{Log: f.Standby.Log, Changed: changed}
-	return runner.Abort(ctx, hold, run, f.Actions(hold))
+	return runner.Abort(ctx, hold, cloneRun(run), f.Actions(hold))
+}
+
+// cloneRun copies the lists that the runner and its steps change. The journal shares its runs with all its readers.
+func cloneRun(run model.FailoverRun) model.FailoverRun {
+	run.Plan.Steps = slices.Clone(run.Plan.Steps)
+	run.Plan.RPO = slices.Clone(run.Plan.RPO)
+	run.Plan.Groups = slices.Clone(run.Plan.Groups)
+	run.Unsealed = slices.Clone(run.Unsealed)
+	return run
 }
