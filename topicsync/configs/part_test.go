@@ -470,3 +470,43 @@ func TestPart_OneRetentionConfigExcluded(t *testing.T) {
 		}
 	}
 }
+
+// A write that may have been applied stays pending. It is sent again until the target accepts or rejects it.
+func TestPart_SendsAPendingWriteAgain(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		then *kerr.Error
+		want string
+	}{
+		"accepted": {nil, "60000"},
+		"rejected": {kerr.PolicyViolation, ""},
+		"denied":   {kerr.TopicAuthorizationFailed, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, dst := fakeRig(t)
+			var response atomic.Pointer[kerr.Error]
+			response.Store(kerr.UnknownServerError)
+			requests := picky(dst, func(*kmsg.IncrementalAlterConfigsRequest, kmsg.IncrementalAlterConfigsRequestResource) (*kerr.Error, string) {
+				return response.Load(), "no"
+			})
+			r.both("orders", "orders", map[string]string{"segment.ms": "60000"}, nil)
+			for n := range 2 {
+				if o := r.pass(); o.Condition == drift.OK {
+					t.Errorf("pass %d is ok, although the config is not set", n)
+				}
+			}
+			response.Store(c.then)
+			r.part.o.Journal = r.state.replay(t)
+			r.pass()
+			if got := explicit(t, dst, "orders")["segment.ms"]; got != c.want {
+				t.Errorf("segment.ms is %q, want %q", got, c.want)
+			}
+			requests.Store(0)
+			r.pass()
+			if n := requests.Load(); n != 0 {
+				t.Errorf("%d more requests after a definite response", n)
+			}
+		})
+	}
+}

@@ -104,7 +104,7 @@ func (r *pass) compare(ctx context.Context, topics []drift.Topic, mayRepeat bool
 			records[s.Src] = plans[i].record
 		}
 	}
-	if !r.scope.DryRun() && len(records) > 0 {
+	if !r.scope.DryRun() { // also without new records: an earlier pass may have journalled a write that is still pending
 		if err := r.o.Journal.put(ctx, records); err != nil {
 			r.recordFailure(err, nil, topics...)
 			return nil
