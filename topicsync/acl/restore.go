@@ -3,6 +3,7 @@ package acl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -19,7 +20,11 @@ func (p *Part) Restore(ctx context.Context, c *kafka.Cluster, topics map[string]
 	if err != nil || len(missing) == 0 {
 		return 0, err
 	}
-	return len(missing), explainError(c, errors.Join(createACLs(ctx, c, missing)...))
+	err = errors.Join(createACLs(ctx, c, missing)...)
+	if errors.Is(err, kerr.SecurityDisabled) || kafka.Unsupported(err) { // explainError's remedies for these apply only to a fence
+		return len(missing), fmt.Errorf("change ACLs on cluster %s: %w; create the topics' ACLs with its own tools", c.Name(), err)
+	}
+	return len(missing), explainError(c, err)
 }
 
 // ToRestore returns the ACLs that Restore would create.

@@ -1,10 +1,12 @@
 package acl
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/topicsync/drift"
 )
@@ -49,5 +51,27 @@ func TestPart_RestoresPermissionsOfALostTopic(t *testing.T) {
 	}
 	if diff := cmp.Diff(texts([]Binding{reads, writes, owns, others}), texts(has)); diff != "" {
 		t.Errorf("the source's permissions: -want +got:\n%s", diff)
+	}
+}
+
+// A restore has no --fence, but it does use the login of failover.fence_as.
+func TestPart_RestoreNamesARemedyThatApplies(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.holds(0, on(topicType, "orders", literal, "a", read))
+	r.pass(nil)
+	r.holds(0)
+	for response, want := range map[*kerr.Error]string{
+		kerr.UnsupportedVersion:         "its own tools",
+		kerr.SecurityDisabled:           "its own tools",
+		kerr.ClusterAuthorizationFailed: "failover.fence_as",
+	} {
+		r.rejects.Store(response)
+		r.asOperator(func() {
+			_, err := r.Restore(t.Context(), r.o.Source, map[string]string{"orders": "orders"})
+			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "--fence") {
+				t.Errorf("%s: %v; want %q", response.Message, err, want)
+			}
+		})
 	}
 }
