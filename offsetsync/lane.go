@@ -26,7 +26,7 @@ type lane struct {
 	void          []openingID   // void openings that are still in the log
 	past          []pastOpening // fully joined openings that are still in the log, oldest first
 	fault         error
-	// dstLogStart is the highest target log start offset that View.DropBefore was given.
+	// dstLogStart is the highest target log start offset that View.DropBefore was given since an opening started an empty map.
 	dstLogStart int64
 	// oldestOpening is the number of the oldest opening whose records the mirror may still hold. gapOpenings[i] is the number of
 	// the opening that found gaps[i].
@@ -102,6 +102,7 @@ func (l *lane) applyOpening(o Opening) {
 		l.queue = []*queuedOpening{queued}
 		l.offsetMap = nil
 		l.trimmedSrcEnd = nil
+		l.dstLogStart = 0
 		l.oldestOpening = o.N
 		l.failbackOrigin = model.Cursor{}
 		l.startJoin(queued)

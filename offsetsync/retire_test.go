@@ -42,3 +42,24 @@ func TestRetire_LeavesOneRecordAndNoState(t *testing.T) {
 		}
 	}
 }
+
+func TestRetire_LaterTopicHasItsOwnLogStart(t *testing.T) {
+	t.Parallel()
+	p := (&memLog{}).process("a")
+	adopt(t, p, adoptedMap(t, 100))
+	if _, err := p.store.Trim(t.Context(), theLane, 1000); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.store.Retire(t.Context(), []model.Lane{theLane}); err != nil {
+		t.Fatal(err)
+	}
+	adopt(t, p, adoptedMap(t, 100))
+	if got, _ := p.view.Translate(theLane, 200); got.Offset != 50 {
+		t.Errorf("offset 200 translates to %d, want the first unmapped copy at 50", got.Offset)
+	}
+	before := p.view.version
+	p.view.DropBefore(theLane, 60)
+	if p.view.version == before {
+		t.Error("the log start offset moved, but the version did not")
+	}
+}
