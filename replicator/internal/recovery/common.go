@@ -2,23 +2,29 @@ package recovery
 
 import (
 	"context"
+	"sync"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
 )
+
+// maxSkips limits how often one step of the binary search moves on from a record that cannot be compared.
+const maxSkips = 32
 
 // Common returns the source offset up to which a source log with the bounds start and end still has the records that were copied.
 //
 // It compares the newest copied record and, if that does not match, finds the last match by binary search. The source's leader
 // epochs decide instead where compaction has removed the newest record from either log, or the copies' rules are unknown.
+// In the search, a record that cannot be compared is common only if a later one matches: too high a result would lose records.
 func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, end int64) (int64, error) {
 	next := st.Cursor.Src
 	last, ok := st.Map.Newest(next - 1)
 	if !ok || last.Src < start {
 		return min(next, end), nil
 	}
-	byEpochs := func() (int64, error) {
+	byEpochs := sync.OnceValues(func() (int64, error) {
 		history := logread.History(st.Cursor, st.Epochs)
 		if len(history) == 0 {
 			return min(next, end), nil // no epoch shows a truncation
@@ -28,7 +34,7 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 			return min(next, end), nil
 		}
 		return min(f.Common, end), err
-	}
+	})
 	same, compared, err := c.Same(ctx, last.Src, last.Dst)
 	switch {
 	case err != nil:
@@ -61,9 +67,20 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 			lo = mid + 1
 			continue
 		}
-		same, _, err := c.Same(ctx, rec.Src, rec.Dst)
+		same, compared, err := c.Same(ctx, rec.Src, rec.Dst)
 		if err != nil {
 			return 0, err
+		}
+		if !compared {
+			fork, err := byEpochs()
+			if err != nil {
+				return 0, err
+			}
+			hi = min(hi, max(fork, rec.Src)) // after the fork, records match only by chance
+			mid, same, err = c.compareNext(ctx, st.Map, rec.Src, hi)
+			if err != nil {
+				return 0, err
+			}
 		}
 		if same {
 			lo = mid + 1
@@ -72,4 +89,37 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 		}
 	}
 	return lo, nil
+}
+
+// compareNext compares the first copied record after source offset src and below srcEnd that both logs still have, and returns
+// its source offset. same is false if it finds none. Each log skips what the other lacks, so a hole's size does not matter.
+func (c Comparer) compareNext(ctx context.Context, m *offsetsync.Map, src, srcEnd int64) (_ int64, same bool, _ error) {
+	for range maxSkips {
+		srcNext, err := c.firstRecord(ctx, c.Src, c.From, m.SpanFrom(src+1).Src, srcEnd)
+		if err != nil {
+			return 0, false, err
+		}
+		dstNext, err := c.firstRecord(ctx, c.Dst, c.To, m.SpanFrom(srcNext).Dst, m.SpanFrom(srcEnd).Dst)
+		rec := m.SpanFromTarget(dstNext)
+		if err != nil || rec.Src >= srcEnd {
+			return 0, false, err
+		}
+		same, compared, err := c.Same(ctx, rec.Src, rec.Dst)
+		if err != nil || compared {
+			return rec.Src, same, err
+		}
+		src = rec.Src
+	}
+	return 0, false, nil
+}
+
+// firstRecord returns the offset of a log's first record in [from, to), or to.
+func (c Comparer) firstRecord(ctx context.Context, cl logread.Cluster, p kafka.Part, from, to int64) (int64, error) {
+	log := logscan.Log{Cluster: cl, Part: p, Codecs: c.Codecs, Isolation: logscan.Uncommitted}
+	for r, err := range log.Records(ctx, from, to) {
+		if !logread.Outside(err) {
+			return r.Offset, err
+		}
+	}
+	return to, nil
 }

@@ -1,0 +1,87 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+	"lockstep/replicator/batch"
+)
+
+// countedPartition counts fetches, and returns one batch for each.
+type countedPartition struct {
+	partition
+	fetches *int
+}
+
+func (p countedPartition) ReadAt(ctx context.Context, part kafka.Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error) {
+	*p.fetches++
+	end := int64(len(p.batches))
+	next := off
+	for next < end && p.batches[next][2:] == "" {
+		next++
+	}
+	p.batches = p.batches[:min(next+1, end)]
+	resp, err := p.partition.ReadAt(ctx, part, off, maxBytes, committed)
+	resp.HighWatermark, resp.LastStableOffset = end, end
+	return resp, err
+}
+
+// The source has lost the last ten copied records. Each copy's offset is 7 higher than its original's.
+func TestCommon_CompactedLogs(t *testing.T) {
+	t.Parallel()
+	codecs, err := batch.NewCodecs(1 << 20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const copied, fork, shift = 100_000, 99_990, 7
+	between := func(from, to int) func(int) bool { return func(i int) bool { return from <= i && i < to } }
+	allBut := func(every, rest int) func(int) bool { return func(i int) bool { return i%every != rest } }
+	none := between(0, 0)
+	for name, c := range map[string]struct {
+		srcGone, dstGone func(int) bool
+		refill           []string
+		epochs           []model.EpochStart
+		want             int64
+		fetches          int
+	}{
+		"not compacted":            {srcGone: none, dstGone: none, want: fork, fetches: 36},
+		"one gone on the source":   {srcGone: between(fork/2, fork/2+1), dstGone: none, want: fork, fetches: 40},
+		"one gone on the target":   {srcGone: none, dstGone: between(fork/2, fork/2+1), want: fork, fetches: 40},
+		"a sparse source":          {srcGone: allBut(10_000, 9989), dstGone: none, want: fork, fetches: 100},
+		"a sparse target":          {srcGone: none, dstGone: allBut(10_000, 9989), want: fork, fetches: 100},
+		"both sparse":              {srcGone: allBut(10, 9), dstGone: allBut(10_000, 9989), want: fork, fetches: 100},
+		"no record in both":        {srcGone: allBut(2, 0), dstGone: allBut(2, 1), want: 0, fetches: 2000},
+		"gone around the fork":     {srcGone: none, dstGone: between(40_000, fork+2), refill: []string{"2:x", "2:y", "2:z"}, want: 40_000, fetches: 100},
+		"the new records are gone": {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:z"}, want: fork, fetches: 100},
+		"refilled alike": {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:99992"},
+			epochs: []model.EpochStart{{Epoch: 1}}, want: fork, fetches: 100},
+	} {
+		fetches := 0
+		logOf := func(from, to int, gone func(int) bool, more []string) countedPartition {
+			var batches []string
+			for i := from; i < to; i++ {
+				b := "1:"
+				if !gone(i) {
+					b += fmt.Sprint(i)
+				}
+				batches = append(batches, b)
+			}
+			return countedPartition{partition{codecs: codecs, batches: append(batches, more...), leader: 2}, &fetches}
+		}
+		st := offsetsync.LaneState{Map: offsetsync.NewMap(0, shift), Cursor: model.Cursor{Src: copied, Dst: copied + shift, SrcEpoch: -1}, Epochs: c.epochs}
+		if err := st.Map.Append(model.Span{Dst: shift, N: copied}); err != nil {
+			t.Fatal(err)
+		}
+		logs := Comparer{Codecs: codecs, Src: logOf(0, fork, c.srcGone, c.refill), Dst: logOf(-shift, copied, c.dstGone, nil)}
+		got, err := logs.Common(t.Context(), st, 0, int64(fork+len(c.refill)))
+		if got != c.want || err != nil || fetches > c.fetches {
+			t.Errorf("%s: %d, %v after %d fetches, want %d after at most %d", name, got, err, fetches, c.want, c.fetches)
+		}
+	}
+}
