@@ -23,43 +23,62 @@ const (
 
 // awaitQuiet waits until the old source's end offsets stop moving and no transaction is open there, then stores the divergences.
 func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	began, quietSince := time.Now(), time.Now()
-	var lastEnds map[kafka.Part]int64
+	began := time.Now()
+	state := quietState{since: began}
 	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", failover.QuietFor(j.choices), j.Forth.Src.Name()))
 	defer wait.End(ctx)
-	for why, poll := "", pause.NewPoll(pollInterval); ; {
+	for poll := pause.NewPoll(pollInterval); ; {
 		ends, open, err := j.listOldEnds(ctx)
-		switch {
-		case err != nil:
-			lastEnds = nil
-			quietSince = time.Now()
-			why = err.Error()
-		case open != "":
-			lastEnds = ends
-			quietSince = time.Now()
-			why = "a transaction is open in " + open
-		case lastEnds != nil && time.Since(quietSince) >= failover.QuietFor(j.choices):
+		state = state.after(endsPoll{at: time.Now(), ends: ends, open: open, err: err}, failover.QuietFor(j.choices))
+		if state.quiet {
 			return j.storeDivergences(ctx, run)
 		}
-		for p, end := range ends {
-			if was, ok := lastEnds[p]; ok && was != end {
-				quietSince = time.Now()
-				why = fmt.Sprintf("%s went from %d to %d", p, was, end)
-			}
-		}
-		if ends != nil {
-			lastEnds = ends
-		}
-		wait.Because(why)
+		wait.Because(state.why)
 		if late := time.Since(began) > max(quietTimeout, 2*failover.QuietFor(j.choices)); late && err != nil {
 			return failover.Result{}, fmt.Errorf("%w; resume once cluster %s responds", err, j.Forth.Src.Name())
 		} else if late {
-			return failover.Result{}, fmt.Errorf("cluster %s still receives writes: %s; stop its producers, then resume", j.Forth.Src.Name(), why)
+			return failover.Result{}, fmt.Errorf("cluster %s still receives writes: %s; stop its producers, then resume", j.Forth.Src.Name(), state.why)
 		}
 		if !poll.Wait(ctx, err) {
 			return failover.Result{}, context.Cause(ctx)
 		}
 	}
+}
+
+// endsPoll is a result of listOldEnds, and when it arrived.
+type endsPoll struct {
+	at   time.Time
+	ends map[kafka.Part]int64
+	open string
+	err  error
+}
+
+// quietState is what the polls so far show about writes to the old source.
+type quietState struct {
+	ends  map[kafka.Part]int64 // nil before the first poll, and after one that failed
+	since time.Time            // when the wait last started over
+	why   string               // why it did
+	quiet bool                 // the wait is over
+}
+
+// after returns the state after one more poll. An error, an open transaction or a write starts the wait over.
+func (s quietState) after(poll endsPoll, quietFor time.Duration) quietState {
+	if poll.err != nil {
+		return quietState{since: poll.at, why: poll.err.Error()}
+	}
+	next := quietState{ends: poll.ends, since: s.since, why: s.why}
+	if poll.open != "" {
+		next.since = poll.at
+		next.why = "a transaction is open in " + poll.open
+	}
+	next.quiet = s.ends != nil && poll.open == "" && poll.at.Sub(next.since) >= quietFor
+	for p, end := range poll.ends {
+		if was, ok := s.ends[p]; ok && was != end {
+			next.since = poll.at
+			next.why = fmt.Sprintf("%s went from %d to %d", p, was, end)
+		}
+	}
+	return next
 }
 
 // storeDivergences measures the lanes again, and stores their divergences with the run.
