@@ -71,13 +71,13 @@ func (s quietState) after(poll endsPoll, quietFor time.Duration) quietState {
 		next.since = poll.at
 		next.why = "a transaction is open in " + poll.open
 	}
-	next.quiet = s.ends != nil && poll.open == "" && poll.at.Sub(next.since) >= quietFor
 	for p, end := range poll.ends {
 		if was, ok := s.ends[p]; ok && was != end {
 			next.since = poll.at
 			next.why = fmt.Sprintf("%s went from %d to %d", p, was, end)
 		}
 	}
+	next.quiet = s.ends != nil && poll.open == "" && poll.at.Sub(next.since) >= quietFor
 	return next
 }
 

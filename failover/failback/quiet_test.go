@@ -27,6 +27,7 @@ func TestQuietState_QuietOnlyWithoutWrites(t *testing.T) {
 		"only one poll":                {[]endsPoll{poll(10, 5)}, false, ""},
 		"soon after a write":           {[]endsPoll{poll(0, 5), poll(1, 6), poll(10, 6)}, false, written},
 		"long after a write":           {[]endsPoll{poll(0, 5), poll(1, 6), poll(11, 6)}, true, written},
+		"write in the last interval":   {[]endsPoll{poll(0, 5), poll(9, 5), poll(10, 6)}, false, written},
 		"open transaction":             {[]endsPoll{poll(0, 5), open}, false, transaction},
 		"soon after a transaction":     {[]endsPoll{poll(0, 5), open, poll(19, 5)}, false, transaction},
 		"error":                        {[]endsPoll{poll(0, 5), failed}, false, "down"},
