@@ -1,7 +1,6 @@
 package failback
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,8 +128,11 @@ func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 		return fmt.Errorf("read topic %s: %w", w.topic, err)
 	}
 	began, err := failover.KeptOf[int64](j.Forth.Journal, w.run, keptExport)
-	if err != nil || len(began) == 0 {
-		return cmp.Or(err, failover.KeepAll(ctx, j.hold, keptExport, []int64{end.Offset}))
+	if err != nil {
+		return err
+	}
+	if len(began) == 0 {
+		return failover.KeepAll(ctx, j.hold, keptExport, []int64{end.Offset})
 	}
 	for r, err := range records(ctx, j.Forth.Dst, j.codecs, p, began[0], end.Offset, false) {
 		if err != nil {
