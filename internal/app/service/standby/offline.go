@@ -159,6 +159,11 @@ func (o *Offline) Lanes(ctx context.Context, name string) ([]api.Lane, error) {
 	if err != nil {
 		return nil, err
 	}
+	return storedLanes(state), nil
+}
+
+// storedLanes returns the lanes that a link's state topic has, sorted.
+func storedLanes(state *State) []api.Lane {
 	var out []api.Lane
 	for _, id := range state.View.Lanes() {
 		if st, ok := state.View.Lane(id); ok {
@@ -175,18 +180,18 @@ func (o *Offline) Lanes(ctx context.Context, name string) ([]api.Lane, error) {
 	slices.SortFunc(out, func(a, b api.Lane) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return out, nil
+	return out
 }
 
 // Lane implements api.Backend.
 func (o *Offline) Lane(ctx context.Context, name, topic string, partition int32) (api.LaneDetail, error) {
-	lanes, err := o.Lanes(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
 		return api.LaneDetail{}, err
 	}
-	for _, a := range lanes {
+	for _, a := range storedLanes(state) {
 		if a.Topic == topic && a.Partition == partition {
-			return apiview.LaneDetail(a, o.opened[name].View), nil
+			return apiview.LaneDetail(a, state.View), nil
 		}
 	}
 	return api.LaneDetail{}, api.NotFound("", "no lane %s:%s/%d", name, topic, partition)
