@@ -11,6 +11,7 @@ import (
 	"lockstep/failover"
 	"lockstep/failover/drill"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/topicsync/drift"
 )
 
@@ -67,7 +68,9 @@ func checkDrillAllowed(state *State, name string) error {
 	if run, ok := state.Runs.Open(); ok {
 		return model.Refused(&failover.UnderwayError{Run: run})
 	}
-	if s, ok := state.FailedOver(); ok {
+	if s, ok := state.FailedOver(); ok && s.ID == offsetsync.BirthStop {
+		return model.Refused(fmt.Errorf("link %s is idle until a failback of the other direction: there is no failover to test yet", name))
+	} else if ok {
 		return model.Refused(fmt.Errorf("link %s was failed over at %s: there is no failover left to test", name, s.At.UTC().Format(time.RFC3339)))
 	}
 	return nil
