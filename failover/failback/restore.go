@@ -266,25 +266,7 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 
 // check returns the blockers and warnings of the restore's plan.
 func (r *restorer) check(ctx context.Context) (findings, error) {
-	link := r.Forth.Link.Name
-	out := []string{}
-	if run, ok := r.Forth.Journal.Open(); ok && run.State != model.RunPartly {
-		out = append(out, (&failover.UnderwayError{Run: run}).Error())
-	}
-	for _, s := range r.Forth.View.Stops() {
-		switch {
-		case s.Lifted:
-		case len(s.Topics) == 0:
-			out = append(out, fmt.Sprintf("link %s was failed over: lockstep failback run %[1]s without --topics recreates the missing topics", link))
-		case slices.ContainsFunc(r.choices.Topics, func(t string) bool { return slices.Contains(s.Topics, t) }):
-			out = append(out, r.stoppedRefusal(s))
-		}
-	}
-	for _, t := range r.topics {
-		if t.mirror.Err != nil {
-			out = append(out, fmt.Sprintf("cluster %s does not have topic %s either: %v", r.Forth.Dst.Name(), t.mirror.Name, t.mirror.Err))
-		}
-	}
+	out := r.facts().blockers()
 	out = append(out, r.compactionBlockers(ctx)...)
 	rows, active, err := r.syncedOffsets(ctx)
 	if len(active) > 0 {
@@ -293,6 +275,21 @@ func (r *restorer) check(ctx context.Context) (findings, error) {
 	f := r.checkNeeds(ctx, rows)
 	f.blockers = append(out, f.blockers...)
 	return f, err
+}
+
+// facts reads the link's runs and stops. It sends no request.
+func (r *restorer) facts() restoreFacts {
+	f := restoreFacts{link: r.Forth.Link.Name, dst: r.Forth.Dst.Name(), topics: r.topics, restoring: make(map[string]bool)}
+	if run, ok := r.Forth.Journal.Open(); ok {
+		f.unfinished = &run
+	}
+	f.stops = r.Forth.View.Stops()
+	_, f.failedOver = failover.LinkStop(r.Forth.View)
+	for _, s := range f.stops {
+		run, _ := r.Forth.Journal.Run(s.ID)
+		f.restoring[s.ID] = run.Plan.Kind == model.KindFailback
+	}
+	return f
 }
 
 // compactionBlockers returns a blocker for each compacted topic that has new records on the source, since the restored values
@@ -306,10 +303,8 @@ func (r *restorer) compactionBlockers(ctx context.Context) (out []string) {
 			continue
 		}
 		limits, errs := topicsync.ReadLimits(ctx, r.Forth.Dst, []string{t.mirror.Name})
-		if err := errs[t.mirror.Name]; err != nil {
-			out = append(out, fmt.Sprintf("the configs of topic %s on cluster %s are not known: %v", t.mirror.Name, r.Forth.Dst.Name(), err))
-		} else if limits[t.mirror.Name].Compacted() {
-			out = append(out, fmt.Sprintf("topic %s is compacted, and another client has recreated it and written to it: old values would overwrite newer ones; stop its producers, and delete the topic again", t.name))
+		if why := t.compactionBlocker(r.Forth.Dst.Name(), limits[t.mirror.Name], errs[t.mirror.Name]); why != "" {
+			out = append(out, why)
 		}
 	}
 	return out

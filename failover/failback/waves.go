@@ -6,26 +6,22 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/offsetsync"
 	"lockstep/topicsync/quota"
 )
 
 // wavesRefusal explains why topics that were failed over with --topics cannot be failed back alone, and names the remedy.
 func (o Options) wavesRefusal(topics []string) string {
-	link := o.Forth.Link.Name
-	remedy := model.WaveAdvice(link).String()
-	if _, whole := failover.LinkStop(o.Forth.View); whole {
-		remedy = "lockstep failback run " + link + " without --topics reverses the whole link"
-	}
-	return fmt.Sprintf("%s (%s) failed over to %s with --topics; %s", phrase.Count(len(topics), "topic"), phrase.List(topics), o.Forth.Dst.Name(), remedy)
+	_, whole := failover.LinkStop(o.Forth.View)
+	return wavesText(o.Forth.Link.Name, o.Forth.Dst.Name(), topics, whole)
 }
 
-// stoppedRefusal explains why topics that a wave or an unfinished restore has stopped cannot be restored.
-func (o Options) stoppedRefusal(s offsetsync.Stop) string {
-	if run, _ := o.Forth.Journal.Run(s.ID); run.Plan.Kind == model.KindFailback {
-		return fmt.Sprintf("run %s is already restoring %s", s.ID, phrase.List(s.Topics))
+// wavesText is the text of wavesRefusal. whole says that the whole link is stopped too.
+func wavesText(link, dst string, topics []string, whole bool) string {
+	remedy := model.WaveAdvice(link).String()
+	if whole {
+		remedy = "lockstep failback run " + link + " without --topics reverses the whole link"
 	}
-	return o.wavesRefusal(s.Topics)
+	return fmt.Sprintf("%s (%s) failed over to %s with --topics; %s", phrase.Count(len(topics), "topic"), phrase.List(topics), dst, remedy)
 }
 
 // throttledQuotas returns the quotas that the failover and the waves before it have throttled, with their earlier values.

@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/slicelog"
+	"lockstep/topicsync/claims"
 	"lockstep/topicsync/configs"
 )
 
@@ -68,18 +69,9 @@ func (s *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 		return nil, err
 	}
 	link = WithPeriod(link, o.Period)
-	topics := o.Topics
-	mirrors := s.CopiedMirrors(link)
-	for _, t := range topics {
-		if mirrors[t] == "" {
-			return nil, model.Refused(fmt.Errorf("link %s has not copied a source topic %q; lockstep topics list shows its topics", link.Name, t))
-		}
-	}
-	maps.DeleteFunc(mirrors, func(t, _ string) bool { return len(topics) > 0 && !slices.Contains(topics, t) })
-	if len(mirrors) == 0 && !o.Period.IsZero() {
-		return nil, model.Refused(fmt.Errorf("link %s has copied no topic yet; %s", link.Name, firstCopyHint))
-	} else if len(mirrors) == 0 {
-		return nil, nil
+	mirrors, err := mirrorsToRefresh(link.Name, s.CopiedMirrors(link), o)
+	if err != nil || len(mirrors) == 0 {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
@@ -88,7 +80,7 @@ func (s *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 		return nil, fmt.Errorf("describe the target topics: %w", err)
 	}
 	var plan []RefreshStep
-	topics = slices.Sorted(maps.Keys(mirrors))
+	topics := slices.Sorted(maps.Keys(mirrors))
 	for _, t := range topics {
 		plan = append(plan, s.planTopic(link.ForTopic(t), t, mirrors[t], found[mirrors[t]]))
 	}
@@ -96,6 +88,21 @@ func (s *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 		plan[slices.Index(topics, lost.Topic)].Warning = lost.Detail + ": " + lost.Remedy
 	}
 	return plan, nil
+}
+
+// mirrorsToRefresh returns those of the copied mirrors that o selects, by source topic, or why the whole refresh is refused.
+func mirrorsToRefresh(link string, copied map[string]string, o model.Order) (map[string]string, error) {
+	for _, t := range o.Topics {
+		if copied[t] == "" {
+			return nil, model.Refused(fmt.Errorf("link %s has not copied a source topic %q; lockstep topics list shows its topics", link, t))
+		}
+	}
+	mirrors := maps.Clone(copied)
+	maps.DeleteFunc(mirrors, func(t, _ string) bool { return len(o.Topics) > 0 && !slices.Contains(o.Topics, t) })
+	if len(mirrors) == 0 && !o.Period.IsZero() {
+		return nil, model.Refused(fmt.Errorf("link %s has copied no topic yet; %s", link, firstCopyHint))
+	}
+	return mirrors, nil
 }
 
 // CopiedMirrors returns the mirrors of the source topics that the link has copied and still selects. The caller runs View.
@@ -119,16 +126,23 @@ func (s *State) planTopic(link config.Link, topic, name string, m *mirrorInfo) R
 	if m.compacted != nil {
 		step.Does += "; its cleanup.policy is compact,delete meanwhile"
 	}
-	paused := slices.ContainsFunc(s.View.Pauses(), func(p model.Pause) bool { return p.Topic == "" || p.Topic == topic })
-	switch refusal, _ := s.Claims.Refused(topic); {
-	case refusal != nil:
-		step.Refused = "the target topic is not this link's: " + refusal.Detail
-	case paused:
-		step.Refused = "the topic or its link is paused; resume it first"
-	case m.err != nil:
-		step.Refused = fmt.Sprintf("the records of target topic %s cannot be deleted: %v", name, m.err)
-	}
+	claim, _ := s.Claims.Refused(topic)
+	step.Refused = refreshRefusal(topic, name, claim, s.View.Pauses(), m.err)
 	return step
+}
+
+// refreshRefusal returns why a source topic cannot be refreshed, or "". deleteErr is why its mirror cannot be emptied.
+func refreshRefusal(topic, mirror string, claim *claims.Refusal, pauses []model.Pause, deleteErr error) string {
+	paused := slices.ContainsFunc(pauses, func(p model.Pause) bool { return p.Topic == "" || p.Topic == topic })
+	switch {
+	case claim != nil:
+		return "the target topic is not this link's: " + claim.Detail
+	case paused:
+		return "the topic or its link is paused; resume it first"
+	case deleteErr != nil:
+		return fmt.Sprintf("the records of target topic %s cannot be deleted: %v", mirror, deleteErr)
+	}
+	return ""
 }
 
 // mirrorInfo describes a target topic that a refresh would empty.
