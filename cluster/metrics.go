@@ -16,7 +16,7 @@ var (
 	descLogBytes    = desc("lockstep_raft_log_bytes", "Size of the Raft log and its snapshots on disk.")
 	descPeers       = desc("lockstep_raft_peers", "Nodes that vote, this one included.")
 	descUnassigned  = desc("lockstep_lanes_unassigned", "Lanes that can be copied and that are assigned to no live member.")
-	descConflict    = desc("lockstep_cluster_config_conflict", "Configuration keys in which a member's file differs from the active configuration, summed over all members.")
+	descConflict    = desc("lockstep_cluster_config_conflict", "Distinct configuration keys in which any member's file differs from the active configuration.")
 	descDiverged    = desc("lockstep_cluster_diverged", "Members whose view differs from the leader's; only the leader knows.")
 )
 
