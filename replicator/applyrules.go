@@ -230,11 +230,11 @@ func (ps *preparers) finishRunLocked(l *lane, w *batchBuilder) {
 	l.prepare.chunks = slices.Insert(l.prepare.chunks, 0, c)
 	l.addBufferedLocked(int64(len(c.raw)))
 	r := *run.waitsFor
-	ps.spawn(func(ctx context.Context) { ps.awaitSchema(l, ctx, c.gen, r) })
+	ps.spawn(func(ctx context.Context) { ps.awaitSchema(ctx, l, c.gen, r) })
 }
 
 // awaitSchema applies the rules to a record until the error is not temporary, and then has the lane's oldest chunk prepared again.
-func (ps *preparers) awaitSchema(l *lane, ctx context.Context, gen uint32, r batch.Record) {
+func (ps *preparers) awaitSchema(ctx context.Context, l *lane, gen uint32, r batch.Record) {
 	for b := newBackoff(); ctx.Err() == nil; ps.pause(ctx, b.Next()) {
 		l.mu.Lock()
 		topic := l.rules.topic
