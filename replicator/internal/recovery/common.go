@@ -17,24 +17,22 @@ const maxSkips = 32
 //
 // It compares the newest copied record and, if that does not match, finds the last match by binary search. The source's leader
 // epochs decide instead where compaction has removed the newest record from either log, or the copies' rules are unknown.
-// In the search, a record that cannot be compared is common only if a later one matches: too high a result would lose records.
+// In the search, a record that cannot be compared is common only if a later one matches below the fork that the
+// leader epochs show: too high a result would lose records.
 func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, end int64) (int64, error) {
 	next := st.Cursor.Src
 	last, ok := st.Map.Newest(next - 1)
 	if !ok || last.Src < start {
 		return min(next, end), nil
 	}
-	byEpochs := sync.OnceValues(func() (int64, error) {
-		history := logread.History(st.Cursor, st.Epochs)
-		if len(history) == 0 {
-			return min(next, end), nil // no epoch shows a truncation
+	findFork := sync.OnceValues(func() (int64, error) { return c.forkByEpochs(ctx, st) })
+	byEpochs := func() (int64, error) {
+		fork, err := findFork()
+		if fork < 0 {
+			fork = next // no epoch shows a truncation
 		}
-		f, err := logread.FindFork(ctx, c.Src, c.From, history, next)
-		if kafka.Unsupported(err) {
-			return min(next, end), nil
-		}
-		return min(f.Common, end), err
-	})
+		return min(fork, end), err
+	}
 	same, compared, err := c.Same(ctx, last.Src, last.Dst)
 	switch {
 	case err != nil:
@@ -72,11 +70,11 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 			return 0, err
 		}
 		if !compared {
-			fork, err := byEpochs()
+			fork, err := findFork()
 			if err != nil {
 				return 0, err
 			}
-			hi = min(hi, max(fork, rec.Src)) // after the fork, records match only by chance
+			hi = min(hi, max(fork, rec.Src)) // after the fork, or without one, records may match by chance
 			mid, same, err = c.compareNext(ctx, st.Map, rec.Src, hi)
 			if err != nil {
 				return 0, err
@@ -89,6 +87,19 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 		}
 	}
 	return lo, nil
+}
+
+// forkByEpochs returns the source offset below which the leader epochs show no truncation, or -1 if there are no epochs.
+func (c Comparer) forkByEpochs(ctx context.Context, st offsetsync.LaneState) (int64, error) {
+	history := logread.History(st.Cursor, st.Epochs)
+	if len(history) == 0 {
+		return -1, nil
+	}
+	f, err := logread.FindFork(ctx, c.Src, c.From, history, st.Cursor.Src)
+	if kafka.Unsupported(err) {
+		return -1, nil
+	}
+	return f.Common, err
 }
 
 // compareNext compares the first copied record after source offset src and below srcEnd that both logs still have, and returns

@@ -46,21 +46,21 @@ func TestCommon_CompactedLogs(t *testing.T) {
 	for name, c := range map[string]struct {
 		srcGone, dstGone func(int) bool
 		refill           []string
-		epochs           []model.EpochStart
+		noEpochs         bool
 		want             int64
 		fetches          int
 	}{
-		"not compacted":            {srcGone: none, dstGone: none, want: fork, fetches: 36},
-		"one gone on the source":   {srcGone: between(fork/2, fork/2+1), dstGone: none, want: fork, fetches: 40},
-		"one gone on the target":   {srcGone: none, dstGone: between(fork/2, fork/2+1), want: fork, fetches: 40},
-		"a sparse source":          {srcGone: allBut(10_000, 9989), dstGone: none, want: fork, fetches: 100},
-		"a sparse target":          {srcGone: none, dstGone: allBut(10_000, 9989), want: fork, fetches: 100},
-		"both sparse":              {srcGone: allBut(10, 9), dstGone: allBut(10_000, 9989), want: fork, fetches: 100},
-		"no record in both":        {srcGone: allBut(2, 0), dstGone: allBut(2, 1), want: 0, fetches: 2000},
-		"gone around the fork":     {srcGone: none, dstGone: between(40_000, fork+2), refill: []string{"2:x", "2:y", "2:z"}, want: 40_000, fetches: 100},
-		"the new records are gone": {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:z"}, want: fork, fetches: 100},
-		"refilled alike": {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:99992"},
-			epochs: []model.EpochStart{{Epoch: 1}}, want: fork, fetches: 100},
+		"not compacted":             {srcGone: none, dstGone: none, want: fork, fetches: 36},
+		"one gone on the source":    {srcGone: between(fork/2, fork/2+1), dstGone: none, want: fork, fetches: 40},
+		"one gone on the target":    {srcGone: none, dstGone: between(fork/2, fork/2+1), want: fork, fetches: 40},
+		"a sparse source":           {srcGone: allBut(10_000, 9989), dstGone: none, want: fork, fetches: 100},
+		"a sparse target":           {srcGone: none, dstGone: allBut(10_000, 9989), want: fork, fetches: 100},
+		"both sparse":               {srcGone: allBut(10, 9), dstGone: allBut(10_000, 9989), want: fork, fetches: 100},
+		"no record in both":         {srcGone: allBut(2, 0), dstGone: allBut(2, 1), want: 0, fetches: 2000},
+		"gone around the fork":      {srcGone: none, dstGone: between(40_000, fork+2), refill: []string{"2:x", "2:y", "2:z"}, want: 40_000, fetches: 100},
+		"the new records are gone":  {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:z"}, want: fork, fetches: 100},
+		"refilled alike":            {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:99992"}, want: fork, fetches: 100},
+		"refilled alike, no epochs": {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:99992"}, noEpochs: true, want: 9, fetches: 100},
 	} {
 		fetches := 0
 		logOf := func(from, to int, gone func(int) bool, more []string) countedPartition {
@@ -74,7 +74,10 @@ func TestCommon_CompactedLogs(t *testing.T) {
 			}
 			return countedPartition{partition{codecs: codecs, batches: append(batches, more...), leader: 2}, &fetches}
 		}
-		st := offsetsync.LaneState{Map: offsetsync.NewMap(0, shift), Cursor: model.Cursor{Src: copied, Dst: copied + shift, SrcEpoch: -1}, Epochs: c.epochs}
+		st := offsetsync.LaneState{Map: offsetsync.NewMap(0, shift), Cursor: model.Cursor{Src: copied, Dst: copied + shift, SrcEpoch: -1}}
+		if !c.noEpochs {
+			st.Epochs = []model.EpochStart{{Epoch: 1}}
+		}
 		if err := st.Map.Append(model.Span{Dst: shift, N: copied}); err != nil {
 			t.Fatal(err)
 		}
