@@ -80,26 +80,8 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if counted {
 		a.Intruder, a.Source = NewWatch(s.Src, s.View, s.Journal, s.Link.Name).Look(ctx, stop)
 	}
-	frozen, atRun := s.Journal.Frozen(s.Link.Name, run.ID), countsByTopic(run.Plan.RPO)
-	a.uncertain = make(map[string]uncertainty)
-	for i := range p.Lanes {
-		l := &p.Lanes[i]
-		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // Moved means by an earlier wave (partial failover); a wave lists only its own topics
-		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && atRun[l.Topic] != nil {
-			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
-		}
-		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
-			a.Lost = append(a.Lost, lost)
-		}
-		d := uncertain[l.Lane]
-		if l.Err != nil || l.Seen.Reason == model.ReasonTargetLost {
-			d = mirrorUnreadable
-		}
-		a.uncertain[l.Topic] = max(a.uncertain[l.Topic], d)
-		if d != certain && d != tailExpired { // offsets that the source has deleted can still be counted
-			l.Readable = -1
-		}
-	}
+	a.addLanes(p.Lanes, run, s.Journal.Frozen(s.Link.Name, run.ID), uncertain)
+	estimates := countsByTopic(run.Plan.RPO)
 	a.Risks = risks(p)
 	if counted {
 		a.Risks = s.countedRisks(ctx, p)
@@ -107,16 +89,46 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.Risks = run.Plan.RPO // a planned run read the end offsets after the producers had stopped
 		counted = true
-		maps.DeleteFunc(a.uncertain, func(topic string, _ uncertainty) bool { return atRun[topic] != nil })
+		maps.DeleteFunc(a.uncertain, func(topic string, _ uncertainty) bool { return estimates[topic] != nil })
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
-	for _, r := range a.Risks {
-		if r.Records != nil || a.uncertain[r.Topic] != mirrorUnreadable {
-			a.Records += *cmp.Or(r.Records, atRun[r.Topic], new(int64))
+	a.sumRecords(estimates)
+	return a, ctx.Err()
+}
+
+// addLanes sets Lost and each topic's uncertainty. It sets Readable to -1 in the lanes whose loss cannot be counted. frozen has
+// the lanes as the failover saw them.
+func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[model.Lane]Frozen, uncertain map[model.Lane]uncertainty) {
+	estimates := countsByTopic(run.Plan.RPO)
+	a.uncertain = make(map[string]uncertainty)
+	for i := range lanes {
+		l := &lanes[i]
+		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // Moved means by an earlier wave (partial failover); a wave lists only its own topics
+		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && estimates[l.Topic] != nil {
+			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
+		}
+		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
+			a.Lost = append(a.Lost, lost)
+		}
+		why := uncertain[l.Lane]
+		if l.Err != nil || l.Seen.Reason == model.ReasonTargetLost {
+			why = mirrorUnreadable
+		}
+		a.uncertain[l.Topic] = max(a.uncertain[l.Topic], why)
+		if why != certain && why != tailExpired { // offsets that the source has deleted can still be counted
+			l.Readable = -1
 		}
 	}
-	return a, ctx.Err()
+}
+
+// sumRecords sets Records. estimates are the failover's own counts, by topic.
+func (a *Aftermath) sumRecords(estimates map[string]*int64) {
+	for _, r := range a.Risks {
+		if r.Records != nil || a.uncertain[r.Topic] != mirrorUnreadable {
+			a.Records += *cmp.Or(r.Records, estimates[r.Topic], new(int64))
+		}
+	}
 }
 
 // lostRange returns the source offsets that were never copied. For a lane without stored state (not Found) they begin at the
