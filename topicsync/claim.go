@@ -10,8 +10,8 @@ import (
 	"lockstep/topicsync/claims"
 )
 
-// UseClaims makes the Syncer claim each mirror before it creates, changes or offers it. Call it before the first pass, and
-// Close after the last.
+// UseClaims makes the Syncer claim each mirror before it creates, changes or offers it. A claim is a record in the state topic
+// that keeps other links from writing the same mirror. Call UseClaims before the first pass, and Close after the last.
 func (s *Syncer) UseClaims(j *claims.Journal) {
 	s.claims = j
 	s.claimer = claims.New(j, s.o.Src, s.o.Dst, s.log)

@@ -12,7 +12,7 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// creator creates mirrors with as many of their configs as the target accepts.
+// creator executes Actions on the target. It creates mirrors with as many of their configs as the target accepts.
 type creator struct {
 	dst       *kafka.Cluster
 	batchSize *int // see Apply
@@ -136,7 +136,7 @@ func (r *Result) applyFitted(f kafka.Fitted) {
 			r.Refused = append(r.Refused, x.Key)
 		}
 		why := x.Err.Error()
-		if strings.Contains(strings.ToLower(why), "unknown topic config") { // spares later topics the search
+		if strings.Contains(strings.ToLower(why), "unknown topic config") { // later topics omit the config, and need no validate-only requests for it
 			if r.Unknown == nil {
 				r.Unknown = make(map[string]string)
 			}

@@ -73,7 +73,8 @@ func newMirrorPolicy(ctx context.Context, link config.Link, dst *kafka.Cluster, 
 	initial.Sync = createsWithConfigs(link)
 	follows, err := initial.Filter()
 	m := configs.Mirror{Link: link.Name, Exclude: func(key string) bool { return initial.Sync && (err != nil || !follows(key)) }, MinISR: defaults.MinISR(ctx)}
-	// Without DescribeConfigs no pass can give a mirror the source's retention, and the target's default could be shorter.
+	// Without DescribeConfigs, retention is unlimited (Open) although nothing is trimmed: no pass could give the mirror the
+	// source's retention, and the target's default could be shorter.
 	m.Open = link.Configs.Sync && link.Configs.Retention == "open" &&
 		(mayTrim && configs.Trimming(ctx, dst) == nil || dst.Require(ctx, kmsg.DescribeConfigs) != nil)
 	return m

@@ -6,7 +6,8 @@ import (
 	"lockstep/internal/model"
 )
 
-// Offered collects the lanes of a Syncer that only has to create topics.
+// Offered is a Lanes that records the offered lanes and copies nothing. It serves callers, such as a failback, that run a
+// Syncer only to create topics.
 type Offered map[model.Lane]model.Identity
 
 // Offer implements Lanes.

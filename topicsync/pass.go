@@ -25,7 +25,7 @@ type passState struct {
 	errs     map[string]error // by source topic
 	// unclaimed holds the source topics whose claims are refused or still pending. The link may not write their mirrors.
 	unclaimed map[string]error
-	moved     ownership.Moved
+	moved     ownership.Moved // source topics that have failed over
 }
 
 // fail records a topic's error, unless it already has one in this pass.
@@ -156,6 +156,7 @@ func (s *Syncer) selectTopics(pass *passState) {
 }
 
 // recordBaseline records the source's topics in the first pass, and the newly selected topics in the first pass after SetLink.
+// Partitions that are not in this baseline are new, and are copied from their first record; see Ready.BornAfterStart.
 func (s *Syncer) recordBaseline(pass *passState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

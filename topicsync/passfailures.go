@@ -31,6 +31,7 @@ func (fs passFailures) suppressTransient(was, now Report) {
 	}
 }
 
+// pending reports whether a failure is still within its grace period.
 func (fs passFailures) pending() bool {
 	for _, f := range fs {
 		if f.Pending() {

@@ -19,9 +19,9 @@ import (
 // replicasTimeout bounds the requests of describeTarget.
 const replicasTimeout = 5 * time.Second
 
-// Durability returns the highest replication factor and min.insync.replicas that a link's mirrors need. Replicas is 0 if the
-// link uses the target's default. MinISR is read only above statelog.MinReplicas, where it can matter to the state topic, and
-// only from topics whose configs the user may describe.
+// Durability returns the highest replication factor and min.insync.replicas that a link's mirrors need, from which the state
+// topic's are derived. Replicas is 0 if the link uses the target's default. MinISR is read only for mirrors with more than
+// statelog.MinReplicas replicas, where it can matter to the state topic, and only from topics whose configs the user may describe.
 func Durability(ctx context.Context, link config.Link, src *kafka.Cluster) (d statelog.Durability, err error) {
 	d.Configured = link.ReplicationFactor > 0
 	d.Replicas = max(link.ReplicationFactor, 0)
@@ -138,7 +138,8 @@ func (z Sizes) describeTarget(ctx context.Context, link string, enough int) (sta
 	return stateReplicas, len(meta.Brokers), brokers
 }
 
-// replicationOf compares a mirror's replication factor with its source's.
+// replicationOf returns the item for a mirror's replication factor, and whether it differs from the source's; false if either
+// is unknown. configured is the link's replication_factor.
 func replicationOf(t drift.Topic, configured int) (drift.Item, bool) {
 	i := sizeItem(drift.Replication, t, t.Replicas, t.DstReplicas)
 	if t.Replicas == 0 {

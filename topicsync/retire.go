@@ -69,7 +69,8 @@ func (s *Syncer) retire(ctx context.Context, pass *passState, r Retirer) error {
 	return nil
 }
 
-// stopMirrorless stops the topics' lanes that have lost their mirror, since they could not drain.
+// stopMirrorless reports the topics' lanes that have lost their mirror as gone. Leave would wait for them to finish their
+// writes, which they cannot.
 func (s *Syncer) stopMirrorless(ctx context.Context, pass *passState, topics []string) {
 	stop := make(map[model.Reason][]model.Lane)
 	for _, name := range topics {
@@ -97,8 +98,8 @@ func topicsOf(lanes []model.Lane) (topics []string) {
 	return slices.Compact(topics)
 }
 
-// obsoleteLanes returns the lanes that appear obsolete in the pass's metadata: the stored ones, and partition 0 of each topic
-// that was never copied.
+// obsoleteLanes returns the lanes that appear obsolete in the pass's metadata, except during unauthorizedBackoff. A deleted
+// topic that has a status but no stored lane is represented by its partition 0.
 func (s *Syncer) obsoleteLanes(pass *passState) map[model.Lane]model.Identity {
 	obsolete := s.o.Stored(pass.isObsolete)
 	s.mu.Lock()

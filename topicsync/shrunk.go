@@ -26,7 +26,8 @@ func (s *Syncer) stopRemovedPartitions(ctx context.Context, pass *passState) {
 	}
 }
 
-// dstShrunk reports whether a mirror without an id lacks a partition that was copied to.
+// dstShrunk reports whether a mirror lacks a partition that was copied to. On a target without topic ids, that shows that the
+// mirror was recreated. It is false for a mirror with an id.
 func (s *Syncer) dstShrunk(w Wanted) bool {
 	if !w.Dst.ID.IsZero() || len(w.Dst.Parts) >= len(w.Src.Parts) || s.o.Known == nil || s.mayRecreate(w) {
 		return false
@@ -35,8 +36,8 @@ func (s *Syncer) dstShrunk(w Wanted) bool {
 	return ok && id.DstTopic == w.Dst.Name
 }
 
-// countShrunk counts one more response in which a topic has lanes beyond its parts partitions. It returns those lanes once, at
-// missingThreshold.
+// countShrunk counts one more Metadata response in which a topic has lanes for partition numbers of parts or higher. It
+// returns those lanes once, at missingThreshold. known are stored lanes to check besides the offered ones.
 func (s *Syncer) countShrunk(w Wanted, parts int, known []model.Lane) (lanes []model.Lane) {
 	s.withTopic(w.Src.Name, func(t *trackedTopic) {
 		for p, was := range t.offered {

@@ -36,6 +36,7 @@ func (z Sizes) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	return o
 }
 
+// partitionsOf returns the item for a mirror's partition count, and whether that differs from the source's.
 func partitionsOf(t drift.Topic) (drift.Item, bool) {
 	i := sizeItem(drift.Partitions, t, t.Partitions, t.DstPartitions)
 	switch {

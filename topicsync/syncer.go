@@ -40,12 +40,12 @@ type Lanes interface {
 	// Offer hands over lanes that can be copied now. Each is offered once, and again after a topic id has changed or after Gone.
 	// After an error, the next pass offers all of them again.
 	Offer(ctx context.Context, link string, ready []Ready) error
-	// Gone reports that the lanes' topic was deleted on the source (ReasonSourceDeleted) or on the target (ReasonTargetLost),
-	// according to two successful responses in a row. The lanes were offered, or are Known from an earlier run. With
-	// ReasonOtherLink or ReasonCycle it reports that the claim on their mirror was refused.
+	// Gone reports that the lanes' topic or partition no longer exists on the source (ReasonSourceDeleted) or on the target
+	// (ReasonTargetLost), according to two successful responses in a row. The lanes were offered, or are Known from an earlier
+	// run. With ReasonOtherLink or ReasonCycle it reports that the claim on their mirror was refused.
 	Gone(ctx context.Context, lanes []model.Lane, why model.Reason)
-	// Leave stops the lanes of source topics that the link no longer selects, and waits until they have stopped or ctx is done.
-	// They are offered again if their topics are selected again.
+	// Leave stops the lanes of source topics that the link no longer selects or is about to retire (see Retirer), and waits until
+	// they have stopped or ctx is done. They are offered again if their topics are selected again.
 	Leave(ctx context.Context, topics []string)
 }
 
@@ -127,14 +127,14 @@ type Syncer struct {
 // trackedTopic is the state that a Syncer keeps of a source topic between passes.
 type trackedTopic struct {
 	status         TopicStatus
-	offered        map[int32]model.Identity
-	skippedConfigs []configs.Left
-	newlySelected  bool // SetLink added the topic to the selection
-	mirrorLost     bool // the mirror existed, and was deleted
-	recreate       bool // Remake allows creating or growing the mirror
-	srcMissing     int  // consecutive Metadata responses without the topic
-	dstMissing     int
-	shrunk         int // consecutive responses with fewer partitions than lanes
+	offered        map[int32]model.Identity // by partition: the identity with which its lane was offered
+	skippedConfigs []configs.Left           // see TopicStatus.Left
+	newlySelected  bool                     // SetLink added the topic to the selection
+	mirrorLost     bool                     // the mirror existed, and was deleted
+	recreate       bool                     // Remake allows creating or growing the mirror
+	srcMissing     int                      // consecutive Metadata responses without the topic
+	dstMissing     int                      // the same for its mirror
+	shrunk         int                      // consecutive responses with fewer partitions than lanes
 	retry          retry
 	refused        refusedLanes
 }

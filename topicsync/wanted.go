@@ -26,8 +26,8 @@ type Skipped struct {
 	Fault bool // the link's patterns select the topic, but it cannot be copied
 }
 
-// Select pairs the source's topics with the target's by the link's filters and names, in the order of source names.
-// collisions are source topics whose target name another topic has too: none of those is copied.
+// Select pairs the source's topics with the target's by the link's filters and names, in the order of source names. collisions
+// is the result of Colliding, or nil; its topics are skipped.
 func Select(link config.Link, src, dst map[string]kafka.TopicMeta, collisions map[string]string) ([]Wanted, []Skipped) {
 	var wanted []Wanted
 	var skipped []Skipped
@@ -46,7 +46,7 @@ func Select(link config.Link, src, dst map[string]kafka.TopicMeta, collisions ma
 }
 
 // skipReason returns why a topic is not copied; "" if it is. fault says that the link's patterns select the topic, but its
-// name on the target would be too long, invalid, or another topic's.
+// name on the target would be too long or invalid, or the topic is in collisions.
 func skipReason(link config.Link, t kafka.TopicMeta, collisions map[string]string) (why string, fault bool) {
 	if t.Internal {
 		return "it belongs to the brokers and is never copied", false
@@ -58,7 +58,7 @@ func skipReason(link config.Link, t kafka.TopicMeta, collisions map[string]strin
 }
 
 // replicationFactor returns the highest replica count among a topic's fully in-sync partitions, or else the lowest among all;
-// 0 if unknown.
+// 0 if unknown. A partition that is not in sync may be in a reassignment, and list both its old and its new replicas.
 func replicationFactor(t kafka.TopicMeta) int {
 	_, most := t.SettledReplicas()
 	fewest, _ := t.Replicas()

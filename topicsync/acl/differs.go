@@ -28,9 +28,9 @@ const (
 	groupExcluded cause = "group_excluded" // the detail is why
 	groupTaken    cause = "group_taken"    // only the target has the group
 	byName        cause = "by_name"        // a wide ACL is written for each copy; the detail is a name that it must not cover
-	onCluster     cause = "cluster"
-	likeFence     cause = "fence"
-	noAuthorizer  cause = "no_authorizer"
+	onCluster     cause = "cluster"        // cluster ACLs are never synced
+	likeFence     cause = "fence"          // equal to the DENY of Fence, which would stop the copy
+	noAuthorizer  cause = "no_authorizer"  // the target has none
 )
 
 // Why the target differs although the ACL translates. Such ACLs are stored under the target's names.
@@ -47,9 +47,9 @@ const (
 // Why the source's ACLs are not known. The detail is the error.
 const (
 	sourceNoAuthorizer cause = "source_open"
-	sourceUnread       cause = "source_unread"
-	sourceUnsupported  cause = "source_lacks" // the source does not support DescribeACLs
-	groupsUnread       cause = "groups_unread"
+	sourceUnread       cause = "source_unread" // the source denies DescribeACLs
+	sourceUnsupported  cause = "source_lacks"  // the source does not support DescribeACLs
+	groupsUnread       cause = "groups_unread" // a cluster's groups could not be listed
 )
 
 // skippedACLs returns the source's ACLs that matter to clients of copied topics or synced groups, and that Translate omits or narrows.
@@ -104,6 +104,7 @@ func (w World) onSyncedGroup(b Binding, link config.Link) bool {
 	return link.Groups.Sync && (selected || b.resource().wide())
 }
 
+// groupSkipReason returns why a group ACL is omitted or narrowed; the zero reason if neither. split is from allowsToNarrow.
 func (w World) groupSkipReason(b Binding, split map[resource]bool, link config.Link) reason {
 	_, selected := w.Group(b.Name)
 	switch carried := len(w.translateOne(b, split)) > 0; {

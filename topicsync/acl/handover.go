@@ -14,8 +14,9 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// HandOver gives the reverse link the ACLs that this link had synced; see drift.Handover. It deletes revoked grants itself: the
-// operator has confirmed them, and the reverse link would hold many removals, or those of a deleted topic.
+// HandOver makes the reverse link, whose journal is to, the owner of the ACLs that this link had synced; see drift.Handover.
+// ALLOWs that were revoked since the failover are deleted on the old source here. The operator has confirmed that, whereas the
+// reverse link would hold a mass removal, and keep the ACLs of a deleted topic.
 func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]drift.Item, error) {
 	if !h.Forth.ACLs.Sync && !h.Back.ACLs.Sync {
 		return nil, nil
@@ -62,7 +63,7 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	return pl.sortedItems(), to.storeMarks(ctx, done)
 }
 
-// synced returns the source's ACLs that the target has had.
+// synced returns the ACLs that the target has or once had in common with the source, under the target's names.
 func (j *Journal) synced() []Binding {
 	out := slices.Collect(maps.Keys(j.findings().shared))
 	for b, m := range j.all() {
@@ -73,7 +74,8 @@ func (j *Journal) synced() []Binding {
 	return out
 }
 
-// selects reports whether an ACL of the source may concern what the link selects.
+// selects reports whether an ACL of the source may apply to a selected topic or group, or is on a transactional id. A fence is
+// never selected.
 func (w World) selects(b Binding) (ok bool) {
 	switch b.Type {
 	case kmsg.ACLResourceTypeTopic:
@@ -101,7 +103,7 @@ func (w World) selected(source []Binding) map[Binding]bool {
 type handoverInput struct {
 	drift.Handover
 	forward, reverse         World
-	atFailover               map[Binding]bool // the ACLs that were synced then
+	atFailover               map[Binding]bool // the ACLs that the forward link had synced
 	onOldSource, onNewSource map[Binding]bool // the current ACLs
 	oldBroad, newBroad       broadACLs
 	users                    principals       // of the copied topics
@@ -184,13 +186,15 @@ func (m handoverInput) planRevoked(p *plan, b Binding) {
 	}
 }
 
-// inherit lets the reverse link remove an ACL. One that it had created stays so marked, and is staged again if it allows writes.
+// inherit marks an ACL as inherited, so that the reverse link may remove it. An ACL that the reverse link had created keeps
+// that mark, and so is staged again if it allows writes.
 func (m handoverInput) inherit(p *plan, b Binding) {
 	if m.marks[b] != created && m.Forth.ACLs.Sync && m.forward.syncsType(b) {
 		p.newMarks[b] = inherited
 	}
 }
 
+// changeState returns Pending if the reverse link syncs ACLs of b's type, and Excluded otherwise.
 func (m handoverInput) changeState(b Binding) drift.State {
 	if m.Back.ACLs.Sync && m.reverse.syncsType(b) {
 		return drift.Pending
@@ -217,8 +221,8 @@ func (bs broadACLs) covering(b Binding) (Binding, bool) {
 	return Binding{}, false
 }
 
-// keepInherited leaves out of the plan the inherited ACLs that the source still has in a form that the link would not write, and
-// those that the link does not sync.
+// keepInherited protects inherited ACLs from removal by dropping their marks from the input. It applies to those that the
+// source still has but Translate does not return, such as a wide ACL that it narrows, and to group ACLs if those are not synced.
 func (in *input) keepInherited(w World, source []Binding) {
 	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
 	has := w.selected(source)

@@ -12,7 +12,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Grants returns the ALLOWs on topics that the target has from the source, or will get at its promotion.
+// Grants returns the ALLOWs on topics that the journal tracks: owned, staged, shared, and those that another client has
+// removed on the target.
 func (j *Journal) Grants() (out []ownership.Grant) {
 	for b := range xslices.Union(maps.Keys(j.all()), maps.Keys(j.findings().shared)) {
 		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny {
@@ -119,8 +120,8 @@ func (p *Part) stillSyncedItems(wave ownership.Applications) (items []drift.Item
 	return items
 }
 
-// Demote lets the link stage again the ACLs that waves have created, and remove those that it has held for a discarded wave,
-// except for the applications that stay moved. It changes only the journal.
+// Demote undoes a discarded wave in the journal only. The next pass may then stage again the ACLs that waves have created, and
+// make the removals that were held for the discarded applications. The ACLs of applications that stay moved are kept.
 func (p *Part) Demote(ctx context.Context, discarded, moved ownership.Applications) error {
 	changes := make(map[Binding]mark)
 	for b := range p.o.Journal.promoted() {

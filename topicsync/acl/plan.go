@@ -13,14 +13,14 @@ import (
 // input holds everything that a plan depends on.
 type input struct {
 	link              string
-	immediate, staged []Binding        // the ACLs that the target should have; see Translate
-	source            []Binding        // the source's ACLs, under the target's names
-	target            []Binding        // the target's current ACLs
-	marks             map[Binding]mark // from the journal; only marked ACLs can be removed
-	takeover          bool             // recreate ACLs that another client removed on the target
-	confirm           int              // the number of removals that an operator accepts
-	sourceEmpty       bool             // the source returned no ACLs at all, so every removal needs confirmation
-	topicOf           func(Binding) string
+	immediate, staged []Binding            // the ACLs that the target should have; see Translate
+	source            []Binding            // the source's ACLs, under the target's names
+	target            []Binding            // the target's current ACLs
+	marks             map[Binding]mark     // from the journal; only marked ACLs can be removed
+	takeover          bool                 // recreate ACLs that another client removed on the target
+	confirm           int                  // the number of removals that an operator accepts
+	sourceEmpty       bool                 // the source returned no ACLs at all, so every removal needs confirmation
+	topicOf           func(Binding) string // the source topic of a literal ACL on a mirror; "" for other ACLs
 }
 
 // plan holds the ACLs to create and remove, and an item for each ACL that differs.
@@ -135,6 +135,7 @@ func (p *plan) addStaged(in input, b Binding, onTarget bool) {
 // held; see maxUnconfirmedRemovals.
 func (p *plan) addRemovals(in input, gone []Binding) {
 	lost := 0
+	// An ACL that a current one includes was not revoked, only translated differently. Its removal is never held.
 	narrowed := make(map[Binding]bool)
 	for _, b := range gone {
 		includesIt := func(o Binding) bool { return o.includes(b) }

@@ -60,8 +60,8 @@ func (in *input) promote() {
 	}
 }
 
-// excludePromoted leaves out the ACLs on topics that were promoted earlier, since they may have been revoked there. It returns those that
-// the earlier promotion created.
+// excludePromoted drops from the input the ACLs on topics that were promoted earlier, since they may have been revoked there.
+// It returns those still marked as staged, which the earlier promotion is taken to have created.
 func (in *input) excludePromoted(topics []string) map[Binding]bool {
 	made := make(map[Binding]bool)
 	for b, m := range in.marks {
@@ -181,6 +181,7 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 		topic := b.Name
 		renamed, _ := w.withTargetName(b)
 		settled := target[renamed] || r.Cause == rejected // the plan already has an item for a rejected ACL
+		// ACLs with these causes are stored under the target's names.
 		if slices.Contains([]cause{revoked, targetOnlyDeny, targetOnlyAllow, neededByMoved, movedDenied, movedRevoked}, r.Cause) {
 			topics = sources
 			topic = sources[b.Name]

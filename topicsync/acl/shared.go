@@ -54,8 +54,8 @@ func (p *Part) adoptedMirrors(s drift.Scope) map[string]string {
 	return out
 }
 
-// stillShared returns the shared ACLs of the last pass that stay shared although the source may have lost them: those of moved
-// topics, without a cause, and the ALLOWs that only the target has now.
+// stillShared returns the shared ACLs of the last pass that stay shared although the source may have lost them. Those of moved
+// topics get the zero reason, and are not reported. ALLOWs that only the target has now get targetOnlyAllow.
 func (in *input) stillShared(shared map[Binding]bool, moved ownership.Applications) map[Binding]reason {
 	out := make(map[Binding]reason)
 	onTarget := xslices.SetOf(in.target)

@@ -35,11 +35,11 @@ type World struct {
 }
 
 // Translate returns the ACLs that the target should have, sorted: now are created immediately, and staged at promotion. Mode
-// migrate stages only a DENY that would lock Lockstep out.
+// migrate stages only a DENY that would lock Lockstep out. A prefixed or wildcard ACL that would also cover foreign names
+// becomes one literal ACL per copy.
 //
-// The result allows no principal more on a mirror or a synced group than the source does. A prefixed or wildcard ACL that
-// would also cover foreign names becomes one literal ACL per copy. The one exception is the fence that a planned failover
-// leaves on a source topic. It is dropped, since on the target it would block Lockstep, and later the producers.
+// The result allows no principal more on a mirror or a synced group than the source does. The one exception is the DENY with
+// which a planned failover fences a source topic. It is dropped, since on the target it would block Lockstep, and later the producers.
 func Translate(source []Binding, w World, mode string) (now, staged []Binding) {
 	source = slices.DeleteFunc(slices.Clone(source), isFence)
 	w.literalNames = w.literalNamesOf(source)
@@ -69,6 +69,7 @@ func (ps principals) has(principal string) bool {
 	return ps[principal] || ps[everyUser] || principal == everyUser && len(ps) > 0
 }
 
+// topicPrincipals returns the principals that get an ALLOW on a topic of the target. Only their transactional id ACLs are synced.
 func (w World) topicPrincipals(source []Binding, split map[resource]bool) principals {
 	users := make(principals)
 	for _, b := range source {

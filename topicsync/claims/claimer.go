@@ -30,6 +30,7 @@ const (
 	targetEvery = 10 * time.Minute
 )
 
+// errAnnouncing says that a claim has to be stored as pending, and the other state topics read again, before it can be held.
 var errAnnouncing = errors.New("the target topic is being claimed")
 
 // Claimer claims the mirrors of one link. It is used by one goroutine at a time.
@@ -174,6 +175,7 @@ func (c *Claimer) countUndecided(r Request, failovers int) (undecided int, refus
 	return undecided, refused
 }
 
+// holds reports whether the claim is held for the topic's current mirror, and no failover has voided it since.
 func (c claim) holds(t Topic, failovers int) bool {
 	return c.State == held && c.Mirror == t.Mirror && c.Stops == failovers
 }

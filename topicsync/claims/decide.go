@@ -24,10 +24,10 @@ type Topic struct {
 // input holds everything that the decision on a claim depends on.
 type input struct {
 	link             string
-	reverse          bool // the link has reverse_of, and may copy back
-	srcID, dstID     string
+	reverse          bool   // the link has reverse_of, and may copy back
+	srcID, dstID     string // cluster ids
 	srcName, dstName string
-	failovers        int
+	failovers        int // of the whole link so far; see claim.Stops
 	source, target   peerClaims
 	now              time.Time
 	// announced says that the pending claims were stored before the state topics were read.
@@ -120,7 +120,7 @@ func winningClaim(cs []linkClaim) (best linkClaim, ok bool) {
 	return best, ok
 }
 
-// older orders claims in the same way for every link.
+// older reports whether claim a was made before b. Link and cluster break ties, so that every link gets the same order.
 func older(a, b hop) bool {
 	return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Link, b.Link), cmp.Compare(a.Cluster, b.Cluster)) < 0
 }

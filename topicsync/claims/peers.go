@@ -34,8 +34,8 @@ type peers struct {
 // peer is the state topic of another link.
 type peer struct {
 	id      model.TopicID
-	journal *Journal // nil while the topic is not followed
-	running context.Context
+	journal *Journal        // nil while the topic is not followed
+	running context.Context // ends when following stops, with the error as its cause
 	stop    func()
 
 	claims       map[string]claim // as last read
@@ -103,7 +103,8 @@ func (ps *peers) read(ctx context.Context, meta kafka.Meta, timeout time.Duratio
 	reading.Wait()
 }
 
-// probe tests whether the user may describe other links' state topics. If not, metadata silently omits them.
+// probe tests whether the user may describe other links' state topics. If not, a list of all topics silently omits them. It
+// requests a made-up name, since a broker checks authorization before existence.
 func (ps *peers) probe(ctx context.Context) {
 	if time.Since(ps.probedAt) < probeEvery {
 		return

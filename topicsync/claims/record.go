@@ -33,7 +33,7 @@ type claim struct {
 type hop struct {
 	Cluster string `json:"cluster"` // id of the link's source
 	Link    string `json:"link"`
-	Pending bool   `json:"pending,omitempty"`
+	Pending bool   `json:"pending,omitempty"` // that link's claim is not held yet
 	// Since is when the link made its claim, in milliseconds since 1970; 0 for a mirror that is older than claims.
 	Since int64 `json:"since,omitempty"`
 }

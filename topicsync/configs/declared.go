@@ -33,7 +33,8 @@ func (s topicState) acceptsRevert(key string) bool {
 }
 
 // overridesDeclared reports whether an exact copy requires overwriting a config that another client set to the source's value.
-// The promotion restores that value.
+// The promotion restores that value. While the source's value is unchanged, a reverted config is overwritten only if it limits
+// timestamps or sizes and the mirror has rejected a record.
 func (s topicState) overridesDeclared(key string) bool {
 	if s.reverted(key) && same(valueOf(s.record.Source, key), valueOf(s.srcExplicit, key)) {
 		return s.recordRejected && (isBound(key) || isSizeLimit(key))

@@ -19,7 +19,7 @@ func (p *Part) Demote(ctx context.Context, s drift.Scope) drift.Outcome {
 			r, known := p.o.Journal.Of(t.Src)
 			switch {
 			case !known, target[t.Dst].Err != nil: // left to the pass below, which reports errors
-			case r.DstID.Differs(t.DstID) && r.Made: // the target topic was recreated
+			case r.DstID.Differs(t.DstID) && r.Made: // the target topic was recreated; Trim makes the new one count as created by Lockstep too
 				s.Order.Trim = append(s.Order.Trim, t.Src)
 			case s.Link.Configs.Sync:
 				records[t.Src] = r.reclaim(target[t.Dst].Explicit)

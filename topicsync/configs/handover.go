@@ -106,7 +106,7 @@ func (m topicHandover) reverseRecord(rec Record) Record {
 	maps.DeleteFunc(written, func(_ string, b Base) bool { return b.Value == nil && !b.Pending })
 	rec.Written = written
 	rec.Source = m.newSource.Explicit
-	rec.Inherited = nil // without Inherited, a pass precedes the first record
+	rec.Inherited = nil // so that Prepare compares the topic before its first record is copied
 	rec.Returned = !slices.ContainsFunc(append([]string{KeyCleanup}, retentionKeys...), func(key string) bool {
 		old := valueOf(m.oldSource.Effective, key)
 		equalNow := equivalent(key, old, valueOf(m.newSource.Effective, key))

@@ -100,7 +100,7 @@ func (m Mirror) inheritMinISR(want map[string]Want) {
 // deletion cannot be undone.
 func (m Mirror) mustSetDefault(key, value string, source values) bool {
 	switch {
-	case m.Promoted && key == KeyTimestampType && value == logAppendTime: // see logAppendTimeItem
+	case m.Promoted && key == KeyTimestampType && value == logAppendTime: // logAppendTimeItem recognises a promoted topic by this write
 		return true
 	case m.Promoted:
 	case key == KeyCleanup, slices.Contains(retentionKeys, key) && source.applies(key):
@@ -175,6 +175,7 @@ func (m Mirror) protectExistingRecords(want map[string]Want, left map[string]Lef
 	}
 }
 
+// isBound reports whether a config limits how far a record's timestamp may be from the broker's clock.
 func isBound(key string) bool {
 	return key == KeyBeforeMax || key == KeyAfterMax || key == keyDifferenceMax
 }

@@ -90,6 +90,7 @@ func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target 
 		srcReplicas:  cmp.Or(t.Replicas, rec.Replicas),
 		setsMinISR:   values(target.Explicit).has(KeyMinISR),
 	}
+	// A topic's explicit value hides its default, so where Lockstep set one, the fallback comes from the brokers.
 	for key := range recordConfigs {
 		from := values(target.Effective)
 		if values(target.Explicit).has(key) {

@@ -71,8 +71,8 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	return r.outcome()
 }
 
-// Forget clears the cached rejections, so that the next pass retries those changes. It is called when Lockstep's configuration
-// changes.
+// Forget clears the cached rejections, so that the next pass retries those changes, for example after Lockstep's configuration
+// has changed.
 func (p *Part) Forget() { p.rejections.reset() }
 
 // Trimming returns an error if a cluster lacks the APIs that trimming needs, so that no ACL would allow it.

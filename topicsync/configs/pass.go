@@ -32,7 +32,7 @@ type pass struct {
 	trimUnsupported  error // see Trimming
 	retentionLimited error // why a mirror has the source's retention, where no ACL would change that
 
-	upstreamsRead bool
+	upstreamsRead bool // this pass has refreshed Part.upstreams
 	trigger       trigger
 }
 

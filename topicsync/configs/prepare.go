@@ -24,6 +24,7 @@ func (p *Part) Sync(ctx context.Context, s drift.Scope) map[string]error {
 	return p.syncNow(ctx, s, afterRejectedRecord)
 }
 
+// syncNow runs a pass, waits for the target's brokers to apply its changes, and returns the errors by source topic.
 func (p *Part) syncNow(ctx context.Context, s drift.Scope, why trigger) map[string]error {
 	if len(s.Topics) == 0 {
 		return nil

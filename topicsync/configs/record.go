@@ -12,7 +12,7 @@ import (
 // Record is the state topic's entry for one source topic and its mirror.
 type Record struct {
 	V int `json:"v"`
-	// N increases with each record of a topic, so that a record that is read late does not replace a newer one.
+	// N increases with each record of a topic. Only nodes of earlier versions compare it; this one goes by the state topic's order.
 	N int64 `json:"n"`
 	// Dst and DstID identify the target topic. If its id has changed, it was recreated, and Lockstep owns none of its configs.
 	Dst   string        `json:"dst"`
@@ -30,9 +30,9 @@ type Record struct {
 	// Source are the source topic's last known explicit configs; nil if they were never read.
 	Source map[string]string `json:"source"`
 	// Inherited are the configs that the source topic took from its brokers; nil in a record of an earlier version, and until the
-	// first pass over a new topic.
+	// first pass after the mirror's creation or a failback.
 	Inherited map[string]string `json:"inherited,omitzero"`
-	// Replicas is the source topic's replication factor; 0 where Inherited is nil, and in a record of an earlier version.
+	// Replicas is the source topic's last known replication factor; 0 if unknown.
 	Replicas int `json:"replicas,omitempty"`
 	// Limited says why the target forbids the mirror's unlimited retention, so that a failover plan can report it.
 	Limited string `json:"limited,omitempty"`
@@ -61,7 +61,8 @@ func (b Base) matches(current *string) bool {
 
 func same(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Made reports whether Lockstep created the mirror of a source topic. dst is the mirror's current topic id.
+// Made reports whether Lockstep created the mirror of a source topic, or an operator handed it over. dst is the mirror's
+// current topic id.
 func (j *Journal) Made(topic string, dst model.TopicID) bool {
 	r, ok := j.Of(topic)
 	return ok && r.Made && !r.DstID.Differs(dst)

@@ -10,9 +10,9 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// withoutRecreated drops the topics whose configs changed because the source topic was recreated. Without a topic id only the
-// records show that, and the lanes may not have fetched yet. The check runs after the configs are read, so it detects any
-// recreation before that read.
+// withoutRecreated drops the topics whose configs changed because the source topic was recreated, so that the old topic's
+// mirror does not get the new topic's configs. Without a topic id only the records show a recreation, and the lanes may not
+// have fetched yet. The check runs after the configs are read, so it detects any recreation before that read.
 func (r *pass) withoutRecreated(ctx context.Context, states []topicState) []topicState {
 	if r.o.Recreated == nil || r.trigger == beforeFirstRecord || r.scope.Promotes() {
 		return states

@@ -30,7 +30,7 @@ func (s topicState) withTrimRemedy(i drift.Item) drift.Item {
 	return i
 }
 
-// Deletes reports whether the topic's cleanup policy deletes records by age or size.
+// Deletes reports whether the topic's effective cleanup.policy includes delete, whatever its retention.
 func (s Settings) Deletes() bool { return values(s.Effective).deletes() }
 
 func acceptUntrimmed(key string) model.Advice {

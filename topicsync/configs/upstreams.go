@@ -45,10 +45,11 @@ type upstreamLog struct {
 
 type upstreamRecord struct {
 	Record
-	key string
-	at  time.Time
+	key string    // in the state topic, to match a tombstone
+	at  time.Time // the Kafka record's timestamp
 }
 
+// refresh reads the new records of every state topic on the cluster. Errors go to failures, and earlier records stay.
 func (u *upstreams) refresh(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, upstreamTimeout)
 	defer cancel()

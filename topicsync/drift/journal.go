@@ -45,9 +45,9 @@ type Journal[K comparable, R any] struct {
 
 // write is a record that this process sent to the state topic.
 type write[R any] struct {
-	record  *R // nil for a tombstone
-	value   []byte
-	at      time.Time
+	record  *R        // nil for a tombstone
+	value   []byte    // as encoded, to recognise the write when the view reads it
+	at      time.Time // when the write returned
 	durable bool
 }
 

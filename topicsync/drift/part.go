@@ -14,15 +14,15 @@ import (
 type Part interface {
 	Kind() Kind
 	// Pass compares source and target, and applies the changes that Lockstep may make automatically or that the Order allows. It
-	// sends no request if its kind is disabled, and changes nothing in a dry run. It records each change in the state topic before
-	// making it.
+	// changes nothing in a dry run. A disabled kind sends no request, except that topic configs are still compared and promoted.
+	// Each write is recorded in the state topic before it is sent, but ACL removals and the ACLs that a wave creates only afterwards.
 	Pass(ctx context.Context, s Scope) Outcome
 }
 
 // Scope is the input of a pass: the link, its topics, and an operator's command, if any.
 type Scope struct {
 	Link config.Link
-	// Topics are the link's topics that exist on both clusters, sorted by source name.
+	// Topics are the link's topics that exist on both clusters, sorted by source name. The Syncer omits those with an error.
 	Topics []Topic
 	// Foreign and Own are the target's topics that are not this link's mirrors. Own are the internal topics of Kafka and Lockstep,
 	// Foreign the rest.
@@ -45,7 +45,8 @@ type Topic struct {
 	Src, Dst                  string
 	SrcID, DstID              model.TopicID
 	Partitions, DstPartitions int
-	// Replicas and DstReplicas are replication factors, the lowest of any partition; 0 is not known.
+	// Replicas and DstReplicas are replication factors, the lowest of any partition; 0 is not known. On the source only fully
+	// in-sync partitions count.
 	Replicas, DstReplicas int
 	// DstInSync is the size of the smallest ISR on the target; 0 is not known.
 	DstInSync int
@@ -108,7 +109,7 @@ type Condition string
 // The conditions.
 const (
 	OK            Condition = "ok"
-	Off           Condition = "off"            // disabled in the configuration
+	Off           Condition = "off"            // disabled in the configuration, or not part of this pass
 	NotApplicable Condition = "not_applicable" // a cluster lacks the feature, such as an authorizer
 	Partly        Condition = "partly"         // some items cannot be read or written
 	Unreachable   Condition = "unavailable"    // a cluster is unreachable, or denies or does not support the request

@@ -35,7 +35,7 @@ type limit struct {
 	key    string // producer_byte_rate and the like
 }
 
-// String returns the entity as kafka-configs.sh prints it, and the key.
+// String returns for example "user alice producer_byte_rate".
 func (l limit) String() string { return l.entity.String() + " " + l.key }
 
 // String returns for example "user alice, client-id <default>".
@@ -55,6 +55,7 @@ func (e entity) String() string {
 // user returns the user that the entity names, if it names one.
 func (e entity) user() (string, bool) { return e[0].name, e[0].present && !e[0].isDefault }
 
+// owner returns whether the entity's quotas serve applications on the source, those that a wave has moved to the target, or both.
 func (e entity) owner(moved ownership.Applications) ownership.Owner { return moved.Quota(e[0].name) }
 
 // matchesClient reports whether the entity's client id is one of clients, or starts with one of them and a dash.

@@ -22,9 +22,9 @@ const (
 
 // Slowed is a producer quota that Slow changes, with its previous value.
 type Slowed struct {
-	User   *string  `json:"user,omitempty"` // "" is the default user; nil if the entity has no user
-	Client *string  `json:"client,omitempty"`
-	Was    *float64 `json:"was,omitempty"` // nil if the quota was not set
+	User   *string  `json:"user,omitempty"`   // "" is the default user; nil if the entity has no user
+	Client *string  `json:"client,omitempty"` // like User, for the client id
+	Was    *float64 `json:"was,omitempty"`    // nil if the quota was not set
 }
 
 func (s Slowed) limit() limit {

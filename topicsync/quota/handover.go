@@ -7,8 +7,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// HandOver gives the reverse link the quotas that this link had synced; see drift.Handover. slowed are those that the failover
-// has throttled on the old source: they count with their former values.
+// HandOver makes the reverse link, whose journal is to, the owner of the quotas that this link had synced; see drift.Handover.
+// slowed are those that the failover has throttled on the old source: they count with their former values.
 func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal, slowed []Slowed) ([]drift.Item, error) {
 	if !h.Forth.Quotas.Sync && !h.Back.Quotas.Sync {
 		return nil, nil
@@ -46,7 +46,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal, slow
 	return items, to.store(ctx, updates)
 }
 
-// inherit sets in.written to the last values that both clusters shared, and returns the journal updates.
+// inherit records in in.written, as the reverse link's own writes, the last values that both clusters shared, so that it may
+// overwrite them. synced is the forward link's journal. It returns the updates for the reverse link's journal; nil deletes.
 func (in input) inherit(synced map[limit]lastWrite) map[limit]*lastWrite {
 	updates := make(map[limit]*lastWrite)
 	for _, l := range in.limits() {

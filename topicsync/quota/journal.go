@@ -27,8 +27,8 @@ type lastWrite struct {
 	Pending bool     `json:"pending,omitempty"`
 	// Found says that Lockstep overwrote another client's value at an operator's command. Such a limit is never removed.
 	Found bool `json:"found,omitempty"`
-	// Held says that the limit's removal was held for a moved application. The hold outlasts the application's topic, which may be
-	// recreated.
+	// Held says that the limit's removal was withheld, because an application that has failed over may depend on it. The hold
+	// outlasts the application's topic, which may be recreated.
 	Held bool `json:"held,omitempty"`
 }
 

@@ -35,7 +35,7 @@ type Part struct {
 
 // rejection is a write that the target rejected or denied.
 type rejection struct {
-	value string
+	value string // "" for a removal
 	err   error
 	at    time.Time
 }
@@ -99,7 +99,7 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	return p.applyAndReport(ctx, s, in.plan())
 }
 
-// stillSyncedItems returns the quotas of a wave's applications, for the wave's dry run.
+// stillSyncedItems returns, for the dry run of a wave, the limits that Lockstep owns and the wave's applications may depend on.
 func (p *Part) stillSyncedItems(s drift.Scope) (items []drift.Item) {
 	if !s.Promotes() || !s.DryRun() {
 		return nil

@@ -104,8 +104,9 @@ func (in input) planLimit(l limit, i *drift.Item, p *plan) (remove bool) {
 	return false
 }
 
-// mustHold reports whether a write is held to protect a moved application. Every write to the quota of its user is held. If
-// the application only might depend on the quota, a removal is held, since the default can be lower.
+// mustHold reports whether a write is withheld to protect an application that a wave has moved to the target. Every write to
+// the quota of its user is held (ownership.Target). If the application only might depend on the quota (ownership.Both), a
+// removal is held, since the default can be lower.
 func (in input) mustHold(l limit, wanted, current *float64) bool {
 	last, owned := in.written[l]
 	writes := owned && last.matches(current) || !owned && current == nil || in.takeover && wanted != nil
@@ -114,6 +115,7 @@ func (in input) mustHold(l limit, wanted, current *float64) bool {
 	return writes && (owner == ownership.Target || riskyRemoval)
 }
 
+// hold reports a limit's write as withheld. A withheld removal is also journalled; see lastWrite.Held.
 func (p *plan) hold(l limit, i *drift.Item, b lastWrite, owned bool) {
 	i.State = drift.Held
 	i.Side = drift.Target
@@ -148,6 +150,7 @@ func (p *plan) reconcileJournal(l limit, b lastWrite, owned bool, current *float
 
 func (b lastWrite) confirmed() *lastWrite { return &lastWrite{Value: b.Value, Found: b.Found} }
 
+// addWrite plans a write and its pending journal entry. A nil wanted removes the limit; found becomes lastWrite.Found.
 func (p *plan) addWrite(l limit, wanted, current *float64, found bool) {
 	i := p.items[l]
 	i.State, i.Does = drift.Pending, "remove "+l.String()

@@ -103,7 +103,7 @@ func describeUsers(ctx context.Context, c *kafka.Cluster) (map[string]mechanisms
 	return out, nil
 }
 
-// missingCredentials returns the users and mechanisms that the target does not have. It is pure.
+// missingCredentials returns the users and mechanisms that the target does not have. named are the users with a quota. It is pure.
 func missingCredentials(source, target map[string]mechanisms, named map[string]bool) (items []drift.Item) {
 	for _, user := range slices.Sorted(maps.Keys(source)) {
 		for _, mechanism := range slices.Sorted(maps.Keys(source[user])) {

@@ -77,7 +77,7 @@ func (h history) due(now time.Time, hold, emptied time.Duration) (start int64, r
 }
 
 // trimOffset returns the target offset below which a lane's records may be deleted, given the source's log start offset. It
-// reports false if none may be.
+// reports false if none may be. The offset before the cursor stays, because recovery reads it.
 func trimOffset(t drift.Topic, l Lane, srcStart int64) (int64, bool) {
 	now := model.Identity{DstTopic: t.Dst, Src: t.SrcID, Dst: t.DstID}
 	if l.Identity.Differs(now) || srcStart <= l.Start {

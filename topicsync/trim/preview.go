@@ -25,8 +25,8 @@ type Loss struct {
 	Err      error // why the mirror cannot be trimmed
 }
 
-// Preview returns the loss of each topic by the given maps, as if Lockstep had created its mirror. It only reads, and may be called
-// during a pass.
+// Preview returns, in the order of topics, how much trimming would delete from each mirror if Lockstep had created it. It
+// ignores the holds. It only reads, and may be called during a pass.
 func (t *Trimmer) Preview(ctx context.Context, topics []drift.Topic, lanes map[model.Lane]Lane) []Loss {
 	var names []string
 	var src, dst []kafka.Part
@@ -59,6 +59,7 @@ func (t *Trimmer) Preview(ctx context.Context, topics []drift.Topic, lanes map[m
 	return losses
 }
 
+// add counts one partition, given its log start offsets on source and target.
 func (loss *Loss) add(t drift.Topic, l Lane, srcStart, dstStart kafka.Offset) error {
 	if l.Translate == nil || l.Identity.Differs(model.Identity{DstTopic: t.Dst, Src: t.SrcID, Dst: t.DstID}) {
 		return errors.New("there is no offset map yet; lockstep status shows what the lane needs")

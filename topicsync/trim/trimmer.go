@@ -64,7 +64,7 @@ type Trimmer struct {
 	mu     sync.Mutex        // guards the fields below
 	probed map[string]bool   // target topics with a conclusive DeleteRecords response
 	denied map[string]denial // by target topic
-	warned bool
+	warned bool              // a missing Delete ACL was logged; reset once no topic is denied
 }
 
 // denial is the last DeleteRecords that the target rejected for a topic.
