@@ -192,7 +192,8 @@ func (run *passRun) acceptStep(plan, result Row, dryRun bool) model.OrderStep {
 	return s
 }
 
-// stateBefore returns the cached state of the row's partition, or "-" if there is none.
+// stateBefore returns the cached state of the row's partition, or "-" if there is none. Once publishAccepted has run, that is
+// the state after the commit.
 func (run *passRun) stateBefore(r Row) string {
 	if k := run.cache.groups[r.Group]; k != nil {
 		for i := range k.rows {

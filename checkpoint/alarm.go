@@ -45,7 +45,7 @@ const (
 	alarmPeriod = time.Minute
 	// A lag above alarmLag records is a warning, and so is one above 1/alarmShare of the readable records.
 	alarmLag, alarmShare = 10_000, 20
-	// alarmFloor is the lag, in records, up to which shares and rises are ignored.
+	// alarmFloor is the lag, in records, up to which neither alarmShare nor a rising lag raises an alarm.
 	alarmFloor = 50
 	// risesWarn and risesCritical count consecutive periods with a rise.
 	risesWarn, risesCritical = 3, 5
@@ -72,7 +72,7 @@ type Alarm struct {
 type Alarms struct {
 	mu     sync.Mutex // guards the fields below
 	groups map[string]*groupMonitor
-	pass   uint64
+	pass   uint64    // counts the calls of Passed
 	at     time.Time // of the newest pass
 }
 
@@ -173,7 +173,7 @@ func (a *Alarms) All() []Alarm {
 
 // groupMonitor is the alarm state of one group. Its size depends only on the number of partitions.
 type groupMonitor struct {
-	pass       uint64
+	pass       uint64         // the last Alarms.pass that included the group
 	partitions []partitionLag // in the rows' order
 	spare      []partitionLag // buffer for the next update
 	trend      trend
@@ -186,7 +186,7 @@ type partitionLag struct {
 	key        Key
 	committed  int64
 	since      time.Time // when committed was first seen; reset in each pass while lag is 0
-	endAtSince int64     // end at that time; -1 if unknown
+	endAtSince int64     // the value of end at the time since; -1 if unknown
 	end        int64     // Lane.Readable now; -1 if unknown
 	logSize    int64     // offsets from the log start to end
 	lag        int64     // -1 if unknown

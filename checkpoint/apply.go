@@ -16,7 +16,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// commitsInFlight is how many groups are committed concurrently, over all coordinators.
+// commitsInFlight is how many groups are committed concurrently. The coordinators share it equally, but each gets at least one.
 const commitsInFlight = 32
 
 // Apply commits the rows that have Write on the target, group by group. Their bases must be durable already. It first reads
@@ -130,8 +130,8 @@ func (a *applier) missingPartition(r Row) (State, string) {
 	return readErrorState(err, r)
 }
 
-// commitAll commits at all coordinators concurrently. Each has just responded, so a slow one is not abandoned early: a commit
-// waits for the replicas of __consumer_offsets, which may take as long as replacing one of them.
+// commitAll commits at all coordinators concurrently. Each has just responded to Reread, so a slow one is not abandoned early
+// (a patience of 0): a commit waits for the in-sync replicas of __consumer_offsets, which may last until a failed one is removed.
 func (a *applier) commitAll(ctx context.Context, writes map[string][]*Row) {
 	coordinatorOf, lookupErrs := a.c.Coordinators(ctx, slices.Sorted(maps.Keys(writes)))
 	for group, err := range lookupErrs {

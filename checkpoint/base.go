@@ -19,7 +19,8 @@ const (
 	maxPriorStored   = 8
 )
 
-// isOwnCommit reports whether a committed offset found on the target is one that lockstep committed.
+// isOwnCommit reports whether lockstep may overwrite an offset found on the target as its own. Kafka does not record who
+// committed, so the offset must equal the last commit (Next), a prior one within inFlightWindow, or the last entry of Was.
 func (b Base) isOwnCommit(offset int64, now time.Time) bool {
 	if offset == b.Next {
 		return true
@@ -64,7 +65,8 @@ func prunePrior(was []Stamped, now time.Time, keepLanded, limit int) []Stamped {
 	return was[max(0, len(was)-limit):]
 }
 
-// priorToStore returns the part of b.Was that goes into the state topic. The last entry, the target's offset, is always included.
+// priorToStore returns the part of b.Was that goes into the state topic: the last entry, which never ages out, and up to
+// maxPriorStored others.
 func priorToStore(b Base) []Stamped {
 	n := len(b.Was)
 	if n <= maxPriorStored+1 {

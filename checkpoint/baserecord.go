@@ -15,6 +15,7 @@ type baseValue struct {
 	Parts []basePart `json:"parts"`
 }
 
+// basePart is the stored form of one partition's [Base], which documents the fields.
 type basePart struct {
 	Partition int32  `json:"p"`
 	Source    int64  `json:"src"`

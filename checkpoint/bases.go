@@ -12,8 +12,9 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Bases stores each group's [Base] for each partition in the link's state topic. Reads see the records that the view has read,
-// and everything saved since. It is safe for concurrent use.
+// Bases stores each group's [Base] for each partition in the link's state topic, so that lockstep recognises its own commits
+// after a restart. Reads see the records that the view (the state topic's reader) has read, and everything saved since. It is
+// safe for concurrent use.
 type Bases struct {
 	log statelog.Writer
 	now func() time.Time

@@ -78,8 +78,9 @@ func coordinatorMoveError(refused map[Key]error) error {
 	return nil
 }
 
-// commitBytes is the approximate size limit of one commit. A coordinator stores a commit as one batch, and rejects it if that
-// is too large. A group can have more offsets than fit, since each member commits only its own.
+// commitBytes is the approximate size limit of one OffsetCommit request. A coordinator stores a request as one batch, and
+// rejects it if that is too large. Members each commit only their own partitions, but lockstep commits all of a group's, which
+// may not fit.
 const commitBytes = 256 << 10
 
 // commitAt sends a group's offsets to a coordinator, in several requests if one would be too large.

@@ -8,6 +8,7 @@ import (
 )
 
 // Committer says who committed an offset on the target that is not lockstep's. Kafka does not record that, so it is inferred.
+// The remedy depends on it: a consumer that has read ahead on the target should keep its offset.
 type Committer int
 
 const (
@@ -24,6 +25,7 @@ func (pp *partitionPlan) hasForeignCommit() bool {
 	return pp.row.Target >= 0 && !(pp.baseApplies && pp.base.isOwnCommit(pp.row.Target, pp.planner.Now))
 }
 
+// committer infers Row.Committer. A group gets its protocol type when a member joins, so "" means that it never had one.
 func (pp *partitionPlan) committer() Committer {
 	switch {
 	case pp.hasForeignCommit() && pp.keptByAdoption():
@@ -48,10 +50,10 @@ func (r Row) AheadBy(c Committer) bool { return r.Again < 0 && r.Committer == c 
 // ReadAheadRemedy is the remedy for a group whose consumers have moved to the target before its producers.
 const ReadAheadRemedy = "none: the group has read ahead on the target, and keeps its offsets there"
 
-// Remedy is [Remedy] for the group or one of its partitions, except that it does not rewind consumers that have read ahead.
+// Remedy is [Remedy] for the group or one of its partitions, but does not advise rewinding consumers that have read ahead.
 func (s Summary) Remedy(state State, link string) string { return s.Advice(state, link).String() }
 
-// Advice is Remedy as data.
+// Advice returns the same remedy with its commands apart from its text.
 func (s Summary) Advice(state State, link string) model.Advice {
 	remedy := adviceFor(state, link, s.Group)
 	switch {

@@ -13,4 +13,6 @@
 //   - A suspect offset ([Suspicion]) has vanished from the source, was rewound far, or is beyond the log end.
 //   - A pipeline is a group whose offsets are held until the records that it produced are copied.
 //   - An opposite link ([Opposites]) copies from this link's target to its source, under other topic names.
+//   - An inverse lane ([Inverse]) copies nothing. It translates offsets in an opposite link's mirror back to the original topic.
+//   - An adopted lane continues a copy that another program, such as MirrorMaker 2, began.
 package checkpoint

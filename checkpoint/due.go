@@ -7,7 +7,8 @@ import (
 )
 
 // dueGroups returns the groups to plan in this pass: those whose source, target or lanes changed, those in a transient state,
-// and a rotating share of the rest. It also advances the cache's round, settings and lanes.
+// and a rotating share of the rest. Skipping the others saves fetching their offsets from the target. All are due in the first
+// pass and after a change of settings. dueGroups also advances the cache's round, settings and lanes.
 func (run *passRun) dueGroups() []string {
 	all := run.cache.sourceReadAt.IsZero() || run.changedSettings()
 	run.cache.settings = run.settings
@@ -15,7 +16,7 @@ func (run *passRun) dueGroups() []string {
 	run.cache.round++
 	changed, longer := run.changedLanes()
 	var out []string
-	for _, name := range run.candidateGroups(all || len(changed) > 0) { // a group that has vanished has no rows until its topic has lanes
+	for _, name := range run.candidateGroups(all || len(changed) > 0) { // a group that only has bases is not cached until its topic has lanes
 		if _, unread := run.unreadable[name]; unread && run.cache.groups[name] != nil {
 			continue
 		}
@@ -95,6 +96,7 @@ func sameOffsets(a, b Group) bool {
 	return a.Type == b.Type && a.Protocol == b.Protocol && len(a.Unstable) == len(b.Unstable) && (same || maps.Equal(a.Offsets, b.Offsets))
 }
 
+// sameMap reports whether a and b are the same map in memory. It does not compare their contents.
 func sameMap[V Committed | Lane](a, b map[Key]V) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }

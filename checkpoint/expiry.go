@@ -11,12 +11,12 @@ import (
 // The source deletes committed offsets that were not used for offsets.retention.minutes. That needs no operator. Kafka does not
 // report why an offset is gone, so it counts as expired only when nothing shows that it was used within that time.
 
-// groupUsage is when a group was used, as far as this process has seen. Commit times are lower bounds, zero if unknown.
+// groupUsage is when a source group was used, as far as this process has seen.
 type groupUsage struct {
-	firstRead, lastRead time.Time // of the group's offsets, by this process
-	lastActive          time.Time // when the group last had members
-	offsets             map[Key]Committed
-	committedAt         map[Key]time.Time
+	firstRead, lastRead time.Time         // of the group's offsets, by this process
+	lastActive          time.Time         // when the group last had members
+	offsets             map[Key]Committed // as of lastRead
+	committedAt         map[Key]time.Time // the last read before each offset changed, so a lower bound; zero if unknown
 }
 
 // expiryTracker holds the evidence that distinguishes expired offsets from deleted or lost ones.
@@ -102,7 +102,8 @@ func (e *expiryTracker) ageOf(r *Row, g Group, now time.Time, retention time.Dur
 	case !used.IsZero(), now.Sub(u.firstRead) >= retention:
 		return ageExpired
 	case max(now.Sub(u.firstRead), now.Sub(r.Base.At)) < retention/1000:
-		// Known for a moment only (ten minutes of Kafka's seven days): a deletion is far more likely than expiry just now.
+		// Expiry within so short a time (ten minutes of Kafka's seven days) of the first read and the last sync is far less likely
+		// than a deletion.
 		return ageRecent
 	}
 	return ageUnknown
@@ -135,7 +136,8 @@ func (run *passRun) findExpired(ctx context.Context, in Input, rows []Row) (gone
 	}
 	e := &run.cache.expiries
 	e.assumedAt = slices.DeleteFunc(e.assumedAt, func(t time.Time) bool { return run.sourceReadAt.Sub(t) > assumedFor })
-	// Groups of unknown age do not count as expired beside one that did not expire, nor when they are many, or all.
+	// Groups of unknown age are assumed to have expired, unless the source seems to have lost offsets: a recently used group
+	// vanished with them, or many or all groups did.
 	unknown := count[ageUnknown]
 	many := manyGroups(unknown+len(e.assumedAt), in.Known+len(e.assumedAt))
 	all := unknown > 1 && len(ages) >= in.Known
@@ -252,7 +254,8 @@ func (run *passRun) basesOf(group string) map[Key]Base {
 	return withChanges(run.bases[group], recommitted)
 }
 
-// sweepExpired forgets, once an hour, the expired bases whose offsets the target has deleted too.
+// sweepExpired plans, once an hour, to remove the bases that expired longer ago than the target's offset retention plus a day.
+// The target is not read: it is assumed to have deleted those offsets too by then.
 func (run *passRun) sweepExpired() {
 	if e := &run.cache.expiries; run.settings.Sync && run.hold.Writes == "" && run.sourceReadAt.Sub(e.sweptAt) >= time.Hour {
 		e.sweptAt = run.sourceReadAt

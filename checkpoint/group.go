@@ -64,7 +64,8 @@ func (g Group) Supported() bool {
 
 // Picture is the result of reading one cluster's consumer groups once.
 type Picture struct {
-	// Groups are those that were listed and wanted, by name, also those of unsupported types (without offsets).
+	// Groups are those that were listed and wanted, by name, also those of unsupported types (without offsets). Where offsets were
+	// fetched, a consumer group with neither members nor offsets is left out.
 	Groups map[string]Group
 	// Failed are wanted groups that could not be read. They may exist, and must not be treated as deleted.
 	Failed map[string]error

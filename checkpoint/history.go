@@ -43,7 +43,8 @@ type topicRows struct {
 	recorded bool // the newest stored moment matches rows
 }
 
-// moment is a snapshot of a group's offsets in one topic. Its slot is the last part of its record's key.
+// moment is a snapshot of a group's offsets in one topic. Its slot, below keepMoments, is the last part of its record's key,
+// so a new moment in the same slot replaces it in the state topic.
 type moment struct {
 	at   time.Time
 	slot int
@@ -60,7 +61,7 @@ type partitionOffsets struct {
 
 const (
 	keepMoments      = 20
-	keepUnusual      = keepMoments / 2
+	keepUnusual      = keepMoments / 2 // up to this many unusual moments outlast ordinary ones
 	historyRetention = 7 * 24 * time.Hour
 	momentInterval   = time.Minute // minimum time between ordinary moments
 )

@@ -12,7 +12,7 @@ import (
 type momentValue struct {
 	V     int          `json:"v"`
 	At    int64        `json:"at"`
-	Mark  bool         `json:"mark,omitempty"`
+	Mark  bool         `json:"mark,omitempty"` // moment.unusual
 	Parts []momentPart `json:"parts"`
 }
 

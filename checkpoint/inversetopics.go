@@ -11,7 +11,7 @@ import (
 const kindInverse = "inverse"
 
 // InverseTopics stores, in a link's state topic, which topics of its source are mirrors of which topics of its target. The
-// opposite link has this on the source, where a failover may not reach it.
+// opposite link's state topic says so too, but that is on this link's source, which may be unreachable at a failover.
 type InverseTopics struct {
 	log   statelog.Writer
 	table *statelog.Table[string, inverseRecord] // by source topic
@@ -19,7 +19,7 @@ type InverseTopics struct {
 
 type inverseRecord struct {
 	Original string `json:"dst_topic"`
-	Link     string `json:"link"`
+	Link     string `json:"link"` // the opposite link, which writes the mirror
 }
 
 // NewInverseTopics returns the inverse topics of the view's link. It has to be called before the view runs.
@@ -41,7 +41,8 @@ func ReadInverseTopics(ctx context.Context, log *statelog.Log) (*InverseTopics, 
 	return t, err
 }
 
-// Lane returns the lane of a mirror's partition for a plan without the source, which keeps the translations stored last.
+// Lane returns the inverse lane of a source partition, or false if its topic is not stored as a mirror. The lane has no offset
+// map, so Plan uses the translations in the bases.
 func (t *InverseTopics) Lane(k Key) (Lane, bool) {
 	r, ok := t.table.Get(k.Topic)
 	return inverseLane(r.Original, &Inverse{Link: r.Link}), ok

@@ -28,8 +28,8 @@ func offsetLag(r *Row, l *Lane) (records int64, known bool) {
 	return max(0, l.Readable-max(r.Source, l.SrcStart)), true
 }
 
-// topicReplaced reports whether a lane is held because its source topic is no longer the one it copied. Other reasons do not
-// affect the lag on the source.
+// topicReplaced reports whether a lane is held because its source topic is no longer the one it copied. The committed offset
+// and the lane's offsets may then belong to different logs.
 func topicReplaced(r model.Reason) bool {
 	return r == model.ReasonRecreated || r == model.ReasonSourceReplaced
 }

@@ -42,7 +42,7 @@ type Lane struct {
 // Inverse describes a lane through which committed offsets go from a mirror to its original topic.
 type Inverse struct {
 	Link string // that writes the mirror; "" when not known
-	// Err is why the lane has no Map. With neither, the source is gone and the translations stored last are used.
+	// Err is why the lane has no Map. If both are nil, the source is gone, and Plan uses the translations in the bases.
 	Err error
 }
 

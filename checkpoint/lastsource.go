@@ -51,8 +51,8 @@ func KeepMetadata(r *Row, b Base, target Picture) {
 	}
 }
 
-// Doubt marks a row that was planned with LastSource as suspect, so that the last trusted offset is not mistaken for the
-// group's newest. It does nothing if s is nil.
+// Doubt puts a suspicion back into the base of a row that was planned with LastSource. A synced or pending row also becomes
+// suspect and is not committed, so that the last trusted offset is not mistaken for the group's newest. It does nothing if s is nil.
 func Doubt(r *Row, s *Suspicion) {
 	if s == nil {
 		return

@@ -48,8 +48,8 @@ func namesOffset(text string, from, to int64) bool {
 	return false
 }
 
-// carryMetadata decides which metadata goes with the row's translation, and commits the offset again where the target has
-// other metadata: holes that make it wrong may be copied after it was committed.
+// carryMetadata decides which metadata goes with the row's translation, and plans another commit if the target has other
+// metadata. Valid metadata can become wrong later, when the lane reaches a jump in the offsets after the committed one.
 func (pp *partitionPlan) carryMetadata() {
 	r := pp.row
 	refreshOnly := r.Write && r.State != StatePending // such a row already has the target's metadata

@@ -30,20 +30,20 @@ type sourceLink struct {
 	ended chan struct{} // closed when the view has stopped
 	stop  func()
 
-	unrelated bool  // the link copies from another cluster, or is a reverse link, whose mirrors are on a standby
+	unrelated bool  // the link copies from another cluster, or is a failback's reverse link; it is not read again
 	err       error // why the last read failed
 	retryAt   time.Time
 
 	// As of the last read that succeeded:
-	mirrors   map[Key]mirror    // by partition on this link's source; only those under another name than their originals
-	copies    map[string]string // the mirror of each topic that it copies
-	committed map[string]map[Key]Base
-	reversed  bool // a failback has handed its mirrors to its reverse link, which syncs the offsets in them
+	mirrors   map[Key]mirror          // by partition on this link's source; only those under another name than their originals
+	copies    map[string]string       // mirror's name by original's name, for each topic that the link copies
+	committed map[string]map[Key]Base // the link's bases, by group and partition on this link's target
+	reversed  bool                    // a failback has handed its mirrors to its reverse link, which syncs the offsets in them
 }
 
 // mirror is a partition that an opposite link writes.
 type mirror struct {
-	original string
+	original string // the topic on this link's target
 	identity model.Identity
 	opening  uint64
 	inverse  *offsetsync.Map // nil if err is set
@@ -116,8 +116,8 @@ func (l *sourceLink) close() {
 	}
 }
 
-// invert extends the inverse offset maps. It skips mirrors with the name of their original: they belong to a standby, whose
-// commits must not reach the primary, or to a failback.
+// invert rebuilds l.mirrors and l.copies, and extends each mirror's inverse offset map. l.mirrors omits mirrors with the name
+// of their original: they belong to a standby, whose commits must not reach the primary, or to a failback.
 func (l *sourceLink) invert() {
 	before := l.mirrors
 	l.mirrors, l.copies = make(map[Key]mirror, len(before)), make(map[string]string)

@@ -36,8 +36,8 @@ type Opposites struct {
 	mu       parallel.Mutex // guards the fields below
 	links    map[string]*sourceLink
 	listedAt time.Time
-	targetID string
-	inverse  map[Key]Lane
+	targetID string       // the target's cluster id; "" until it is needed
+	inverse  map[Key]Lane // the inverse lanes as of listedAt, by source partition
 }
 
 // listEvery is how often a link searches for opposite links if it neither renames topics nor has inverse lanes.
@@ -203,8 +203,9 @@ func (l *sourceLink) lane(m mirror, src, dst kafka.Meta) Lane {
 	return lane
 }
 
-// likelyOriginal returns the target topic of which a source topic seems to be a mirror, by its name alone: the prefix is the
-// target cluster's name or, while a state topic cannot be read, any. A state topic that may not be described is not listed.
+// likelyOriginal returns the target topic of which a source topic seems to be a mirror, by its name alone: a prefix, then that
+// topic's name. The prefix is the target cluster's name and a dot or, with anyPrefix, any that ends in '.', '_' or '-'. The
+// guess is needed because Metadata hides an opposite link's state topic from a client without DESCRIBE on it.
 func (o *Opposites) likelyOriginal(topic string, dst kafka.Meta, anyPrefix bool) (string, bool) {
 	for i, c := range topic {
 		if !strings.ContainsRune("._-", c) || !anyPrefix && topic[:i+1] != o.opt.Target.Name()+"." {
@@ -232,7 +233,7 @@ func (o *Opposites) whyNoMap(link string, readErr error) error {
 		"or exclude the group with groups.exclude", o.opt.Source.Name(), cmp.Or(link, "*"))
 }
 
-// Store stores which topics have inverse lanes. Call it before offsets are committed through them.
+// Store records in InverseTopics the topics whose inverse lanes have an offset map. Call it before offsets are committed through them.
 func (o *Opposites) Store(ctx context.Context) error {
 	o.mu.Lock()
 	records := make(map[string]inverseRecord)
@@ -245,7 +246,7 @@ func (o *Opposites) Store(ctx context.Context) error {
 	return o.opt.Topics.save(ctx, records)
 }
 
-// None reports whether AddTo would change nothing.
+// None reports whether the source has neither state topics nor inverse lanes. AddTo then changes nothing.
 func (o *Opposites) None() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -30,7 +30,7 @@ type passRun struct {
 	targetList   Picture      // the target's groups, without offsets
 	lanes        map[Key]Lane // changed only by setLane
 	moved        ownership.Moved
-	accept       map[string]bool
+	accept       map[string]bool  // the groups that Accept plans; nil in a pass
 	unreadable   map[string]error // source groups that may exist and could not be read
 	// lanesShared says that lanes is also the map of an earlier Pass, which others may be reading.
 	lanesShared bool
@@ -38,8 +38,8 @@ type passRun struct {
 	topicsListed bool
 	// The stored bases, split by whether the offset expired on the source.
 	bases, expiredBases map[string]map[Key]Base
-	expiryRows          []Row // bases of expired offsets to store or forget
-	resumption          *resumption
+	expiryRows          []Row       // bases of expired offsets to store or forget
+	resumption          *resumption // set by planGroups; nil if no group was planned
 }
 
 // runPass reads both clusters, plans the groups that are due, stores their bases and commits their offsets.

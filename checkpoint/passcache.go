@@ -19,19 +19,19 @@ type passCache struct {
 	source                      map[string]Group
 	target                      map[string]Group // without offsets
 	lanes                       map[Key]Lane
-	reusableLanes               map[Key]Lane     // see readLanes
+	reusableLanes               map[Key]Lane     // the lanes for the next pass if the link is idle; nil: read them again
 	starts                      map[Key]logStart // of the target's logs
 	topics                      topicList        // of the source
 	pipelines                   pipelines
 	truncations                 truncations
 	expiries                    expiryTracker
 	settings                    Settings
-	writeHold                   string // the last pass's Hold.Writes
-	round                       uint64
-	sourceReadAt                time.Time // of the last pass that updated the cache
-	retention                   time.Duration
-	retentionReadAt             time.Time // when the target's retention was last requested
-	passStart                   time.Time // of the running pass
+	writeHold                   string        // the last pass's Hold.Writes
+	round                       uint64        // counts passes, for dueForRecheck
+	sourceReadAt                time.Time     // of the last pass that updated the cache
+	retention                   time.Duration // the target's offsets.retention.minutes
+	retentionReadAt             time.Time     // when the target's retention was last requested
+	passStart                   time.Time     // of the running pass
 	passFailure, historyFailure grace.Failure
 	changes                     stateChanges // not logged yet
 }
@@ -39,7 +39,8 @@ type passCache struct {
 // cachedGroup is the result of the last plan for one group.
 type cachedGroup struct {
 	rows []Row
-	// steadyRows is rows, or the rows from before a read failure that is still in its grace period. state is their worst state.
+	// steadyRows is rows, or the rows from before a read failure that has lasted less than grace.Period, and so is not reported
+	// yet. state is the worst state in steadyRows.
 	steadyRows  []Row
 	state       State
 	readFailure grace.Failure

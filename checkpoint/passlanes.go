@@ -22,6 +22,7 @@ func (run *passRun) readLanes() {
 	}
 }
 
+// setLane changes one lane. It first copies run.lanes if a published Pass, which is immutable, shares that map.
 func (run *passRun) setLane(k Key, lane Lane) {
 	if was, ok := run.lanes[k]; ok && was == lane {
 		return
@@ -85,7 +86,7 @@ func (run *passRun) refreshEnds(ctx context.Context, names []string) {
 		if end, ok := ends[k]; ok {
 			lane.SrcEnd = max(lane.SrcEnd, end)
 		} else {
-			lane.SrcEnd = -1 // only the leader can show that an offset is beyond its log
+			lane.SrcEnd = -1 // unknown: the old value could make a valid offset look suspect
 		}
 		run.setLane(k, lane)
 	}

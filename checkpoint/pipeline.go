@@ -29,7 +29,8 @@ type pipeline struct {
 	latest map[Key]Committed
 	// safe are the newest offsets whose output is on the target. A partition may have none yet.
 	safe map[Key]Committed
-	// released says that an observation of the group has been released since this process started to sync.
+	// released says that release has marked offsets of the group as safe since this process started to sync. Until then, safe
+	// comes from the bases, and held rows show as pending.
 	released bool
 }
 
@@ -47,7 +48,7 @@ const maxObservations = 32
 type pipelines struct {
 	groups  map[string]*pipeline
 	waiting []observation // oldest first
-	waits   string        // what the oldest observation waits for
+	waits   string        // for operators: the partitions that the oldest observation waits for; "" if none waits
 }
 
 // update records the source's current offsets. Groups that could not be read are not changed.
@@ -69,6 +70,8 @@ func (ps *pipelines) update(source Picture, f Filter, bases map[string]map[Key]B
 	}
 }
 
+// updateGroup records a pipeline's latest offsets. Where the safe offset is missing or above the latest, it becomes the lower of
+// the latest and the base's, since bases hold only safe offsets. Without a base the partition then has none.
 func (ps *pipelines) updateGroup(name string, g Group, bases map[Key]Base) {
 	p := ps.groups[name]
 	if p == nil {
@@ -193,7 +196,7 @@ func (ps *pipelines) release(lanes map[Key]Lane) {
 	}
 }
 
-// hold replaces the offsets of pipelines by their safe ones.
+// hold replaces the pipelines' offsets in Plan's input by their safe ones, and withholds those that have none.
 func (ps *pipelines) hold(r *resumption) {
 	for name, p := range ps.groups {
 		if _, ok := r.source.Groups[name]; !ok {

@@ -9,8 +9,9 @@ import (
 	"lockstep/replicator"
 )
 
-// holdRecreatedByID cancels rewinds unless the source topic still has the id that the lane copied. A recreated topic starts at
-// offset 0, so its commits look like rewinds until topic sync notices it. Rewinds are rare enough to afford the request.
+// holdRecreatedByID cancels rewinds in topics with ids, unless the source topic still has the id that the lane copied. A
+// recreated topic starts at offset 0, so its commits look like rewinds until topic sync notices it. Rewinds are rare enough to
+// afford the request.
 func (run *passRun) holdRecreatedByID(ctx context.Context, rows []Row) {
 	var rewinds []*Row
 	var topics []string

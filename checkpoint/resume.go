@@ -31,7 +31,7 @@ func (r Row) ResumeAt() int64 {
 	return r.Source
 }
 
-// resumption turns committed offsets into those to resume at.
+// resumption is a copy of Plan's input in which committed offsets are replaced by those to resume at. overrides keeps the originals.
 type resumption struct {
 	source    Picture // Groups is a copy; a group's maps are cloned before their first change
 	lanes     map[Key]Lane
@@ -43,10 +43,10 @@ type resumption struct {
 // offsetOverride records a committed offset that was replaced in Plan's input, or withheld from it.
 type offsetOverride struct {
 	committed   Committed
-	waits       string
-	detail      string
-	baseLowered bool  // a truncation lowered Base.Source
-	pending     error // why the row is not synced, whatever the target has
+	waits       string // see Resume.Waits
+	detail      string // describes a truncation; "" without one
+	baseLowered bool   // a truncation lowered Base.Source
+	pending     error  // why the row is not synced, whatever the target has
 }
 
 func newResumption(source Picture, lanes map[Key]Lane, bases map[string]map[Key]Base) *resumption {

@@ -18,10 +18,10 @@ type Row struct {
 	Source     int64 // committed on the source, -1 none
 	Translated int64 // its translation, -1 none
 	Kind       offsetsync.Kind
-	Off        int64 // of the translation: offsets never copied (before_start), or beyond the cursor (ahead)
-	Unmapped   bool  // see offsetsync.Map.Unmapped
-	Target     int64 // committed on the target, -1 none
-	Metadata   string
+	Off        int64  // offsetsync.Translation.Off: how far the source offset is from the one translated in its place
+	Unmapped   bool   // Source is below an adopted topic's offset map, so the group reads records again
+	Target     int64  // committed on the target, -1 none
+	Metadata   string // to commit with Translated
 	// TargetUnknown says that the target could not be read: Target is -1 then, whatever the group has committed there.
 	TargetUnknown bool
 
@@ -32,7 +32,7 @@ type Row struct {
 	Again int64
 	// Blocked says that Translated should be committed, but the group has members on the target or is of another type there.
 	Blocked   bool
-	Committer Committer // of Target
+	Committer Committer // of Target; not set if Plan finds the row synced
 	// Write says that Translated is to be committed, after Base is stored. A pending row then becomes synced. A row in another
 	// state keeps it: its offset is only committed again so that it does not expire on the target.
 	Write bool
@@ -72,7 +72,7 @@ type Base struct {
 	Next    int64      // the target offset committed last, or about to be
 	At      time.Time  // when that commit was planned
 	Opening uint64     // the lane's opening whose offset map gave Next
-	Was     []Stamped  // prior commits, see [inFlightWindow]; the last is the target's offset when Next was planned
+	Was     []Stamped  // prior commits, see [inFlightWindow]; ends with the target offset that Next replaces, if any
 	Ahead   bool       // Source was not copied yet, so Next is the translation of the cursor
 	Suspect *Suspicion // set while a newer source offset is held back
 	// DstGroup is the target group of the commit, "" if it has the source's name. It is stored because groups.rename may change.
@@ -115,7 +115,7 @@ type Pass struct {
 	Err error
 	// Partial says why the source's list of groups was incomplete.
 	Partial error
-	// Steady is set while a cluster or group has been unreadable for less than the grace period; see Lasting.
+	// Steady is the result of Lasting while a cluster or group has been unreadable for less than grace.Period; nil otherwise.
 	Steady *Pass
 }
 

@@ -221,7 +221,8 @@ func (pp *partitionPlan) predatesAdoption(onTarget, translated int64) bool {
 	return onTarget < translated || groups.Rewound[pp.group.dstName] == onTarget && pp.group.target.Protocol == ""
 }
 
-// keptByAdoption reports whether the target's offset in an adopted lane may be that of a consumer which has moved.
+// keptByAdoption reports whether an adopted lane leaves a target offset without a base alone, because a consumer that has
+// already moved to the target may have committed it.
 func (pp *partitionPlan) keptByAdoption() bool {
 	if pp.lane.Map == nil {
 		return false
@@ -240,8 +241,8 @@ func (pp *partitionPlan) beforeStagingStart(onTarget int64) bool {
 	return onTarget < first
 }
 
-// replaceDeleted replaces an offset whose record is gone, whichever client committed it. A group that consumes on the staging
-// cluster is not synced afterwards, so it starts at the first record.
+// replaceDeleted replaces an offset whose record is gone from a staging mirror, whichever client committed it. A group that
+// has had members there (it has a protocol type) is not synced afterwards, so it starts at the mirror's first record.
 func (pp *partitionPlan) replaceDeleted(onTarget int64) {
 	if pp.group.target.Protocol != "" {
 		_, pp.row.Translated = pp.lane.Map.Start()

@@ -31,7 +31,8 @@ func (c clusters) sourceTopics(ctx context.Context) (map[string]sourceTopic, err
 	meta, err := c.src.Metadata(ctx)
 	out := make(map[string]sourceTopic, len(meta.Topics))
 	for name, t := range meta.Topics {
-		// A topic that is listed with an error has no partitions in the response, but it may hold records.
+		// A topic that is listed with an error has no partitions in the response, but it may hold records. Count one, so that
+		// pipelines wait for it.
 		out[name] = sourceTopic{t.ID, max(1, int32(len(t.Parts)))}
 	}
 	return out, err

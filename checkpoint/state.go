@@ -20,9 +20,10 @@ const (
 	StateSynced State = "synced"
 	// StatePending: the current pass will commit the offset, or a later pass retries after a transient obstacle.
 	StatePending State = "pending"
-	// StateUnstable: a transactional commit is pending on the source; the target keeps the previous offset.
+	// StateUnstable: the source returned an error for this offset, usually for a pending transactional commit; the target keeps
+	// its offset.
 	StateUnstable State = "unstable"
-	// StateSyncOff: groups.sync is false; the translation is only shown.
+	// StateSyncOff: groups.sync is false, or writes are on hold (Hold.Writes); the translation is only shown.
 	StateSyncOff State = "sync_off"
 	// StateExcluded: the link's Filter excludes the group.
 	StateExcluded State = "excluded"
@@ -127,7 +128,7 @@ func ShellWord(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// goEscape matches an escape in a Go string, with the digits of a character beyond ASCII.
+// goEscape matches one escape in a quoted Go string: \u or \U with all its digits, or else a backslash and the next character.
 var goEscape = regexp.MustCompile(`\\(u[0-9a-f]{4}|U[0-9a-f]{8}|.)`)
 
 // shellEscapes returns the text for $'...'. It escapes bytes and not characters, since bash reads \u only in a UTF-8 locale.

@@ -11,7 +11,8 @@ import (
 // streamsProtocol is the protocol type of a group with group.protocol=streams.
 const streamsProtocol = "streams"
 
-// MarkStreams sets Streams in the groups that are Kafka Streams applications. topics are those of the groups' cluster.
+// MarkStreams sets Streams in the groups that are Kafka Streams applications, which makes them pipelines. It recognises them
+// by their type or protocol, or by internal topics named after the group. topics are those of the groups' cluster.
 func MarkStreams(groups map[string]Group, topics iter.Seq[string]) {
 	markStreams(groups, applicationIDs(topics))
 }

@@ -63,7 +63,7 @@ func (pp *partitionPlan) findAnomaly() anomaly {
 	switch {
 	case pp.row.Source < 0:
 		return vanished
-	case pp.lane.SrcEnd >= 0 && pp.row.Source > pp.lane.SrcEnd && !(pp.sourceUnchanged() && pp.base.Ahead): // the exception: an operator has accepted this offset
+	case pp.lane.SrcEnd >= 0 && pp.row.Source > pp.lane.SrcEnd && !(pp.sourceUnchanged() && pp.base.Ahead): // unless this offset was already synced ahead of the cursor, as after Accept
 		return beyondLogEnd
 	case pp.hasBase && pp.base.Expired.IsZero() && pp.base.Source-pp.row.Source > pp.planner.Rules.MaxRewind:
 		return rewound

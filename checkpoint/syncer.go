@@ -50,7 +50,7 @@ type Recorder interface {
 type Settings struct {
 	Filter     Filter
 	Interval   time.Duration
-	Sync       bool // false: nothing is written
+	Sync       bool // false: no offsets are committed, and no bases stored
 	MaxRewind  int64
 	RewindHold time.Duration
 }
@@ -59,7 +59,7 @@ type Settings struct {
 type Hold struct {
 	// Source says that the source cluster was replaced. Its groups are then not even read.
 	Source string
-	// Writes says why nothing may be written.
+	// Writes says why no offsets may be committed and no bases stored, for example because the link is paused.
 	Writes string
 }
 
@@ -85,7 +85,8 @@ type Options struct {
 	Selects func(topic string) (dst string, ok bool)
 	// Moved returns the topics that waves have failed over. Nothing is committed in them, and no pipeline waits for them. Optional.
 	Moved func() ownership.Moved
-	// RuleSet returns the link's rules for records, which comparisons apply. Optional.
+	// RuleSet returns the link's rules for records. holdRecreatedByRecords needs them to compare source records with their copies.
+	// Optional.
 	RuleSet func() *rules.Set
 	Logger  *slog.Logger
 	Now     func() time.Time // nil: time.Now
@@ -148,7 +149,7 @@ func (s *Syncer) currentSettings() Settings {
 	return s.settings
 }
 
-// Last returns the newest pass; its time is zero before the first.
+// Last returns the newest pass. Its At is zero until a pass has read both clusters.
 func (s *Syncer) Last() Pass { return *s.last.Load() }
 
 // Run repeats passes until ctx is done. A failed pass is published and logged; no cluster error stops the loop.
@@ -218,7 +219,7 @@ func (s *Syncer) logPass(p Pass) {
 		return
 	}
 	transient := state == StateSourceUnreadable || state == StateTargetUnreadable
-	// A pass that ran into a timeout has been failing since it began.
+	// Record the failure at the pass's start too, so that the time spent waiting for a timeout counts towards grace.Period.
 	report := failure.Failed(now.Add(-p.Took), string(state), transient)
 	if !report {
 		report = failure.Failed(now, string(state), transient)

@@ -25,7 +25,7 @@ type groupKey struct {
 type beyondEpoch struct {
 	Committed
 	since time.Time
-	stale bool // the epoch is wrong, not the offset
+	stale bool // the consumer does not update its epoch (see staleEpochAfter), so the offset is not lowered
 }
 
 // truncations validates committed offsets against their leader epochs.
@@ -68,6 +68,7 @@ func epochEnds(ctx context.Context, logs sourceLogs, r *resumption) map[keyEpoch
 	return ends
 }
 
+// validates reports whether an offset can be checked for a truncation: it has a leader epoch, and its lane a usable offset map.
 func (r *resumption) validates(k Key, c Committed) bool {
 	l := r.lanes[k]
 	return c.LeaderEpoch >= 0 && l.Map != nil && l.Held == ""
@@ -118,8 +119,9 @@ func (t *truncations) validate(ctx context.Context, logs sourceLogs, r *resumpti
 	}
 }
 
-// readPast reports whether the group is already past records from the epoch's end on that the lane's map still has. Then
-// either its client does not keep the epoch up to date, or the lane has not noticed the truncation and the map fits the offset.
+// readPast reports whether the offset synced last is beyond records from the epoch's end on that the lane's map still has. The
+// offset is then not lowered: either the client does not keep its epoch up to date, or the lane has not noticed the truncation
+// and the map fits the offset.
 func (r *resumption) readPast(id groupKey, end int64) bool {
 	b, ok := r.bases[id.group][id.Key]
 	m := r.lanes[id.Key].Map
@@ -133,7 +135,7 @@ func (r *resumption) handleUnvalidated(id groupKey, c Committed, fresh bool) {
 	switch {
 	case fresh:
 	case stored && b.Source == c.Offset && !b.Ahead:
-		r.replace(id.group, id.Key, c, Committed{Offset: c.Offset, LeaderEpoch: -1, Metadata: c.Metadata}) // see truncationFromMap
+		r.replace(id.group, id.Key, c, Committed{Offset: c.Offset, LeaderEpoch: -1, Metadata: c.Metadata}) // without an epoch, truncationFromMap checks the offset
 	default:
 		r.postpone(id.group, id.Key, c, fmt.Errorf("offset %d cannot be validated against leader epoch %d: the leader of %s on the source did not respond",
 			c.Offset, c.LeaderEpoch, id.Key))

@@ -50,8 +50,9 @@ func (c *oppositeCommits) base(r *Row) (b Base, from oppositeGroup, ok bool) {
 	return Base{}, oppositeGroup{}, false
 }
 
-// planTwoWay fills in a row whose offset may also be synced in the other direction. Only the link on whose source the
-// consumer committed last keeps a base and commits; the other one recognises that commit and leaves it.
+// planTwoWay is where the planning of each partition's row starts. It keeps an offset from bouncing between two opposite
+// links: only the link on whose source the consumer committed last keeps a base and commits; the other one recognises that
+// commit and leaves it. Without an opposite link, it only looks up the target's offset, and calls plan and carryMetadata.
 func (pp *partitionPlan) planTwoWay() {
 	r := pp.row
 	r.Target, pp.targetErr = pp.group.target.committedOffset(r.dstKey())
@@ -68,7 +69,8 @@ func (pp *partitionPlan) planTwoWay() {
 			return
 		}
 		if from.name == pp.group.dstName && r.Target == opposite.Source && !(pp.baseApplies && pp.base.Next == r.Target) {
-			// The consumer moved to the source, and the target still has the offset that the opposite link synced last.
+			// The consumer moved to the source, and the target still has the offset that the opposite link synced last. Use that link's
+			// base, with its sides swapped, so that this offset counts as lockstep's own and may be overwritten.
 			pp.base = Base{Source: opposite.Next, Next: opposite.Source, At: opposite.At, Opening: pp.lane.Opening}
 			if pp.group.dstName != pp.group.name {
 				pp.base.DstGroup = pp.group.dstName
@@ -101,7 +103,7 @@ func (pp *partitionPlan) leaveToOpposite(link string) {
 	r.Forget = pp.hasBase && pp.planner.Rules.Sync
 }
 
-// planWithoutInverseMap keeps the translation that was stored last.
+// planWithoutInverseMap plans an inverse lane that has no offset map. Only the base's translation can be committed then.
 func (pp *partitionPlan) planWithoutInverseMap() {
 	r := pp.row
 	switch err := pp.lane.Inverse.Err; {

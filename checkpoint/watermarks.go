@@ -10,13 +10,14 @@ import (
 	"lockstep/internal/model"
 )
 
-// unknownMark stands for a high watermark that could not be read.
+// unknownMark stands for a high watermark that could not be read, or that is below the lane's cursor. It never counts as copied.
 const unknownMark = -1
 
 // logTimeout bounds a request about the source's logs, so that one unreachable leader does not delay all groups.
 const logTimeout = 5 * time.Second
 
-// watermarks are the high watermarks of all selected partitions at one time, ordered by topic.
+// watermarks are the source's high watermarks of all selected partitions at one time, ordered by topic. A pipeline's offsets
+// that were read before them may be committed once the lanes have copied up to them.
 type watermarks []topicMarks
 
 type topicMarks struct {
@@ -72,8 +73,9 @@ func (w watermarks) complete(later watermarks) {
 	}
 }
 
-// copied reports whether the lane's stored cursor has passed the partition's high watermark. On a read_committed link the
-// cursor stops at the first open transaction and moves over markers, so every transaction that was open has then ended.
+// copied reports whether the partition never had a record, or the lane's stored cursor has reached its high watermark. On a
+// read_committed link the cursor stops at the first open transaction and moves over markers, so every transaction that was
+// open has then ended.
 func (t topicMarks) copied(partition int, l Lane) bool {
 	end := t.ends[partition]
 	return end == 0 || end > 0 && l.Held == "" && !t.id.Differs(l.SrcID) && mapEnd(l) >= end

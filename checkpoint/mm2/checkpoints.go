@@ -35,7 +35,7 @@ func shouldWrite(last *storedCheckpoint, c storedCheckpoint, dstEnd int64) bool 
 	case last == nil, c.Upstream < last.Upstream, c.Downstream > last.Downstream:
 		return true
 	case c.Downstream == last.Downstream:
-		return c.Metadata == "" && last.Metadata != "" // metadata that was dropped since must not stay
+		return c.Metadata == "" && last.Metadata != "" // rewrite only to remove metadata that is now dropped
 	case last.opening != 0:
 		return c.opening != last.opening
 	}

@@ -8,10 +8,10 @@ import (
 
 // Checkpoint gives the target offset at which a source group resumes in one partition.
 type Checkpoint struct {
-	Group          string
-	checkpoint.Key       // of the target
-	Upstream       int64 // committed on the source
-	Downstream     int64 // its translation
+	Group          string // its name on the target
+	checkpoint.Key        // of the target
+	Upstream       int64  // committed on the source
+	Downstream     int64  // its translation
 	Metadata       string
 }
 

@@ -41,7 +41,7 @@ func (b *heartbeater) writeHeartbeat(ctx context.Context, now time.Time) error {
 	return err
 }
 
-// repeat calls once every Options.Beat until ctx ends, and records each result as the topic's status.
+// repeat calls its function immediately and then every Options.Beat, until ctx ends. It records each result as the topic's status.
 func (w *Writer) repeat(ctx context.Context, tc *topicClient, once func(context.Context) error) {
 	tick := time.NewTicker(w.opts.Beat)
 	defer tick.Stop()

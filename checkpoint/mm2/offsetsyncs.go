@@ -21,7 +21,7 @@ func skipsNothing(m *offsetsync.Map, s OffsetSync) bool {
 }
 
 // resetSync returns an offset sync with Upstream -1, which makes readers discard all others of its partition. Every offset
-// then translates to the map's start, or to the first unmapped copy.
+// then translates to Downstream+1: the map's start or, if the target has copied records from before the map, the first of those.
 func resetSync(m *offsetsync.Map, k checkpoint.Key) OffsetSync {
 	_, dst := m.Start()
 	if t := m.Translate(-1); m.Unmapped(t) {

@@ -24,8 +24,8 @@ const (
 // topic's last record, and appends to whatever the target's topic holds.
 type relay struct {
 	src    *kafka.Cluster
-	dst    *topicClient // supplies the cluster, producer and logger for the copies
-	copies func(topic string) (dst string, ok bool)
+	dst    *topicClient                             // supplies the cluster, producer and logger for the copies
+	copies func(topic string) (dst string, ok bool) // see Options.Copies
 
 	listedAt time.Time
 	topics   map[string]*relayedTopic // by the name on the source

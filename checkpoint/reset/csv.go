@@ -17,7 +17,8 @@ type cell struct {
 	quoted bool
 }
 
-// splitCells splits a line as RFC 4180 says, and removes blanks of any kind around the cells.
+// splitCells splits a line as RFC 4180 says, and removes blanks of any kind around the cells. With blanks as the separator,
+// quotes have no meaning.
 func splitCells(line string, separator byte) ([]cell, error) {
 	if separator == blanks {
 		return splitAtBlanks(plainBlanks(line)), nil

@@ -32,7 +32,7 @@ type jsonPosition struct {
 	Metadata  string `json:"metadata,omitempty"`
 }
 
-// Origin is the cluster whose offsets a file has. Snapshots name it in the same fields. Older exports have none.
+// Origin is the cluster from which a file's offsets were read. Snapshot files have the same fields. It is zero for older exports.
 type Origin struct {
 	Cluster   string `json:"cluster,omitempty"` // its name in the configuration
 	ClusterID string `json:"cluster_id,omitempty"`

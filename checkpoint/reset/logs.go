@@ -17,7 +17,8 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Partitions lists the partitions of topics, all of them when none is named. A topic that does not exist is an error.
+// Partitions lists the partitions of topics or, if none is named, of all but the internal topics. A missing topic or partition
+// is an error.
 func Partitions(ctx context.Context, c *kafka.Cluster, topics []Topic) ([]checkpoint.Key, error) {
 	names := xslices.Map(topics, func(t Topic) string { return t.Name })
 	meta, err := c.Metadata(ctx, names...)

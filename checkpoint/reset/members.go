@@ -15,8 +15,8 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Members names the members of the first active groups in p, for [Input]. Groups that cannot be described are omitted; the
-// plan still refuses them.
+// Members names the members of up to 20 active groups in p, so that a refusal can say which clients to stop. Groups that
+// cannot be described are omitted; the plan still refuses them.
 func Members(ctx context.Context, c *kafka.Cluster, p checkpoint.Picture) map[string][]string {
 	const mostGroups = 20
 	active := slices.DeleteFunc(slices.Sorted(maps.Keys(p.Groups)), func(name string) bool {
@@ -40,7 +40,7 @@ const memberlessCommits = "a client commits for this group without being a membe
 // watchEvery is the pause between two reads of Watch.
 const watchEvery = 500 * time.Millisecond
 
-// Watchable returns the moves that Watch would check: those that changed an offset which a client had committed.
+// Watchable returns the moves to pass to Watch: those that changed an existing committed offset.
 func Watchable(moves []Move) []Move {
 	return xslices.Filter(moves, func(m Move) bool { return m.Done && m.Old >= 0 && m.Old != m.New })
 }

@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// The limits of a file, besides input.MaxOffsets.
+// The limits of a file. input.MaxOffsets also limits its size in bytes.
 const (
 	maxOffsets  = 2_000_000
 	maxLines    = 5 * maxOffsets // --describe prints five lines for a group with one offset
@@ -66,8 +66,9 @@ func ParseFile(text []byte, group string) (File, error) {
 	return f, err
 }
 
-// resolveEmptyGroups interprets empty cells in the group column. Old exports, which have no header, write the group without a
-// name that way.
+// resolveEmptyGroups interprets empty cells in the group column. If all are empty, they stand for p.group, if that is set.
+// Otherwise they stand for the group named "", as in old exports. Those have no header, so a wholly empty column under one is
+// an error.
 func (p *parser) resolveEmptyGroups(f *File) error {
 	switch all := p.emptyGroups == len(f.Positions); {
 	case p.emptyGroups == 0:
@@ -110,7 +111,7 @@ func distinct(ps []Position) ([]Position, error) {
 // parser reads one file.
 type parser struct {
 	group      string // of rows that name none
-	needsGroup bool
+	needsGroup bool   // a file without a group column is an error unless group is set
 
 	file  File
 	table *table            // nil above the first header or row
@@ -156,6 +157,7 @@ func (p *parser) parseLines(text string) error {
 	return nil
 }
 
+// startsJSON reports whether line opens a JSON export, rather than being a row whose group name starts with a brace.
 func startsJSON(line string) bool {
 	if !strings.HasPrefix(input.Trim(line), "{") {
 		return false

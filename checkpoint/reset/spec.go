@@ -23,11 +23,11 @@ type Kind int8
 
 // The kinds, as in kafka-consumer-groups.sh, and Delete.
 const (
-	ToCurrent  Kind = iota // the committed offset; the high watermark if there is none
+	ToCurrent  Kind = iota // the committed offset, clamped to the log; the high watermark if there is none
 	ToEarliest             // the log start offset
 	ToLatest               // the high watermark
 	ToOffset               // offset N, clamped to the log
-	ShiftBy                // the committed offset plus N, which may be negative
+	ShiftBy                // the committed offset plus N, which may be negative, clamped to the log
 	ToTime                 // the first record at or after At; the high watermark if there is none
 	Delete                 // the committed offset is deleted
 	Exactly                // offset N; refused if outside the log, since clamping would select another record

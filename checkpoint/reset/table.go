@@ -44,7 +44,7 @@ type row struct {
 	noOffset       bool // the tool shows "-": there is no committed offset
 }
 
-// tableOfRow returns the table without a header of which line is a valid row; nil if there is none.
+// tableOfRow infers the layout of a file without a header from one line. It returns nil if no separator makes the line a valid row.
 func tableOfRow(line string) *table {
 	for _, separator := range []byte(separators + string(blanks)) {
 		t := headerless(line, separator)
@@ -55,6 +55,7 @@ func tableOfRow(line string) *table {
 	return nil
 }
 
+// headerless returns the layout topic,partition,offset if line has three cells, and otherwise group,topic,partition,offset.
 func headerless(line string, separator byte) *table {
 	cells, _ := splitCells(line, separator) // parseRow reports the error
 	if len(withoutEmptyEnd(cells)) == 3 {
@@ -63,7 +64,7 @@ func headerless(line string, separator byte) *table {
 	return &table{separator: separator, group: 0, topic: 1, partition: 2, offset: 3, logEnd: -1, columns: 4}
 }
 
-// firstRowError says why line starts no table, going by its most frequent separator.
+// firstRowError returns why tableOfRow rejected line, assuming that its most frequent separator was meant.
 func firstRowError(line string) error {
 	separator := slices.MaxFunc([]byte(separators), func(a, b byte) int {
 		return cmp.Compare(strings.Count(line, string(a)), strings.Count(line, string(b)))
@@ -221,6 +222,7 @@ func (t *table) parseCells(cells []cell, complete bool) (r row, err error) {
 	return r, checkGroup(r.group)
 }
 
+// checkColumns rejects a row that was cut off or has extra cells, since its offset could be read as another number.
 func (t *table) checkColumns(cells []cell, complete bool) error {
 	filled := len(withoutEmptyEnd(cells))
 	if !t.hasHeader {

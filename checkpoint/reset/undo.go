@@ -27,7 +27,7 @@ type Kept struct {
 	Does      string // a description of the change
 	Cluster   string // the groups' cluster
 	Positions []KeptPosition
-	// Whole is false if parts are missing. The process then died while writing them, before it changed any offset.
+	// Whole is false if parts are missing: Keep was interrupted while writing them, before any offset changed, or while deleting them.
 	Whole bool
 
 	storedParts []int // numbers of the parts that are in the state topic
@@ -46,8 +46,8 @@ const (
 	kindUndo = "undo" // of the keys: undo/ID/PART
 	// KeepNewest is how many undo records a link retains.
 	KeepNewest = 20
-	// partBytes limits the size of one part, which is overestimated. A topic accepts records of a megabyte, and a single offset
-	// with the longest names and metadata takes a quarter of that.
+	// partBytes limits the size of one part, by an estimate that errs on the high side. A topic accepts records of a megabyte by
+	// default, and a single offset with the longest names and metadata takes a quarter of that.
 	partBytes  = 256 << 10
 	keptFormat = 1
 )
