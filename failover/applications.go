@@ -15,7 +15,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// applicationFindings says what a planned failover or a wave means for the applications that use its topics.
+// applicationFindings warns of applications that a planned failover or a wave would disturb: those that still consume on the
+// source, would process input again, or need topics on both clusters. Without a fresh listing it uses the stored groups and topics.
 func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, listed listing) []model.Finding {
 	if !o.Planned && len(o.Topics) == 0 {
 		return nil
@@ -42,7 +43,8 @@ func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, liste
 	return v.findings()
 }
 
-// checkApplication names a group of the failover's topics that has members on the source, or that uses topics which stay there.
+// checkApplication reports a group that uses one of the failover's topics, if it also uses topics that stay on the source, or
+// still has members there in a planned failover. topics are all topics of the source.
 func (v *verdict) checkApplication(name string, g checkpoint.Group, topics []string) {
 	used := xslices.SortedKeys(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) string { return k.Topic })
 	if g.Streams {

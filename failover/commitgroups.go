@@ -18,7 +18,8 @@ import (
 	"lockstep/replicator/term"
 )
 
-// commitGroups commits the groups' offsets, and retries for the grace period those that a moving coordinator may have rejected.
+// commitGroups is the step that commits the groups' translated offsets on the target. It retries for grace.Period after
+// failures that a moving group coordinator could explain.
 func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	for until := time.Now().Add(grace.Period); ; {
 		rows, unread, err := j.commitGroupsOnce(ctx, run)
@@ -35,8 +36,8 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result,
 	}
 }
 
-// commitGroupsOnce commits the offsets at which groups resume, and stores with the run those that it cannot commit. For
-// unread, see planGroups.
+// commitGroupsOnce commits the offsets at which groups resume, and stores with the run those that it cannot commit. unread
+// says why a planned failover could not fetch all offsets from the source, and used stored ones instead.
 func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (rows []checkpoint.Row, unread, err error) {
 	if err := j.View.Barrier(ctx); err != nil {
 		return nil, nil, err
@@ -60,7 +61,8 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 	return rows, unread, j.storeUncommitted(ctx, rows)
 }
 
-// storeUncommitted stores the offsets that are still to be committed. An older list may stay: newer bases make it out of date.
+// storeUncommitted stores the offsets that are still to be committed. If there are none, an older list stays. That is
+// harmless, because ResumeOffset.replaces rejects an entry that its base has overtaken.
 func (j *job) storeUncommitted(ctx context.Context, rows []checkpoint.Row) error {
 	if left := uncommittedOf(rows); len(left) > 0 {
 		return KeepAll(ctx, j.hold, keptUncommitted, left)

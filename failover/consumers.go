@@ -23,9 +23,9 @@ const (
 	consumersPollInterval = time.Second
 )
 
-// awaitConsumers waits until the groups with members on the source have committed all records of the run's topics, and the
-// link has released the offsets of pipelines. It returns the number of unread records of each such group. A read error or a
-// timeout only ends the wait, and the run continues.
+// awaitConsumers lets the source's consumers finish, so that they read nothing twice on the target. It waits until the groups
+// with members there have committed all records of the run's topics, and the output of pipelines is copied. active has the
+// number of unread records of each group with members. A read error or a timeout only ends the wait, and the run continues.
 func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, waited bool) {
 	if !j.Link.Groups.Sync {
 		return nil, false

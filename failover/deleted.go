@@ -57,7 +57,8 @@ func (p *Picture) markDropped() {
 	}
 }
 
-// dropRetired removes from p.Hidden the topics that both clusters report as unknown. No node has retired them yet.
+// dropRetired removes from p.Hidden the topics that both clusters report as unknown. Such a topic was deleted on both sides
+// since a node last reported on it, so its mirror is not missing.
 func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
 	if len(p.Hidden) == 0 || p.Source != nil {
 		return
@@ -100,8 +101,9 @@ func (l *Lane) missingIn(meta kafka.Meta) bool {
 	return t.Err == nil && int(l.Partition) >= len(t.Parts)
 }
 
-// Ended reports whether an earlier failover has ended a lane. The lane of a topic that was deleted before the failback still has the
-// stored state of that failover, but it is stopped, on a link that copies again.
+// Ended reports whether an earlier failover has ended a lane. A stored final cursor alone is no proof: if a topic was deleted
+// before the failback, its lane keeps that cursor while the link copies again. So a stopped lane has ended only if its topic
+// or the whole link ("") is in p.FailedOver.
 func (p *Picture) Ended(l *Lane) bool {
 	return slices.Contains(p.FailedOver, l.Topic) ||
 		l.Found && replicator.Ended(l.State) && (l.Seen.State != model.StateStopped || slices.Contains(p.FailedOver, ""))

@@ -13,4 +13,7 @@
 //   - A stop is the record in the state topic that makes nodes stop copying. A lane has ended once its final cursor is stored.
 //   - A promotion prepares the target's topic configs, ACLs and quotas for clients.
 //   - A base is the stored record of a group's last synced offset in one partition.
+//   - A row (checkpoint.Row) is the planned commit for one group in one partition.
+//   - A pipeline is a group that also produces. Its offsets are held back until its output is copied.
+//   - An adopted copy is a mirror that another replicator began. Its holes are source records that it lacks.
 package failover

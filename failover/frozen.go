@@ -19,9 +19,9 @@ const keptFrozen = "frozen"
 type Frozen struct {
 	Topic     string `json:"topic"` // on the source
 	Partition int32  `json:"partition"`
-	Src       int64  `json:"src"`
-	Dst       int64  `json:"dst"`
-	Readable  int64  `json:"readable"` // as Lane.Readable
+	Src       int64  `json:"src"`      // the next source offset to copy
+	Dst       int64  `json:"dst"`      // the next offset on the target
+	Readable  int64  `json:"readable"` // the source's end offset at the link's isolation level; -1 if not known
 }
 
 // Frozen returns the cursors that a run's freeze step recorded. The map is empty if the run has not reached that step, or
@@ -43,6 +43,7 @@ func (s *Standby) FirstStranger(ctx context.Context, p kafka.Part, st offsetsync
 	if replicator.Ended(st) && st.Opening.Closed != nil {
 		copied = st.Opening.Closed.Cursor.Dst // only markers lie between this offset and the cursor
 	}
+	// If every offset in the range holds a copied record, nothing has to be fetched.
 	if st.Map.Records(from, copied) >= copied-from {
 		return end, nil
 	}

@@ -61,7 +61,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		keepOldTopicOffsets(in.Source, last, recreated)
 		restoreOffsets(in.Source, pending)
 	}
-	if frozen != nil { // a resume may have to do without the source
+	if frozen != nil { // store the sinks now, since a resumed run may not reach the source
 		if err := s.Sinks.Store(ctx, sinks); err != nil {
 			return nil, unread, err
 		}

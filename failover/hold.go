@@ -46,8 +46,8 @@ type Hold struct {
 	journal *Journal
 	id      string
 	run     string
-	stop    func()
-	done    chan struct{}
+	stop    func()        // stops the heartbeats
+	done    chan struct{} // closed once they have stopped
 }
 
 // Hold acquires the lease for a run. It returns a [BusyError] if the present holder still sends heartbeats, which takeOver

@@ -15,7 +15,7 @@ import (
 )
 
 // hook returns the step that runs an operator's program. The last line of output is the step's detail. The plan omits the
-// arguments, which may be secret.
+// arguments, which may be secret. undo says that the run can still be aborted afterwards; the program's effects are never undone.
 func (j *job) hook(name string, args []string, undo bool) Action {
 	return Action{Name: name, Does: "runs " + args[0], CanUndo: undo, Once: true,
 		Do: func(ctx context.Context, run *model.FailoverRun) (Result, error) {

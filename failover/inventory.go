@@ -19,8 +19,8 @@ import (
 type Inventory struct {
 	// Topics are all topics of the source but the brokers' own. It is nil when they were never listed.
 	Topics map[string]SourceTopic
-	// Groups leaves out the groups that the stored committed offsets (checkpoint.Bases) describe completely. It is nil when the
-	// groups were never listed.
+	// Groups leaves out the groups that the stored committed offsets (checkpoint.Bases) describe completely. An excluded or
+	// unreadable group has an empty entry. Groups is nil when the groups were never listed.
 	Groups map[string]SourceGroup
 	// GroupsError says why the last attempt to read the groups failed although the source was reachable.
 	GroupsError string
@@ -51,7 +51,7 @@ type SourceOffset struct {
 	Partition int32            `json:"p"`
 	Offset    int64            `json:"o"`
 	State     checkpoint.State `json:"s,omitempty"` // "" for one that the running link has not seen yet
-	Resume    ResumeOffset     `json:"r,omitzero"`
+	Resume    ResumeOffset     `json:"r,omitzero"`  // lets a failover commit the offset without the source
 }
 
 func (o SourceOffset) key() checkpoint.Key {
@@ -123,7 +123,7 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 	next := make(map[string]SourceGroup)
 	for _, r := range pass.Rows {
 		if was, ok := inv.Groups[r.Group]; ok && r.Topic == "" && unreadable(r.State) {
-			next[r.Group] = was // as an earlier process read it
+			next[r.Group] = was // keep the entry from when the group was readable
 			continue
 		}
 		seen := pass.Groups[r.Group]

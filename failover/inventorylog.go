@@ -22,6 +22,7 @@ const (
 	keyListed = "listed"
 )
 
+// listedRecord tells an empty list of topics or groups from one that was never read.
 type listedRecord struct {
 	Topics      bool   `json:"topics,omitempty"`
 	Groups      bool   `json:"groups,omitempty"`

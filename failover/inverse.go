@@ -9,8 +9,11 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// addInverseLanes adds lanes for the groups' offsets in mirrors of the target's own topics. With observed, the offsets were
-// just read on the source, and the opposite links' maps are read there too. Otherwise the stored translations are kept.
+// addInverseLanes handles clusters that copy to each other. A group on the source may consume a mirror that an opposite link
+// fills from a topic of the target. It has to resume in that original topic, so its offsets are translated backwards, by lanes
+// that this function adds to in.Lanes.
+// With observed, the offsets were just read on the source, and the opposite links' offset maps are read there too. Otherwise
+// the stored translations are kept.
 func (s *Standby) addInverseLanes(ctx context.Context, in *checkpoint.Input, observed bool) error {
 	if s.Link.ReverseOf != "" {
 		return nil

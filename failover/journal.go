@@ -79,9 +79,9 @@ type Journal struct {
 	log  Writer
 	now  func() time.Time
 
-	mu    sync.Mutex // guards the fields below
-	holds []holdRecord
-	beats map[string]beatRecord
+	mu    sync.Mutex                              // guards the fields below
+	holds []holdRecord                            // the valid claims, the oldest first
+	beats map[string]beatRecord                   // by hold
 	runs  map[string]map[string]model.FailoverRun // by run and hold
 	kept  map[string]map[int][]byte               // by run and name
 }

@@ -16,8 +16,10 @@ import (
 	"lockstep/replicator"
 )
 
-// appendFillers appends filler records where readers would stall on a seal, and adds the outcome to a step's result. The records
-// follow their lanes' stored ends, so verification and a failback treat them like any record written after the failover.
+// appendFillers helps readers such as Debezium and Karapace, which load a topic until they have seen its last offset. They
+// would wait for ever if that offset is a seal, so a filler record, which they ignore, is appended. The outcome is added to
+// res. Fillers follow their lanes' final cursors, so verification and a failback treat them like any record written after the
+// failover.
 func (j *job) appendFillers(ctx context.Context, run *model.FailoverRun, res Result) (Result, error) {
 	candidates := j.singlePartitions()
 	if len(candidates) == 0 {
@@ -59,8 +61,8 @@ func (j *job) appendFillers(ctx context.Context, run *model.FailoverRun, res Res
 	return res, cmp.Or(err, ctx.Err())
 }
 
-// singlePartitions returns the offset maps of the ended lanes whose topic has copies in no other partition than 0, which is the only
-// one that the known readers use.
+// singlePartitions returns the offset maps of the ended lanes whose topic has copied records in partition 0 at most. The
+// readers that need a filler use no other partition.
 func (j *job) singlePartitions() map[kafka.Part]*offsetsync.Map {
 	out, spread := make(map[kafka.Part]*offsetsync.Map), make(map[string]bool)
 	for _, l := range j.observed.Lanes {

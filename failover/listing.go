@@ -25,7 +25,7 @@ type listing struct {
 	metaErr, groupsErr error
 }
 
-// listTimeout bounds listing a source that has just been reachable.
+// listTimeout bounds listing a source that has just been reachable, and the plan's searches in the records of either cluster.
 const listTimeout = 4 * time.Second
 
 // listSource lists the source's topics and groups, and the log start offsets of parts.
@@ -58,7 +58,7 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 }
 
 // hasUnstoredChanges reports whether the source has a change that the state topic lacks: a new selected partition, a group's
-// first committed offset in a selected partition, or a rewound committed offset.
+// first committed offset in a selected partition, or a rewound committed offset. It ignores groups with stored unsynced offsets.
 func (l listing) hasUnstoredChanges(p *Picture, stored Inventory, bases map[string]map[checkpoint.Key]checkpoint.Base) bool {
 	selects := selector(p.Link)
 	if l.meta != nil {

@@ -104,7 +104,7 @@ func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[mod
 	a.uncertain = make(map[string]uncertainty)
 	for i := range lanes {
 		l := &lanes[i]
-		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // Moved means by an earlier wave (partial failover); a wave lists only its own topics
+		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // a finished wave's own topics are marked Moved too, but their loss counts here
 		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && estimates[l.Topic] != nil {
 			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
 		}

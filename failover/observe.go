@@ -34,13 +34,13 @@ type Picture struct {
 	Lanes  []Lane // sorted by topic and partition
 	// Hidden are topics that nodes copy and that the target does not show to this user.
 	Hidden []string
-	Groups []checkpoint.Row
+	Groups []checkpoint.Row // where each group would resume
 	// Unread says why not all committed offsets could be fetched from a reachable source; nil if they were, or were not requested.
 	Unread error
 	// Promotes are the changes that a promotion would make to topic configs, ACLs and quotas.
 	Promotes map[drift.Kind]drift.Outcome
-	Way      term.Way // how the link seals, as far as that is known
-	Meta     kafka.Meta
+	Way      term.Way   // how the link seals, as far as that is known
+	Meta     kafka.Meta // the target's metadata for the mirrors
 	// Lacks are the requests that the target does not offer, and those of the source if it is reachable.
 	Lacks []kafka.Lack
 
@@ -69,7 +69,7 @@ type Picture struct {
 // Lane is the observed state of one lane.
 type Lane struct {
 	model.Lane
-	Part  kafka.Part
+	Part  kafka.Part           // the mirror partition
 	Led   bool                 // the target partition has a leader
 	Found bool                 // the state topic has an opening of the lane
 	State offsetsync.LaneState // advanced to the last copied record on the target
@@ -83,7 +83,7 @@ type Lane struct {
 	TargetStart int64
 	Expires     bool // the mirror deletes records by a retention of its own
 	Extra       bool // the source has no such partition
-	Moved       bool // an earlier wave has handed its topic over
+	Moved       bool // a completed wave has failed its topic over
 }
 
 // Missing is how many source offsets were readable and are not on the target; -1 when not known.

@@ -310,6 +310,7 @@ func (j *job) describeBacklog(ctx context.Context) (string, error) {
 		case readable[id] < end:
 			open = append(open, name)
 		case ok && st.Cursor.Src >= end, !ok && end == 0 && slices.ContainsFunc(j.observed.Lanes, func(l Lane) bool { return l.Lane == id }):
+			// Nothing is left to copy: the lane has caught up, or the partition is empty and its mirror exists.
 		default:
 			late = append(late, name)
 		}

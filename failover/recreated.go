@@ -11,8 +11,8 @@ import (
 	"lockstep/replicator"
 )
 
-// recreatedKeys returns the source partitions that are gone, or whose topic is not the copied one. Called after the committed offsets were read, it
-// also covers a topic that was recreated meanwhile.
+// recreatedKeys returns the source partitions that are gone, or whose topic was deleted and created again. The offset map does
+// not apply to their offsets. Call it after fetching committed offsets, so that it also finds a topic recreated during that fetch.
 func (s *Standby) recreatedKeys(ctx context.Context, lanes []Lane) (map[checkpoint.Key]bool, error) {
 	meta, err := s.Src.Metadata(ctx)
 	if err != nil {
@@ -79,7 +79,7 @@ func (s *Standby) recreatedSources(ctx context.Context, lanes []Lane) (out []*La
 	return out
 }
 
-// markRecreatedMirrors marks the lanes whose mirror has no id and is another topic than they copied to.
+// markRecreatedMirrors marks the lanes whose mirror was deleted and created again, on a target without topic ids.
 func (s *Standby) markRecreatedMirrors(ctx context.Context, lanes []Lane) {
 	var withoutID []*Lane
 	var states []offsetsync.LaneState

@@ -16,12 +16,13 @@ import (
 
 // heldOffset is a pipeline's committed offset at which it cannot resume, since its output may not be copied.
 type heldOffset struct {
-	committed int64
-	waits     string
+	committed int64  // on the source
+	waits     string // tells operators what the pipeline waits for
 }
 
-// observeResumable reads the source's groups, with the offsets at which they may resume: a pipeline's stored ones while awaited
-// topics are behind, and none beyond a truncation.
+// observeResumable reads the source's groups, with the offsets at which they may resume. A pipeline gets its older, stored
+// offsets while a topic for which awaits is true is not fully copied: otherwise it would skip input whose output the target
+// lacks. An offset beyond a truncation of the source's log is lowered to the truncation.
 func (s *Standby) observeResumable(ctx context.Context, filter checkpoint.Filter, lanes map[checkpoint.Key]checkpoint.Lane,
 	bases map[string]map[checkpoint.Key]checkpoint.Base, awaits func(topic string) bool) (sourceGroups, error) {
 	now, err := s.observeGroups(ctx)

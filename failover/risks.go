@@ -14,10 +14,11 @@ func risks(p Picture) []model.TopicRisk {
 	return sumRisks(p, func(l *Lane) int64 { return l.inHoles(0) })
 }
 
-// lagRisks is risks for the records after the lanes' cursors alone.
+// lagRisks is like risks, but leaves out the holes of adopted copies.
 func lagRisks(p Picture) []model.TopicRisk { return sumRisks(p, func(*Lane) int64 { return 0 }) }
 
-// sumRisks sums the missing offsets of each topic. adjust returns a correction to one lane's count.
+// sumRisks sums the missing offsets of each topic. adjust returns a correction to one lane's count. A topic's Records is nil
+// if the count of any of its lanes is unknown. Bytes is an estimate from the mean record size.
 func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 	out := []model.TopicRisk{}
 	for _, lanes := range byTopic(p.Lanes) {
@@ -97,6 +98,7 @@ func (p *Picture) Missing() (records *int64, asOf time.Time) {
 	return &sum, asOf
 }
 
+// byTopic splits sorted lanes into one subslice per topic.
 func byTopic(lanes []Lane) (out [][]Lane) {
 	for from, i := 0, 1; i <= len(lanes); i++ {
 		if i == len(lanes) || lanes[i].Topic != lanes[from].Topic {

@@ -15,8 +15,8 @@ import (
 type Action struct {
 	Name    string
 	Does    string // describes the step in the plan
-	Lanes   int
-	CanUndo bool
+	Lanes   int    // how many lanes the step covers, for the plan
+	CanUndo bool   // the run can still be aborted after this step has started
 	// Once says that a resumed run does not repeat this step once it is done, even if it repeats an earlier step.
 	Once bool
 	Do   func(ctx context.Context, run *model.FailoverRun) (Result, error)

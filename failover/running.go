@@ -24,7 +24,8 @@ type Known struct {
 	Lacks        []kafka.Lack                 // requests that the clusters do not offer
 }
 
-// FromNode builds the same observed state as [Standby.Look] from a running node's memory. It does no I/O.
+// FromNode builds the input of [Judge] from a running node's memory, without I/O. Unlike [Standby.Look], it leaves out the
+// parts that need requests, such as Hidden, Meta and TargetGroups.
 func (s *Standby) FromNode(k Known) Picture {
 	p := s.storedState(nil)
 	p.Running = true

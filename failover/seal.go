@@ -137,9 +137,10 @@ func topicsOf(lanes []replicator.Shutting) []string {
 	return xslices.SortedKeys(lanes, func(s replicator.Shutting) string { return s.Part.Topic })
 }
 
+// denied reports whether a seal failed for lack of an ACL, so that a retry cannot help.
 func denied(err error) bool { return errors.Is(err, term.ErrDenied) || errors.Is(err, term.ErrOldID) }
 
-// unsettled are the lanes whose end is not stored yet.
+// unsettled returns the lanes whose final cursor is not stored yet, except those of completed waves.
 func (j *job) unsettled() (out []replicator.Shutting) {
 	for _, l := range j.observed.Lanes {
 		if st, found := j.View.Lane(l.Lane); !l.Moved && (!found || !replicator.Ended(st)) {
@@ -241,7 +242,7 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 				todo = append(todo, replicator.Ending{Shutting: s, End: seals[i].Marker + 1})
 				t = seals[i].Term
 			case len(seals) > 0 && (j.observed.Way == term.WayNone || seals[len(seals)-1].Way == string(term.WayNone)):
-				todo = append(todo, replicator.Ending{Shutting: s, End: -1})
+				todo = append(todo, replicator.Ending{Shutting: s, End: -1}) // no marker, so the high watermark is used
 				t = seals[len(seals)-1].Term
 			default:
 				unsealed++

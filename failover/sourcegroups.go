@@ -16,7 +16,8 @@ type sourceGroups struct {
 	held     map[string]map[checkpoint.Key]heldOffset // by group; only observeResumable sets it
 }
 
-// observeGroups reads the groups that the link syncs, including those of sinks that no node has seen.
+// observeGroups reads from the source the groups that the link syncs. It searches the excluded groups for Kafka Connect sinks
+// that no node has found yet, and reads again if there are any, to include them.
 func (s *Standby) observeGroups(ctx context.Context) (sourceGroups, error) {
 	g, err := s.observeWith(ctx, nil)
 	if err != nil {

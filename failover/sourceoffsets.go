@@ -72,7 +72,7 @@ type Sightings struct {
 	undecoded map[string][]byte // newer than the entry of decoded with the same key
 
 	written      map[string][]Sighting // by key; only Note uses it
-	writtenParts int
+	writtenParts int                   // how many records the last report had
 }
 
 // NewSightings returns the sightings of the view's link. It has to be called before the view runs.
@@ -158,6 +158,7 @@ func NoteEvery(lanes []model.LaneStatus) time.Duration {
 // Note stores this node's report on its lanes at time now. reachable says whether the source responds. Unchanged records are
 // skipped, except the first, whose time shows that the node is alive.
 func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneStatus, reachable bool, now time.Time) error {
+	// sightingsOf looks up the earlier reports without a link name.
 	seen := sightingsOf(lanes, reachable, now, s.All(""))
 	var entries []statelog.Entry
 	n := 0

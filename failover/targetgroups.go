@@ -58,7 +58,8 @@ func (s *Standby) readTargetGroups(ctx context.Context, names []string) checkpoi
 	}
 }
 
-// readUnplannedGroups reads from the target the groups that have committed offsets on the source which the plan does not write.
+// readUnplannedGroups reads from the target the groups that have an unsynced offset in the inventory without a row in
+// p.Groups, so that the verdict can say where they would resume. The result is keyed by the groups' names on the source.
 func (s *Standby) readUnplannedGroups(ctx context.Context, p *Picture) checkpoint.Picture {
 	filter, err := s.Link.Groups.Filter()
 	if err != nil || !s.Link.Groups.Sync {

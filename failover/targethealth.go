@@ -102,6 +102,7 @@ func (s *Standby) checkTargetOnce(ctx context.Context, topics []string) TargetHe
 		return TargetHealth{Err: err}
 	}
 	b := brokerStates{meta.Brokers, failed}
+	// Only a partition that lacks a replica or its leader can reject writes. A nil written means all partitions of the topic.
 	var degraded []writtenPartition
 	add := func(role PartitionRole, name, topic string, written func(partition int32) bool) {
 		for _, p := range meta.Topics[topic].Parts {
@@ -155,8 +156,9 @@ func coordinatorPartition(id string, n int) int32 {
 	return max(h, -h) % int32(n)
 }
 
-// checkTransactionCoordinator corrects the faults of __transaction_state. A link that may not use its transactional id starts
-// terms without it. If the topic is hidden from this user, only the coordinator itself can be checked.
+// checkTransactionCoordinator corrects the faults of __transaction_state. It drops them if the link cannot seal or may not use
+// its transactional id, since terms then start without that coordinator. If the topic is hidden from this user, it adds a
+// fault when the coordinator cannot be found or does not respond.
 func (s *Standby) checkTransactionCoordinator(ctx context.Context, b brokerStates, faults []PartitionFault, topicErr error) []PartitionFault {
 	ofTransactions := func(f PartitionFault) bool { return f.Role == RoleTransactions }
 	hidden := errors.Is(topicErr, kerr.TopicAuthorizationFailed)

@@ -30,7 +30,8 @@ func syncedOffset(b checkpoint.Base) int64 {
 	return b.Source
 }
 
-// replaces reports whether the offset is newer than a base, or is the base's own.
+// replaces reports whether o may be used in place of the base's source offset: the base is not suspect, and either has not
+// changed since o was stored, or has reached o.Offset.
 func (o ResumeOffset) replaces(b checkpoint.Base) bool {
 	return o.Offset >= 0 && b.Suspect == nil && (syncedOffset(b) == o.Synced || syncedOffset(b) == o.Offset)
 }
@@ -90,7 +91,8 @@ func (j *Journal) uncommitted() (out []uncommitted, err error) {
 	return out, nil
 }
 
-// usableOffsets returns the offsets that are newer than their bases and can be translated. One beyond the copy is lowered to its end.
+// usableOffsets returns the offsets of synced groups that may replace their bases and have an offset map. An offset beyond the
+// copied records is lowered to their end, but not below its base.
 func usableOffsets(offsets []uncommitted, in checkpoint.Input, filter checkpoint.Filter) (out []uncommitted) {
 	for _, u := range offsets {
 		base, m := in.Bases[u.Group][u.key()], in.Lanes[u.key()].Map

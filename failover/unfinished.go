@@ -6,8 +6,9 @@ import (
 	"lockstep/internal/model"
 )
 
-// OpenRuns returns those of a link's runs that can be resumed. Both lists have the newest run first. A failover stays open while
-// later ones move other topics, until a failback reverses the link.
+// OpenRuns returns those of a link's runs that can be resumed. Both lists have the newest run first. An unfinished failover
+// stays open while later ones move other topics, until it is discarded or a failback reverses the link. A run of another kind
+// is open only while it is the newest.
 func OpenRuns(runs []model.FailoverRun) (open []model.FailoverRun) {
 	for i, r := range runs {
 		if !r.State.Over() && (i == 0 || r.Plan.Kind == model.KindFailover && !model.Discarded(runs[:i], r.ID)) {

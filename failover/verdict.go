@@ -82,6 +82,7 @@ func (v *verdict) add(e draft, item string) {
 // namedItems is how many items a finding's sentence names.
 const namedItems = 10
 
+// findings turns the drafts into sentences, adds v.Problems, and sorts the result with unsafe findings first.
 func (v *verdict) findings() []model.Finding {
 	out := make([]model.Finding, 0, len(v.found)+len(v.Problems))
 	for _, e := range v.found {

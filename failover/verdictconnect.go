@@ -87,6 +87,7 @@ func (c connectOffsets) findings(p *Picture, o model.FailoverOptions, writtenSin
 		case o.Planned:
 		case complete.Equal(p.At) && !p.linkRunning(): // no record is missing, and no later offset will arrive
 		case !complete.IsZero() && p.Source != nil && !writtenSince(c.topics[topic], complete.Add(-clockMargin)):
+			// The source is down, and all copied connector offsets are from before the time up to which the records are complete.
 		default:
 			ahead = append(ahead, topic)
 		}
@@ -123,8 +124,8 @@ func (c connectOffsets) separates(p *Picture, wave []string, offsets string) boo
 	})
 }
 
-// completeUpTo returns the time up to which the target has all records of the other topics, or zero if that is not known. A
-// lane's lag cannot be used, because it omits the age of a backlog that a node found when it started.
+// completeUpTo returns the time up to which the target has all records of c.others, or zero if any record is or may be
+// missing. A lane's lag cannot supply the time then, because it omits the age of a backlog that a node found when it started.
 func (c connectOffsets) completeUpTo(p *Picture) time.Time {
 	at := p.At
 	for _, r := range lagRisks(*p) {

@@ -19,16 +19,16 @@ import (
 type groupOffset struct {
 	group string
 	checkpoint.Key
-	source, target int64 // target is -1 when the group has no committed offset there
-	state          checkpoint.State
-	skips          int64 // copied records that the group has not read on the source and would not read on the target
-	unknown        bool  // the target's offset could not be read, so target is meaningless
+	source, target int64            // target is -1 when the group has no committed offset there
+	state          checkpoint.State // "" if the running link has yet to sync the offset
+	skips          int64            // copied records that the group has not read on the source and would not read on the target
+	unknown        bool             // the target's offset could not be read, so target is meaningless
 	detail         string
-	blocked        bool // see checkpoint.Row
+	blocked        bool // a commit is due, but the target's group has members or another type
 	committer      checkpoint.Committer
 }
 
-// checkGroups accounts for every group of the source.
+// checkGroups adds findings for the source's groups that would not resume on the target where they left off.
 func (v *verdict) checkGroups() {
 	if v.Link.Name != "" && !v.Link.Groups.Sync {
 		v.add(draft{kind: finding.GroupsOff, text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"}, "")
@@ -92,8 +92,9 @@ func (v *verdict) checkListing() {
 	}
 }
 
-// hasPlannedRow reports whether a committed offset of the group is known, or the link's last pass had none to sync. A group that was
-// excluded until a moment ago is empty in the inventory, like one that cannot be read.
+// hasPlannedRow reports whether v.Groups explains a group's empty inventory entry, which otherwise means that the group is
+// unreadable. It does if it has a partition of the group, or if this node's last pass found the group excluded or without
+// copied topics. v.Groups must be sorted by group.
 func (v *verdict) hasPlannedRow(group string) bool {
 	i, found := slices.BinarySearchFunc(v.Groups, group, func(r checkpoint.Row, name string) int { return cmp.Compare(r.Group, name) })
 	return found && (v.Groups[i].Topic != "" || v.Running && (v.Groups[i].State == checkpoint.StateExcluded || v.Groups[i].State == checkpoint.StateNoMirroredTopics))
@@ -183,6 +184,7 @@ func (v *verdict) unplannedOffset(group string, s SourceOffset) groupOffset {
 	return o
 }
 
+// eachGroupOf yields the offsets of one group at a time. all must be sorted by group.
 func eachGroupOf(all []groupOffset) func(func([]groupOffset) bool) {
 	return func(yield func([]groupOffset) bool) {
 		for from, i := 0, 1; i <= len(all); i++ {
@@ -197,7 +199,9 @@ func eachGroupOf(all []groupOffset) func(func([]groupOffset) bool) {
 	}
 }
 
-// checkGroup judges the committed offsets of one group.
+// checkGroup judges the committed offsets of one group, and sums what it would miss by cause: its offset on the target is
+// ahead (skips), the mirror deleted the records (deleted), the lane started after them (uncopied), or an adopted copy lacks
+// them (holes).
 func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*Lane) {
 	name := offsets[0].group
 	var skips, deleted, uncopied, holes int64
@@ -330,8 +334,8 @@ func (v *verdict) skipRemedy(o *groupOffset, l *Lane, group []groupOffset) model
 	return command
 }
 
-// rewindCommand names the command that moves a group back. Only offsets reset works without the source and a running link, and
-// for one partition alone.
+// rewindCommand names the command that moves a group back. It prefers the general remedy for a moved group, but that needs the
+// source and a running link. Without those, or if only this partition may move (alone), it names lockstep offsets reset.
 func (v *verdict) rewindCommand(o *groupOffset, l *Lane, alone bool) model.Advice {
 	filter, err := v.Link.Groups.Filter()
 	if err != nil || l == nil || l.State.Map == nil || !alone && v.Source == nil && v.linkRunning() {

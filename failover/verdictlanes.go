@@ -37,7 +37,8 @@ func (v *verdict) newerThanInventory(l *Lane) bool {
 
 func (l *Lane) name() string { return fmt.Sprintf("%s/%d", l.Topic, l.Partition) }
 
-// checkState judges why a lane is not at the source's end offset. It reports whether the lane's offset map can be relied on.
+// checkState judges why a lane is not at the source's end offset. It reports whether the lane's offset ranges should be
+// checked too, which needs a reliable offset map and an existing source topic. recent says that the partition was created seconds ago.
 func (v *verdict) checkState(l *Lane, recent bool) bool {
 	unsafe := func(kind finding.Kind, key, text string, remedy model.Advice) {
 		v.add(draft{kind: kind, key: key, noun: "lane", text: text, remedy: remedy, needsSource: kind != finding.NoLeader && kind != finding.CursorUnknown}, l.name())
@@ -59,6 +60,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		unsafe(finding.LaneStopped, string(reason), "stopped: "+string(reason)+sinceText(l), l.Advice())
 		return l.Found && !reason.HidesLag()
 	case !l.Found && (l.Extra || !behind && l.Readable >= 0 || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
+		// The lane never opened, but has nothing to copy or is not selected.
 	case !l.Found && recent:
 		v.add(draft{kind: finding.TopicNew.Of("lane"), noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
 	case !l.Found:
@@ -155,6 +157,7 @@ func (v *verdict) missingHead(l *Lane) (head, bool) {
 	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen, asSource: h.AsSource}, known && l.Seen.Start < h.From
 }
 
+// checkLogStart reports records at the start of the source's log that the mirror lacks, and says why it lacks them.
 func (v *verdict) checkLogStart(l *Lane) {
 	h, missing := v.missingHead(l)
 	if !missing || h.chosen {
@@ -192,7 +195,7 @@ func (v *verdict) checkUnmapped(l *Lane) {
 		text: "adopted, with older records that another program copied and lockstep has not compared"}, rangeText(l, l.Seen.Start, to))
 }
 
-// checkMasked finds a mirror that still holds records from when its link was a staging link with rules.
+// checkMasked reports a mirror that still holds records which were filtered or masked by rules of an earlier configuration.
 func (v *verdict) checkMasked(l *Lane) {
 	m := l.State.Map
 	if m == nil || v.Link.Schemas.Rewrites() { // rewritten schema ids are stored as rules too

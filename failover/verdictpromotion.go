@@ -12,7 +12,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// checkPromotion accounts for the topic configs, ACLs and quotas of the source.
+// checkPromotion adds findings for the source's topic configs, ACLs and quotas that would be missing or different on the
+// target even after a promotion.
 func (v *verdict) checkPromotion() {
 	diff := model.CmdDiff.With(v.link).In("", " lists them")
 	for _, kind := range slices.Sorted(maps.Keys(v.Promotes)) {
@@ -57,7 +58,7 @@ func (v *verdict) checkItem(i drift.Item, diff model.Advice) {
 	level := model.LevelWarning
 	switch i.State {
 	case drift.InSync, drift.Pending, drift.Staged, drift.Opened:
-		return // the promotion writes it
+		return // equal already, or after the promotion
 	case drift.Excluded, drift.Default:
 		if i.Effect == "" && !i.Destroys {
 			return

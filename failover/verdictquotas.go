@@ -31,8 +31,9 @@ func (s *Standby) smallQuotas(ctx context.Context, c *kafka.Cluster) []readers.Q
 	})
 }
 
-// quotaFindings warns of the quotas that are too small for the batches that mirrors may hold. Those may be older than a quota
-// and than the link's merge keys, so only max.message.bytes bounds them.
+// quotaFindings warns of consumer quotas that are too small for the mirrors' merged batches. A broker empties every fetch
+// response above the bytes that a quota allows in its window (q.Readable), so the consumer never gets past such a batch. The
+// batches may be older than the quota and the link's merge settings, so the largest size that a mirror accepts is assumed.
 func (s *Standby) quotaFindings(ctx context.Context, lanes []Lane, quotas []readers.Quota) []model.Finding {
 	if len(quotas) == 0 {
 		return nil

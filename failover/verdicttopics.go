@@ -43,6 +43,7 @@ func (v *verdict) checkTopics() {
 	}
 }
 
+// addExcludedTopic reports a topic that the link does not select. stale says that the target still has a mirror of it.
 func (v *verdict) addExcludedTopic(name string, stale bool) {
 	by, why := v.Link.Excludes(name)
 	if !stale && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {

@@ -10,7 +10,8 @@ import (
 	"lockstep/verify"
 )
 
-// checkMismatches names the known differences in the records that the mirrors still hold.
+// checkMismatches adds findings for the differences that verifications found in records that the mirrors still hold, and for
+// other producers' records that no verification has reported yet.
 func (v *verdict) checkMismatches() {
 	known := verify.ByLane(v.Mismatches)
 	for i := range v.Lanes {

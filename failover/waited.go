@@ -40,14 +40,14 @@ func (l *Lane) leastLag() float64 {
 // its timestamp decides, but only within the period in which it can have been written: producers choose timestamps.
 // timestamp returns the zero time if there is none.
 func (s Sighting) waited(src int64, at time.Time, timestamp func() time.Time) float64 {
-	least, most := 0.0, -1.0
+	least, most := 0.0, -1.0 // bounds in seconds; -1 is no upper bound
 	switch sinceSeen := max(0, at.Sub(s.At).Seconds()); {
-	case s.End > src:
+	case s.End > src: // the record existed at the last report
 		least, most = s.Lag+sinceSeen, s.lagAt(at)
 		if !s.AtLeast || most < 0 {
 			return most
 		}
-	case s.End >= 0 && !s.At.IsZero():
+	case s.End >= 0 && !s.At.IsZero(): // the record arrived after the last report
 		most = sinceSeen
 	}
 	written := timestamp()

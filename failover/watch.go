@@ -138,7 +138,7 @@ func (w *Watch) firstRecord(ctx context.Context, p kafka.Part, from, to int64) *
 	return nil
 }
 
-// watchTimeout bounds one poll of the old source.
+// watchTimeout bounds one poll of the old source, and counting the lost records there.
 const watchTimeout = 5 * time.Second
 
 // Returning reports whether a failback has started to release the reverse link since the stop. From then on the reverse link

@@ -12,7 +12,8 @@ import (
 // A wave is a failover of some topics. It cannot be reversed alone: a reverse link is released as a whole, and would then copy
 // the other topics, their offsets and their ACLs back into the cluster that they come from.
 
-// IsWave reports whether a pause belongs to a topic that a wave has failed over. A restore stops its topics in the same way.
+// IsWave reports whether a pause belongs to a topic that a wave has failed over. It is false for the same kind of pause on a
+// topic that a failback restores.
 func (j *Journal) IsWave(p model.Pause) bool { return ownership.IsWave(p) }
 
 // WaveTopics returns the topics that waves have failed over.

@@ -56,6 +56,7 @@ type backlog struct {
 	oldest       time.Time                // the timestamp of the oldest record that is known to be missing
 }
 
+// start records which lanes are behind, and by how much. reached has each lane's next source offset to copy.
 func (m *backlog) start(keys []checkpoint.Key, reached map[checkpoint.Key]int64) {
 	for _, k := range keys {
 		end, listed := m.srcEnds[k]

@@ -126,6 +126,7 @@ func (l Lane) compareRecord(r *kgo.Record, src Window, srcByOffset map[int64]*kg
 
 func (w Window) covers(off int64) bool { return w.From <= off && off < w.Next }
 
+// excuses returns the known reasons why a record may be on one cluster only: gaps, an adoption or a failback.
 func (l Lane) excuses() logscan.Excuses {
 	adopted, _ := l.Map.AdoptedTo()
 	return logscan.Excuses{Gaps: l.Gaps, AdoptedTo: adopted, Turned: l.Turned}

@@ -34,14 +34,14 @@ func (d *drill) checkPlan(ctx context.Context, f *findings) (string, error) {
 type Lag struct {
 	Lanes   int   // all lanes of the link
 	Unknown int   // lanes whose end offsets are not known
-	Records int64 // records that the target lacked when the measurement started
+	Records int64 // source offsets that were not copied when the measurement started
 	// Took is how long those records took to be copied. If Behind lanes had not caught up at the timeout, it is the time waited or
 	// the age of the oldest missing record, whichever is longer.
 	Took   time.Duration
 	Behind int
 }
 
-// measureRPO measures the loss if the source failed now.
+// measureRPO measures the recovery point: the records that would be lost if the source failed now.
 func (d *drill) measureRPO(ctx context.Context, f *findings) (string, error) {
 	l, err := d.observer.Lag(ctx)
 	if err != nil {

@@ -67,10 +67,12 @@ func committedOffsets(p checkpoint.Picture, copied func(topic string) bool, f *f
 	return out, elsewhere
 }
 
-// translationCounts counts committed offsets by the kind of their translation.
+// translationCounts counts committed offsets by their translation: exact, to the next copied record (holes), or from before
+// the first copied record (before).
 type translationCounts struct{ exact, holes, before int }
 
-// translate returns the committed offsets that have a target offset, and adds a finding for each of the others.
+// translate returns the committed offsets around which records can be compared, and adds a finding for each of the others. An
+// offset before the mirror's first record is returned, but gets a warning too.
 func translate(ps []groupOffset, lanes map[checkpoint.Key]Lane, f *findings) (translatable []groupOffset, n translationCounts) {
 	for _, p := range ps {
 		l, ok := lanes[p.Key]
@@ -103,7 +105,8 @@ func translate(ps []groupOffset, lanes map[checkpoint.Key]Lane, f *findings) (tr
 	return translatable, n
 }
 
-// sample returns at most n offsets, sorted, and spread evenly over as many groups as possible. The same seed picks the same offsets.
+// sample returns at most n of the sorted offsets ps, in order, spread evenly over as many groups as possible. The same seed
+// picks the same offsets.
 func sample(ps []groupOffset, seed uint32, n int) []groupOffset {
 	if len(ps) <= n {
 		return ps

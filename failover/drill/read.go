@@ -20,7 +20,8 @@ const (
 // errNoRecordNearby says that a window is still incomplete after maxFetches.
 var errNoRecordNearby = errors.New("no record near that offset")
 
-// Read implements Observer. To limit the load, it pauses between fetches for as long as the last one took.
+// Read implements Observer. It returns the records from offset from up to the nth at or after offset at, or up to the log's
+// end. To limit the load, it pauses between fetches for as long as the last one took.
 func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at int64, n int) (Window, error) {
 	c := s.Source
 	if side == Target {

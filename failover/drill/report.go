@@ -65,7 +65,7 @@ type Check struct {
 	Seconds  float64   `json:"seconds"`
 }
 
-// Finding is a problem that a check found, or an item that it could not check.
+// Finding is a problem that a check found, an item that it could not check, or, with the result OK, a remark.
 type Finding struct {
 	Result Result `json:"result"`
 	Group  string `json:"group,omitempty"` // by its name on the source

@@ -12,6 +12,7 @@ import (
 // asCopied applies the link's rules, such as rewritten schema ids, to source records. Records that the rules drop, or that
 // were copied under other rules, are marked as not comparable.
 func (l Lane) asCopied(ctx context.Context, topic string, src Window) (Window, error) {
+	// fingerprint identifies the rules that were applied from source offset from on; 0 means no rules.
 	fingerprint, from := l.Map.Rules()
 	if fingerprint == 0 && from == 0 {
 		return src, nil

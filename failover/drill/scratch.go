@@ -25,7 +25,8 @@ const (
 	maxScratchPartitions = 12
 )
 
-// Write implements Trials.
+// Write implements Trials. It proves that the target accepts writes without touching a mirror: it creates the scratch topic,
+// writes and reads back a record in each partition, and returns the number of partitions.
 func (s *Sides) Write(ctx context.Context, topic string) (int, error) {
 	// Without DeleteTopics every drill would leave a topic behind.
 	if err := s.Target.Require(ctx, kmsg.CreateTopics, kmsg.DeleteTopics); err != nil {

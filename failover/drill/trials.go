@@ -23,7 +23,8 @@ import (
 // consumeTimeout bounds consuming with a copy of a group, including the brokers' initial rebalance delay.
 const consumeTimeout = 30 * time.Second
 
-// Consume implements Trials.
+// Consume implements Trials. It commits the offsets in from for a temporary group, joins that group as an application would,
+// and returns the first record of each partition in want.
 func (s *Sides) Consume(ctx context.Context, group string, from map[checkpoint.Key]int64, want []checkpoint.Key) (Consumed, error) {
 	if err := s.Target.Require(ctx, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup); err != nil {
 		return Consumed{}, fmt.Errorf("%w: %w", ErrNotTried, err)
