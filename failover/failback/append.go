@@ -67,7 +67,8 @@ func (a *appender) attempts() ([]appendAttempt, error) {
 }
 
 // fenceEarlierAttempts seals each destination partition against the producers of earlier attempts. Otherwise a frozen process
-// could wake up and write duplicates.
+// could wake up and write duplicates. The terms are placeholders: no attempt has producer id -1, so Seal fences each attempt's
+// id with a direct marker. If the cluster denies or lacks those, it only logs a warning.
 func (a *appender) fenceEarlierAttempts(ctx context.Context, ranges []appendRange) error {
 	attempts, err := a.attempts()
 	if err != nil {
@@ -220,7 +221,7 @@ func (a *appender) findAppended(ctx context.Context, m appendRange, attempts []a
 	if !ok {
 		return s, nil
 	}
-	if a.isRestore { // the topic may have been recreated since
+	if a.isRestore { // the topic may have been recreated since its end offset was stored
 		start := a.to.ListOffsets(ctx, []kafka.Part{m.to}, kafka.AtStart, false)[m.to]
 		if start.Err != nil {
 			return s, start.Err

@@ -72,7 +72,7 @@ func (j *job) syncRemedy(kind drift.Kind) string {
 	return "remove them from configs.exclude of link " + j.Back.Name
 }
 
-// describeChange describes an item as a change to the old source.
+// describeChange describes an item as a change to the old source, whose value is i.Target. i.Source is the new source's; nil is unset.
 func describeChange(i drift.Item) string {
 	unset := drift.Text("unset")
 	switch {
@@ -121,7 +121,8 @@ func (j *job) unreadFinding(h handoverResult) model.Finding {
 	return f
 }
 
-// withFindings adds findings to a plan. Their notes name the first items, since a stored run keeps only the notes.
+// withFindings lists a plan's blockers and notes as findings, and adds others. Each of others also becomes a note that names
+// its first items, since a stored run keeps only the notes.
 func withFindings(plan model.FailoverPlan, others []model.Finding) model.FailoverPlan {
 	for _, text := range plan.Because {
 		plan.Findings = append(plan.Findings, finding.OfFailback.New(text, nil))

@@ -111,7 +111,7 @@ func (j *job) topicsWithKnownEnds() map[string]bool {
 	return seen
 }
 
-// mirrorLost reports whether the failover found no mirror of a partition that had been copied.
+// mirrorLost reports whether the mirror of a copied partition was already gone at the failover, which therefore did not end the lane.
 func (l *lane) mirrorLost() bool { return l.hasState && !l.onNewSource && !replicator.Ended(l.state) }
 
 // lostReverseMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were

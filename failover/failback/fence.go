@@ -13,7 +13,8 @@ import (
 )
 
 // fence adds ACLs that deny writes to the old source's topics, and checks that Lockstep itself can still write. If it cannot,
-// only the ACLs that this step added are removed: an abort could not restore the others.
+// only the ACLs that this step added are removed: an abort could not restore the others. The topics that had no such ACL are
+// stored first, so that a resumed or aborted run knows which ACLs are its own.
 func (j *job) fence(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	topics, err := failover.KeptOf[string](j.Forth.Journal, run.ID, keptFenced)
 	if err == nil && topics == nil {
@@ -44,7 +45,8 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	return acl.Unfence(ctx, j.Forth.Fence, topics)
 }
 
-// writeDeniedTopics returns the old source's topics on which an ACL denies writes to everyone, and so to Lockstep.
+// writeDeniedTopics returns the old source's topics that Lockstep may not write to and that have the ACL which denies writes
+// to everyone. That ACL does not block a super user.
 func (j *job) writeDeniedTopics(ctx context.Context) ([]string, error) {
 	barred, err := acl.Barred(ctx, j.Forth.Src, j.oldTopics())
 	if err != nil || len(barred) == 0 {

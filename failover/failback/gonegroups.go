@@ -19,7 +19,7 @@ import (
 // goneOffset is a committed offset that the forward link had synced and that the old source still has, although it was deleted
 // on the new source or has expired there.
 type goneOffset struct {
-	group, oldGroup string
+	group, oldGroup string         // the group's names on the new source and on the old one
 	key             checkpoint.Key // on the new source
 	offset          int64          // on the old source
 }

@@ -133,8 +133,8 @@ type groupHandover struct {
 }
 
 // plan returns a base for each offset that a group has committed on both clusters. If the group has not moved since the
-// failover, the base is marked Home, and the old source keeps its own offset. blocked are the groups that need a commit on the
-// old source but may have members there, by their names on the new source.
+// failover and the copied records are intact, the base is marked Home, and the old source keeps its own offset. blocked are
+// the groups that need a commit on the old source but may have members there, by their names on the new source.
 func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Time) (rows []checkpoint.Row, blocked []string) {
 	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
 		oldName := f.oldGroupName(name)
@@ -156,6 +156,7 @@ func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Tim
 			}
 			newOffset := newGroups.Groups[name].Offsets[k].Offset
 			if b := f.reverseBases[name][k]; b.At.After(f.runBegan) {
+				// The base is from this run. Its commit is still due if the old source's offset is unchanged and is not meant to stay.
 				stillHome := b.Home && b.Source == newOffset
 				needsCommit = needsCommit || oldCommit.Offset == b.Next && !stillHome
 				continue

@@ -57,6 +57,7 @@ func permanentlyRejected(err error) bool {
 	return ok && !broker.Retriable && !errors.Is(broker, kerr.SaslAuthenticationFailed) || drift.Denied(err) || drift.Unsupported(err)
 }
 
+// handoverScope lists the topics to hand over, and those that the old source has lost. Partition 0 stands for its topic.
 func (j *job) handoverScope(dryRun bool) drift.Handover {
 	h := drift.Handover{Forth: j.Forth.Link, Back: j.Back, Replaced: j.observed.oldSourceReplaced, DryRun: dryRun}
 	for _, l := range j.reversedLanes() {

@@ -39,7 +39,8 @@ func (a *appender) checkBatch(m appendRange, h batch.Header) error {
 	return nil
 }
 
-// checkLast checks that the last record of earlier attempts is the one after which a restore is about to resume.
+// checkLast checks that the last record of earlier attempts equals want, the mirror's record at the same count. A restore
+// resumes by skipping that many records, which is wrong if either log has lost some.
 func (a *appender) checkLast(ctx context.Context, m appendRange, appended appendedRecords, want batch.Record) error {
 	last := appended.spans[len(appended.spans)-1]
 	compared := logscan.Compared(want.Timestamp >= 0) &^ logscan.Headers

@@ -13,7 +13,7 @@ const (
 	keptAttempts    = "appending" // see appendAttempt
 )
 
-// cursorsAtFailover returns each lane's offsets from when its failover began.
+// cursorsAtFailover returns each lane's cursor and source end offset as its failover recorded them, just before the stop.
 func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	out := make(map[model.Lane]failover.Frozen)
 	for _, s := range j.Forth.View.Stops() {

@@ -54,7 +54,7 @@ func (f *findings) unchecked(err error) {
 	}
 }
 
-// inconclusive reports whether an error says nothing about the request: it got no response, or one that a retry may change.
+// inconclusive reports whether an error leaves a check undecided: the request got no response, or one that a retry may change.
 func inconclusive(err error) bool {
 	if errors.Is(err, kafka.ErrBrokersDown) {
 		return false

@@ -258,6 +258,7 @@ func (j *job) findDivergence(ctx context.Context, l *lane, frozen map[model.Lane
 	if j.tailIsNoops(ctx, l) {
 		l.From = l.End
 	}
+	// Applications may have written to the mirror before a late seal. The reverse link must then start at their first record.
 	if f, ok := frozen[l.Lane]; ok && l.newEnd >= l.state.Cursor.Dst {
 		l.Next, err = j.Forth.FirstStranger(ctx, l.newPart, l.state, max(f.Dst, l.newStart))
 	}

@@ -81,6 +81,7 @@ func (j *job) mappedLanes() []*lane {
 	return xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.onNewSource && (j.copiesBack(l) || j.hasOutdatedMap(l)) })
 }
 
+// hasOutdatedMap reports whether the reverse link has an earlier offset map for a lane, which the forward link's map can replace.
 func (j *job) hasOutdatedMap(l *lane) bool {
 	if j.reverseState == nil || !l.hasState || !l.onOldSource || l.recreated || j.choices.Tail == TailRebuild {
 		return false
@@ -309,8 +310,8 @@ func (j *job) risks(ctx context.Context) []model.TopicRisk {
 	return out
 }
 
-// mayHaveLostMore reports whether more records may be lost than the lane's tail holds now. endAtFailover is as in tailDeleted, and
-// endSeen says that the failover read it from the source itself.
+// mayHaveLostMore reports whether more records may be lost than the lane's tail holds now. endAtFailover is the old source's
+// last known readable end offset at the failover. endSeen says that the failover read it from the source itself.
 func (l *lane) mayHaveLostMore(endAtFailover int64, copiesBack, endSeen bool) bool {
 	logGone := l.hasState && (!l.onOldSource || l.recreated)
 	unknown := l.mirrorLost() || logGone && !endSeen

@@ -6,7 +6,7 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// progress is Options.Progress; it may be nil.
+// progress reports increments of a step's work: done offsets were read, and total more are to be read. It may be nil.
 type progress func(done, total int64)
 
 // expect announces offsets that the step will read.

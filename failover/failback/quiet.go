@@ -48,8 +48,8 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 // endsPoll is a result of listOldEnds, and when it arrived.
 type endsPoll struct {
 	at   time.Time
-	ends map[kafka.Part]int64
-	open string
+	ends map[kafka.Part]int64 // high watermarks
+	open string               // a partition with an open transaction, or ""
 	err  error
 }
 

@@ -87,7 +87,7 @@ func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.P
 	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
 		names = append(names, filter.Target(name))
 	}
-	oldGroups = reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // a rebuilt cluster has no coordinator yet
+	oldGroups = reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // unlike checkpoint.Reread, this waits for a rebuilt cluster's coordinator
 	more, err := withoutDenied(j.Forth.Src, oldGroups, nil)
 	return newGroups, oldGroups, append(denied, more...), err
 }
@@ -138,7 +138,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 
 // checkLaterCommits warns of the offsets that only the old source has, since the reverse link will overwrite them.
 func (j *job) checkLaterCommits(ctx context.Context, f *findings) {
-	rows, _ := latecommit.Find(ctx, j.Forth) // a check that cannot run fails nothing
+	rows, _ := latecommit.Find(ctx, j.Forth) // the result is only a warning, so an error is ignored
 	for _, late := range latecommit.Findings(j.Forth.Link, rows) {
 		f.others = append(f.others, finding.LaterCommitsAtFailback.New(late.Detail, model.AdviceOf(late.Remedy, late.Advice).Prefixed("before the failback, "), late.Items...))
 	}

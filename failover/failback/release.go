@@ -46,7 +46,8 @@ func (j *job) markReversed(ctx context.Context) error {
 	return nil
 }
 
-// release lets the reverse link copy: it unblocks writes to the old source, hands over configs, ACLs and quotas, and lifts all stops.
+// release lets the reverse link copy: it unblocks writes to the old source, hands over configs, ACLs and quotas, and lifts
+// that link's stops. The forward link stays stopped.
 func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.openReverseState(ctx); err != nil {
 		return failover.Result{}, err
@@ -78,7 +79,8 @@ func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Res
 }
 
 // claim stores the ids of the reverse link's clusters, either of which may have been rebuilt since that link last copied. With
-// a claim stored, topics that appear on its source later are copied from the start.
+// a claim stored, topics that appear on its source later are copied from the start. A claim also names the link's owner, so it
+// is released at once, for a node to take.
 func (j *job) claim(ctx context.Context, run *model.FailoverRun) error {
 	src, err := j.Forth.Dst.ID(ctx)
 	if err != nil {

@@ -40,9 +40,9 @@ type restorer struct {
 	codecs     *batch.Codecs
 	stopJob    *failover.Job // a failover of the topics, of which only the stop, seal and settle steps run
 	topics     []restoredTopic
-	hold       *failover.Hold
+	hold       *failover.Hold                    // the right to write to the run's journal; nil in a plan
 	partitions map[model.Lane]*restoredPartition // nil until mapPartitions
-	copied     bool                              // this process has run the copy step
+	copied     bool                              // this process has started the copy step, so orCopyAgain does not repeat it
 }
 
 // restoredTopic is a source topic to restore.

@@ -13,7 +13,7 @@ import (
 
 // restoreFacts are the topics of a restore, and the runs and stops of their link.
 type restoreFacts struct {
-	link, dst  string
+	link, dst  string // the names of the link and of its target cluster
 	topics     []restoredTopic
 	unfinished *model.FailoverRun // nil if no run is open
 	stops      []offsetsync.Stop

@@ -26,8 +26,8 @@ import (
 	"lockstep/topicsync/acl"
 )
 
-// makeTopics creates the topics to restore on the source. One that another client has recreated gets the former partition
-// count and configs.
+// makeTopics creates the topics to restore on the source. One that another client has recreated gets at least its mirror's
+// partition count, and the configs with which it would have been created.
 func (r *restorer) makeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := r.suspendRetention(ctx, run); err != nil {
 		return failover.Result{}, err
@@ -142,7 +142,7 @@ func (r *restorer) awaitTopicLeaders(ctx context.Context) error {
 // leadersTimeout bounds waiting for the leaders of new topics.
 const leadersTimeout = 30 * time.Second
 
-// awaitLeaders repeats a request to the leaders of new topics until it succeeds.
+// awaitLeaders repeats a request to the leaders of new topics until it succeeds or leadersTimeout has passed.
 func awaitLeaders(ctx context.Context, c *kafka.Cluster, request func() error) error {
 	wait := waiting.Begin(ctx, "the leaders of new topics on cluster "+c.Name(), nil)
 	defer wait.End(ctx)
@@ -161,7 +161,7 @@ func awaitLeaders(ctx context.Context, c *kafka.Cluster, request func() error) e
 // restoredPartition maps the records that a restore has appended to a source partition to their offsets in the mirror.
 type restoredPartition struct {
 	appendRange
-	producers    []int64
+	producers    []int64      // the producer ids of the restore's attempts
 	spans        []model.Span // Src on the source, Dst in the mirror
 	srcStart     int64        // the source's log start offset
 	firstForeign int64        // source offset of the first record of another producer; the end offset if there is none
@@ -255,6 +255,7 @@ func (r *restorer) storeOffsetMaps(ctx context.Context, run *model.FailoverRun) 
 	var lanes []offsetsync.Turned
 	for id, p := range r.partitions {
 		t := offsetsync.Turned{Lane: id, Identity: model.Identity{DstTopic: p.from.Topic, Src: p.to.ID, Dst: p.from.ID}, At: model.Cursor{Src: p.firstForeign, Dst: p.end}}
+		// Without both topic ids, only this flag shows that the lane's stored state is of the deleted topic.
 		t.Recreated = p.to.ID.IsZero() || r.Forth.View.Mapped(id).Identity.Src.IsZero()
 		var err error
 		if p.firstForeign >= p.restoredEnd() {

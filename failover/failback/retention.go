@@ -106,6 +106,7 @@ func (r *restorer) restoreRetention(ctx context.Context, run *model.FailoverRun)
 	return nil
 }
 
+// restoreConfigs sets each key of keepAllConfigs to its saved value, and deletes the keys that have none.
 func restoreConfigs(ctx context.Context, c *kafka.Cluster, topic string, saved map[string]string) error {
 	change := make(map[string]*string)
 	for key := range keepAllConfigs(saved) {

@@ -42,12 +42,13 @@ type tailWriter struct {
 
 const (
 	keyMaxMessage = "max.message.bytes"
-	// tailBytes is the least max.message.bytes that is requested for the tail topic. tailHeadroom is added to the limits of the
-	// exported topics, to make room for the extra headers.
+	// The max.message.bytes that is first requested for the tail topic is at least tailBytes; smaller values are tried if the
+	// cluster rejects it. tailHeadroom is added to the limits of the exported topics, to make room for the extra headers.
 	tailBytes    = 33 << 20
 	tailHeadroom = 1 << 20
 )
 
+// newTailWriter creates the tail topic if necessary, and returns a writer that skips the records of the run's earlier attempts.
 func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error) {
 	w := &tailWriter{run: run, topic: j.tailTopic(), lastExported: make(map[string]int64)}
 	size := j.tailTopicBytes(ctx)
@@ -100,7 +101,7 @@ func (j *job) checkTailTopic(ctx context.Context) (because, notes []string) {
 		return nil, nil
 	}
 	f, err := j.Forth.Dst.CreateFitted(ctx, true, j.tailTopicSpec(j.tailTopicBytes(ctx)))
-	if errors.Is(err, kerr.TopicAuthorizationFailed) { // creating is rejected also for a topic that exists
+	if errors.Is(err, kerr.TopicAuthorizationFailed) { // without the ACL to create it, an existing topic gives this error too
 		if meta, _ := j.Forth.Dst.Metadata(ctx, j.tailTopic()); len(meta.Topics[j.tailTopic()].Parts) > 0 {
 			return nil, nil
 		}

@@ -159,6 +159,7 @@ func (l *lane) turned(reverseLink, tail string, newStart int64, made topicsync.O
 	case l.hasState && !l.recreated:
 		t.Forth = l.state.Map
 	}
+	// The flag is needed only where topic ids cannot show that the reverse link's stored state is of an earlier topic.
 	t.Recreated = (l.recreated || !l.onOldSource) && (t.Identity.Src.IsZero() || t.Identity.Dst.IsZero())
 	return t, true
 }

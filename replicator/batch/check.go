@@ -114,7 +114,7 @@ func checkHeader(h Header, l Limits) *Refusal {
 	return nil
 }
 
-// Admit reports whether a batch's size and maximum timestamp allow it to be sent unchanged.
+// Admit reports whether a batch is within MaxBytes, and its maximum timestamp within the bounds. [Check] may still reject it.
 func (l Limits) Admit(h Header) bool {
 	return (l.MaxBytes <= 0 || h.Size() <= int(l.MaxBytes)) && l.outOfBounds(h.MaxTimestamp) == ""
 }

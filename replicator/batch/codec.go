@@ -14,8 +14,8 @@ import (
 // batch may be intact and able to pass through; it only cannot be decoded.
 var ErrTooBig = errors.New("batch decompresses to more than the limit")
 
-// Codecs decompresses and compresses with franz-go's codecs. It is safe for use by many goroutines, and holds
-// nothing that must be closed.
+// Codecs decompresses and compresses records, with franz-go's codecs and, for most LZ4 frames, lz4frame.go. It is safe for use
+// by many goroutines, and holds nothing that must be closed.
 type Codecs struct {
 	decompressor    kgo.Decompressor
 	maxDecompressed int
@@ -27,9 +27,9 @@ type Codecs struct {
 
 // scratch is the working memory of one Encode, Merge or Visit.
 type scratch struct {
-	raw          []byte
-	out          bytes.Buffer
-	decompressed []byte // the records of the batch that Merge or Visit is reading
+	raw          []byte       // encoded records, before compression
+	out          bytes.Buffer // the same, compressed
+	decompressed []byte       // the records of the batch that Merge or Visit is reading
 }
 
 // MaxDecompressed is the copy path's limit for one decompressed batch. Readers of copied records use it too, so that they can

@@ -3,7 +3,8 @@ package batch
 import "fmt"
 
 // Oversized describes the first record of b that exceeds max.decompressed.message.bytes, "" if it finds none. A broker rejects
-// such a record as INVALID_RECORD, like others that are not too large. Uncompressed batches have no such limit.
+// such a record with INVALID_RECORD, which has other causes too, so the error code does not show this one. Uncompressed
+// batches have no such limit.
 //
 // Source of the rule: DefaultRecord.readFrom in Kafka 4.4.
 func (c *Codecs) Oversized(b []byte, l Limits) (detail string) {
@@ -20,8 +21,8 @@ func (c *Codecs) Oversized(b []byte, l Limits) (detail string) {
 	return detail
 }
 
-// mayCompress reports whether both topics allow a record of this size in a compressed batch. Above the limit, a broker also fails
-// to compact the partition, and to find offsets by timestamp.
+// mayCompress reports whether the source topic and its mirror allow a record of this size in a compressed batch. Above the
+// limit, a broker also fails to compact the partition, and to find offsets by timestamp.
 func (l Limits) mayCompress(size int) bool {
 	within := func(limit int32) bool { return limit <= 0 || size <= int(limit) }
 	return within(l.MaxDecompressed) && within(l.SourceMaxDecompressed)

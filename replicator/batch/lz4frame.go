@@ -61,7 +61,7 @@ func (f *lz4Framer) Compress(dst *bytes.Buffer, src []byte, _ ...kgo.CompressFla
 			size = uint32(n) | lz4Raw
 		}
 		binary.LittleEndian.PutUint32(out, size)
-		dst.Write(out[:4+n]) // in place
+		dst.Write(out[:4+n]) // out is dst's spare capacity, so this only extends dst
 	}
 	dst.WriteString("\x00\x00\x00\x00")
 	return dst.Bytes(), kgo.CodecLz4

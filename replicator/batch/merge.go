@@ -54,8 +54,8 @@ type merger struct {
 	codecs   *Codecs
 	scratch  *scratch
 	limits   Limits
-	raw      []byte
-	baseTime int64
+	raw      []byte     // the records so far, encoded but not compressed
+	baseTime int64      // the first record's timestamp, from which the deltas count
 	ends     []mergeEnd // one for each batch that was added
 }
 

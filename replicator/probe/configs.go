@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
+// checkTimestampType fails if new topics default to LogAppendTime, with which the broker replaces the records' timestamps.
 func (p *prober) checkTimestampType(ctx context.Context) (string, error) {
 	configs, err := p.topicConfigs(ctx)
 	if err != nil {

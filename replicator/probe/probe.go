@@ -92,11 +92,11 @@ type prober struct {
 	dst     *kafka.Cluster
 	opt     Options
 	codecs  *batch.Codecs
-	id      string
+	id      string // the scratch topic's name after TopicPrefix
 	report  Report
 	results map[string]string // Fact.Result by Fact.Name
 
-	replication  int16
+	replication  int16 // the scratch topic's replication factor
 	topicCreated bool
 	part         kafka.Part
 	leader       int32

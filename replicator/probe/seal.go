@@ -116,6 +116,7 @@ func (p *prober) checkMarkersHidden(ctx context.Context) (string, error) {
 	return fmt.Sprintf("consumers see %d records up to offset %d, with %d markers between them", p.records, p.endOffset, markers), nil
 }
 
+// countRecords consumes the scratch partition up to its last record. It fails if the last stable offset is not the end offset.
 func (p *prober) countRecords(ctx context.Context, level kgo.IsolationLevel) (n int, err error) {
 	from := map[string]map[int32]kgo.Offset{p.part.Topic: {0: kgo.NewOffset().AtStart()}}
 	cl, err := p.dst.NewClient("probe", kgo.ConsumePartitions(from), kgo.FetchIsolationLevel(level))

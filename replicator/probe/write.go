@@ -165,6 +165,7 @@ func (p *prober) checkHeaders(ctx context.Context) (string, error) {
 	return fmt.Sprintf("sequence %d of epoch %d at offset %d", h.BaseSeq, h.Epoch, h.BaseOffset), nil
 }
 
+// checkDuplicate repeats the last batch's sequences, as a retry does, and fails if the broker appends the records again.
 func (p *prober) checkDuplicate(ctx context.Context) (string, error) {
 	at, err := p.produce(ctx, p.stamped(p.term, p.nextSeq-3, 3))
 	if errors.Is(err, kerr.DuplicateSequenceNumber) {
@@ -191,7 +192,8 @@ func (p *prober) checkSequenceSkip(ctx context.Context) (string, error) {
 	return kerr.OutOfOrderSequenceNumber.Message, err
 }
 
-// checkOldTimestamps produces without a producer id, because a broker expires a producer whose newest record is old.
+// checkOldTimestamps checks that the broker accepts a record that is ten years old. It produces without a producer id, because
+// a broker expires a producer whose newest record is old.
 func (p *prober) checkOldTimestamps(ctx context.Context) (string, error) {
 	at, err := p.produce(ctx, p.encode(1, time.Now().AddDate(-10, 0, 0)))
 	if err != nil {
@@ -201,6 +203,7 @@ func (p *prober) checkOldTimestamps(ctx context.Context) (string, error) {
 	return "", nil
 }
 
+// checkUnknownProducer checks that a new producer id may start above sequence 0, as a lane does whose id the broker has expired.
 func (p *prober) checkUnknownProducer(ctx context.Context) (string, error) {
 	t, err := term.TakePlain(ctx, p.dst, model.Term{}, "probe")
 	if err != nil {
@@ -232,6 +235,7 @@ func (p *prober) checkDescribeProducers(ctx context.Context) (string, error) {
 	return fmt.Sprintf("sequence %d of epoch %d", state.LastSequence, state.Epoch), nil
 }
 
+// checkNextEpoch checks fencing without a marker: a new epoch must start at sequence 0, and its first batch fences the old epoch.
 func (p *prober) checkNextEpoch(ctx context.Context) (string, error) {
 	old, oldSeq := p.term, p.nextSeq
 	if err := p.nextTerm(ctx); err != nil {

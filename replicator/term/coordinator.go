@@ -147,7 +147,7 @@ func requestCoordinator[R kmsg.Response](ctx context.Context, c *coordinator, re
 // find returns the coordinator's broker id, from a FindCoordinator request to any broker.
 func (c *coordinator) find(ctx context.Context) (int32, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
-	req.CoordinatorType = 1
+	req.CoordinatorType = 1 // transaction, not group
 	req.CoordinatorKey, req.CoordinatorKeys = c.txnID, []string{c.txnID}
 	resp, err := req.RequestWith(ctx, c.cl)
 	if err != nil {

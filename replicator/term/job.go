@@ -45,7 +45,7 @@ type job struct {
 	epoch             int16
 	coordinatorEpoch  int32 // for a direct marker
 	leader            int32
-	isr               int
+	isr               int // the number of in-sync replicas
 	replicas          int
 	readOffset        int64 // the next offset to search for the marker
 	way               Way
@@ -53,8 +53,8 @@ type job struct {
 	directDenied      error // the authorization error for a direct marker
 	markerOffset      int64
 	markerLeaderEpoch int32
-	endOffsetErr      error // why ListOffsets failed
-	producerState     *kafka.Producer
+	endOffsetErr      error           // why ListOffsets failed
+	producerState     *kafka.Producer // of pid, before the marker; nil if the leader did not list it
 	err               error
 }
 
@@ -116,7 +116,6 @@ func failBothWays(jobs []*job) {
 	}
 }
 
-// outcomes turns finished jobs into the caller's map.
 func outcomes(jobs []*job) map[kafka.Part]Outcome {
 	out := make(map[kafka.Part]Outcome, len(jobs))
 	for _, j := range jobs {

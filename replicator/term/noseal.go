@@ -19,13 +19,13 @@ const (
 	quietRounds = 5
 )
 
-// sealWithoutMarkers handles a target that does not offer WriteTxnMarkers. If the operator allows it, the partitions of t's own
-// producer id are sealed by transaction. All others get ErrNoSeal.
+// sealWithoutMarkers handles a target that does not offer WriteTxnMarkers. own are the jobs of t's producer id, which are
+// sealed by transaction if the operator allows it. All others, including the jobs of old ids, get ErrNoSeal.
 func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old []*job, offered kafka.Seals) {
 	if offered.Transaction {
 		s.retryPrepare(ctx, own)
 		tried := withoutError(own)
-		// A link that has sealed by transaction waits for an ACL that was revoked, as it does on Apache Kafka.
+		// A link that has sealed by transaction keeps the error of a revoked ACL, as on Apache Kafka, rather than go on unsealed.
 		if err := s.sealByTransaction(ctx, t, own, offered); !txnIDUnusable(err) || s.Way() == WayTransaction {
 			if slices.ContainsFunc(tried, func(j *job) bool { return j.written }) {
 				s.setWay(WayTransaction)

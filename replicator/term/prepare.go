@@ -114,8 +114,9 @@ func (s *Sealer) listEndOffsets(ctx context.Context, jobs []*job) {
 }
 
 // describeProducers sets each job's producer state, and the coordinator epoch for a direct marker: the one that the leader
-// reports for the producer id, or else 0. A higher one would make the id's next transaction hang. If DescribeProducers fails
-// (a missing ACL, an older broker), the producer counts as unknown; if that is wrong, the leader rejects the marker.
+// reports for the producer id, or else 0. After a higher one, the leader would reject the real coordinator's markers, so the
+// id's next transaction would hang. If DescribeProducers fails (a missing ACL, an older broker), the epoch is 0; if that is
+// too low, the leader rejects the marker.
 func (s *Sealer) describeProducers(ctx context.Context, jobs []*job) {
 	described := s.dst.DescribeProducers(ctx, parts(jobs))
 	for _, j := range jobs {

@@ -102,7 +102,8 @@ func NewSealer(dst *kafka.Cluster, link string, o Options) *Sealer {
 }
 
 // Seal fences every term older than t on each partition. It returns one outcome per target, and the seal method, which the
-// caller stores with the link and passes back in Options.Way. t must be the last term from Take: the markers carry its epoch.
+// caller stores with the link and passes back in Options.Way. Markers of t's producer id carry t's epoch, so t must be that
+// id's newest term.
 //
 // A target whose Ends has another producer id than t always gets a direct marker of that old id, with the highest epoch (see
 // the package comment). The others use the link's method: direct markers, or a transaction if the leaders reject those with

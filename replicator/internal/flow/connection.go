@@ -12,8 +12,8 @@ import (
 const (
 	// MaxExtra is how many extra connections a link may open to one source or target broker.
 	MaxExtra = 15
-	// A connection is split into at most splitInto, and only so far that each keeps splitRate bytes per second if the bottleneck
-	// turns out to be their shared network. Below that rate, a large batch would run into the client's timeouts.
+	// At most splitInto-1 connections are opened at a time to relieve one, and only so many that each keeps splitRate bytes per
+	// second if the bottleneck turns out to be their shared network. Below that rate, a large batch would run into the client's timeouts.
 	splitInto = 4
 	splitRate = 200 << 10
 	// spreadEvery is the least time between two moves away from one connection.
@@ -29,7 +29,7 @@ type Usage struct {
 	Bytes       atomic.Int64 // since periodStart
 	periodStart atomic.Int64 // unix nanoseconds; 0 until the first call of Spent
 	Rate        atomic.Int64 // bytes per second at the last call of Limited
-	SlowAt      Moment
+	SlowAt      Moment       // when a response last showed that the connection is slow
 	Worked      atomic.Bool  // a request got a response
 	Failed      atomic.Bool  // a request got no response
 	lastMove    atomic.Int64 // unix nanoseconds: when lanes were last moved away

@@ -55,8 +55,9 @@ func (l *Load) FetchSize() int64 {
 	return max(BacklogBytes, min(LaneFetch+bytesIn(l.Source.RoundTrip()), l.LaneShare()/2))
 }
 
-// Room returns how many more bytes the link may fetch. Every lane may buffer a little regardless of its share, which would add
-// up over thousands of busy lanes. Stalled lanes do not count: a broker that is down must not stop the lanes of other brokers.
+// Room returns how many more bytes the link may fetch, up to one and a half windows; it can be negative. This bound is needed
+// because [Load.Full] lets every lane buffer BacklogBytes regardless of its share, which adds up over thousands of busy lanes.
+// Stalled lanes do not count: a broker that is down must not stop the lanes of other brokers.
 func (l *Load) Room() int64 {
 	return l.Window()*3/2 - max(0, l.Held.Load()-l.Stalled.Load())
 }

@@ -15,9 +15,9 @@ import (
 // Path holds the measurements of the network to one cluster. The zero value has a round trip of 0.
 type Path struct {
 	roundTripNanos atomic.Int64
-	reachable      atomic.Bool // the newest measurement succeeded
-	Buffer         atomic.Pointer[SocketBuffer]
-	Refused        Moment // an extra connection failed before its first response
+	reachable      atomic.Bool                  // the newest measurement succeeded
+	Buffer         atomic.Pointer[SocketBuffer] // nil until the first measurement
+	Refused        Moment                       // an extra connection failed before its first response
 }
 
 // SocketBuffer is the broker config for the socket buffer that records pass: send on the source, receive on the target.
@@ -27,7 +27,7 @@ type SocketBuffer struct {
 	Known  bool // if false, Bytes is Kafka's default
 }
 
-// RoundTrip returns the last measured round trip.
+// RoundTrip returns the lower of Measure's last two measurements; 0 before the first.
 func (p *Path) RoundTrip() time.Duration { return time.Duration(p.roundTripNanos.Load()) }
 
 // Shown returns the round trip for status reports: 0 while the cluster does not respond.

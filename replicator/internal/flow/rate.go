@@ -9,14 +9,14 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// burstsPerSecond bounds the limiter's burst, and the fetch responses that are requested at one time, to a share of one second's
-// bytes. Responses are counted when they arrive, so both add to the limit.
+// burstsPerSecond divides one second's bytes into bursts. One burst bounds both the limiter's bucket and the fetch responses
+// that are requested at one time. Responses are counted only when they arrive, so a link can briefly exceed its limit by both.
 const burstsPerSecond = 4
 
 // RateLimit bounds the bytes per second that a link fetches.
 type RateLimit struct {
 	limiter *rate.Limiter
-	Waited  Moment
+	Waited  Moment // when the limit last delayed a fetcher
 
 	mu                 sync.Mutex // guards the fields below, and changes of limiter
 	perSecond          int64
@@ -35,7 +35,7 @@ func (r *RateLimit) Set(bytesPerSecond int64, shared bool) {
 	r.applyLocked()
 }
 
-// Share records that this process has own of the link's all lanes, and so gets that fraction of a shared limit.
+// Share records how many lanes this process runs (own) and the link has (all). The process gets that fraction of a shared limit.
 func (r *RateLimit) Share(own, all int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -19,7 +19,7 @@ const (
 	RequestBytes = 768 << 10
 	// firstWindow is the bytes that a new connection may have in flight.
 	firstWindow = 1 << 20
-	// QueueTime is how long a request may queue on its connection, in addition to a round trip.
+	// QueueTime is how long a produce request may take beyond two round trips before it counts as late.
 	QueueTime = 100 * time.Millisecond
 )
 

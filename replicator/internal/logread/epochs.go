@@ -121,9 +121,10 @@ type Epochs struct {
 	Starts []model.EpochStart // of the epochs after Known, oldest first
 }
 
-// CannotDiverge reports whether every leader that had this log's records below offset same also had them below offset to. That
-// holds if this log has each later epoch, and none of them starts below to. The log start offset must be below to, because a
-// leader reports it as the start of its oldest epoch.
+// CannotDiverge reports whether the epochs prove that a copy which matches this log below offset same also matches it below
+// offset to. Logs diverge only where an epoch starts. So no epoch may start in [same, to), and none may be missing from same
+// on, since its leader may have written other records. The log start offset must be below to, because a leader reports it as
+// the start of its oldest epoch.
 func (e Epochs) CannotDiverge(same, to int64) bool {
 	epoch := max(e.Known, 0)
 	for _, s := range e.Starts {

@@ -9,14 +9,14 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// InRounds runs task(0) … task(n-1), at most limit at a time, and combines their single-partition requests: when every running
-// task waits for a response, one request per broker and kind is sent for all of them. A task is therefore written for one lane,
-// and the number of round trips does not grow with the number of lanes.
+// InRounds runs task(0) … task(n-1), at most limit at a time, and combines their single-partition requests: when every
+// running task waits for a response, one request per broker and kind is sent for all of them. A task is therefore written for
+// one lane, and up to limit lanes share each round trip.
 //
-// A request is always sent after the call that it serves, and nothing is cached, so a task sees what it would see alone. Combined
-// requests run under ctx and the cluster's own timeout, not under the context of a call: waiting for a turn is not a timeout. A task
-// must not wait for another task, nor use its clusters from two goroutines. src may be nil if no task uses it. With a limit of 1
-// the tasks run in order on the caller's goroutine.
+// A request is always sent after the call that it serves, and nothing is cached, so a task sees what it would see alone.
+// Combined requests run under ctx and the cluster's own timeout, not under the context of a call: waiting for a turn is not a
+// timeout. A task must not wait for another task, nor use its clusters from two goroutines. src may be nil if no task uses it.
+// With a limit of 1 the tasks run in order on the caller's goroutine.
 func InRounds(ctx context.Context, src, dst Cluster, limit, n int, task func(i int, src, dst Cluster)) {
 	if limit == 1 || n == 1 {
 		for i := range n {

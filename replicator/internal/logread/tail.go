@@ -39,7 +39,8 @@ func Tail(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneStat
 	return tail, nil
 }
 
-// withoutNoops yields the batches' headers. Another producer's batch of NOOP records keeps its offsets and counts no record.
+// withoutNoops yields the batches' headers, with Count 0 for another producer's batch of the NOOP records that a schema
+// registry writes when it starts. Those then do not count as foreign records.
 func withoutNoops(batches iter.Seq2[batch.Header, Bytes], ownPID int64) iter.Seq2[batch.Header, error] {
 	return func(yield func(batch.Header, error) bool) {
 		var noops logscan.Noops

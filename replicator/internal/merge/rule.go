@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// MaxBytes and minMerged bound the total size of the batches that go into one merged batch.
+	// MaxBytes bounds the total size of the batches that go into one merged batch. A lane with a backlog may merge at least
+	// minMerged bytes, unless Inputs.Largest is less.
 	MaxBytes  = 4 << 20
 	minMerged = 256 << 10
 	// MaxDecoded bounds the records of a merged batch before compression.

@@ -9,7 +9,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// Pauses are the active pauses of a link.
+// Pauses are the active pauses of a link. One with Topic "" applies to the whole link.
 type Pauses []model.Pause
 
 // Link returns the pause of the whole link.
@@ -63,6 +63,7 @@ func PauseText(p model.Pause) string {
 }
 
 // PlanPause describes the effect of pausing or resuming the link, or one of its topics. held is the active pause, or nil.
+// lanes is the number of lanes that the command would stop or restart.
 func PlanPause(o model.Order, subject string, held *model.Pause, lanes int) model.OrderStep {
 	s := model.OrderStep{Subject: subject, State: "not paused", CanUndo: true}
 	if held != nil {

@@ -21,14 +21,14 @@ type Snapshot struct {
 	Lane     model.Lane
 	State    model.State
 	Reason   model.Reason
-	Cursor   model.Cursor
+	Cursor   model.Cursor         // in memory; see confirmedCursor
 	Now      model.Identity       // the source and target topics in the lane's latest assignment
 	Born     bool                 // the topic is newer than the link, so `start` does not apply
 	Stored   offsetsync.LaneState // valid only if Found
-	Found    bool
-	Differs  bool   // a verification found a mismatch
-	Held     string // describes the pause that applies to the lane; "" if none does
-	Ended    string // the remedy, if that pause is a failover's and cannot be resumed
+	Found    bool                 // the lane has stored state
+	Differs  bool                 // a verification found a mismatch
+	Held     string               // describes the pause that applies to the lane; "" if none does
+	Ended    string               // the remedy, if that pause is a failover's and cannot be resumed
 	Src, Dst logread.Bounds
 	// dstID is the target topic's current id; zero if it has none.
 	dstID     model.TopicID
@@ -110,6 +110,8 @@ func unknownBounds(side string, err error) string {
 	return fmt.Sprintf("the start and end offsets of the %s's log are not known: %v", side, err)
 }
 
+// planSkip plans resuming at source offset o.To. An offset below the confirmed cursor would duplicate records, so it is allowed
+// only after the source was truncated.
 func planSkip(s *model.OrderStep, o model.Order, p Snapshot) {
 	cursor := p.confirmedCursor()
 	dstTruncated := p.Found && p.Dst.Err == nil && recovery.LostEnd(p.Stored, p.Dst.End)
@@ -263,6 +265,7 @@ func whyUndeletable(p Snapshot) string {
 	return fmt.Sprintf("the target's records cannot be deleted: %v", p.deleteErr)
 }
 
+// planAccept plans appending a recreated source topic to the mirror of the former one.
 func planAccept(s *model.OrderStep, p Snapshot) {
 	switch {
 	case p.State != model.StateStopped || p.Reason != model.ReasonRecreated:
@@ -281,6 +284,7 @@ func planAccept(s *model.OrderStep, p Snapshot) {
 	}
 }
 
+// planAdopt plans a lane's first copy into a target partition that already has records.
 func planAdopt(s *model.OrderStep, o model.Order, p Snapshot) {
 	switch {
 	case p.State == model.StateStopped && (p.Reason == model.ReasonOtherLink || p.Reason == model.ReasonCycle):
@@ -306,6 +310,8 @@ func planAdopt(s *model.OrderStep, o model.Order, p Snapshot) {
 	}
 }
 
+// planRefresh plans emptying a staging link's mirror and copying it again. Unlike a rebuild, it accepts the POLICY_VIOLATION of a
+// compacted mirror, because a refresh changes cleanup.policy first.
 func planRefresh(s *model.OrderStep, o model.Order, p Snapshot) {
 	switch {
 	case noCommandHelps(p) != "":

@@ -36,7 +36,7 @@ type Check struct {
 	Comparer
 	State    offsetsync.LaneState
 	Tail     offsetsync.Tailed // read from the target after the stored cursor
-	Accepted bool              // an operator has accepted the source since, so a rewound one counts as truncated
+	Accepted bool              // an operator has accepted the source since that term, so a rewound one counts as truncated
 }
 
 // Known is the furthest cursor whose leader epochs are known, with those epochs.
@@ -47,8 +47,8 @@ type Known struct {
 
 // Truncation describes copies of records that the source has lost.
 type Truncation struct {
-	Gap     model.Gap // without lane and time
-	Records int64
+	Gap     model.Gap // the caller sets its lane and time
+	Records int64     // the number of such copies
 	Fork    logread.Fork
 }
 

@@ -16,8 +16,8 @@ import (
 
 // Rules are the filters and masks that turned a lane's source records into its copies. The zero value is for unchanged copies.
 type Rules struct {
-	topic     *rules.Topic
-	knownFrom int64 // copies of lower source offsets were made under unknown rules, and cannot be compared
+	topic     *rules.Topic // nil if no rules apply
+	knownFrom int64        // copies of lower source offsets were made under unknown rules, and cannot be compared
 }
 
 // RulesOf returns the rules under which the copies in an offset map were made. They are known only if the link's current rules
@@ -89,7 +89,7 @@ func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compare
 	if !ok || err != nil {
 		return false, errors.Is(err, logread.ErrMarker), ignoreErrMarker(err)
 	}
-	want, ok, err := c.Rules.Digest(ctx, src) // the record itself would keep its fetch response in memory while the target is read
+	want, ok, err := c.Rules.Digest(ctx, src) // only the digest is kept: the record would pin its fetch response while the target is read
 	if !ok {
 		return false, false, err
 	}

@@ -12,8 +12,9 @@ import (
 // ErrTruncated says that the source no longer has all that a lane copied.
 var ErrTruncated = errors.New("the source was truncated below the lane's offset")
 
-// SkippedEpochs extends the leader epochs of a lane at source offset at by those of the offsets that it skips, below to. It returns
-// none if the source has none.
+// SkippedEpochs returns the leader epochs for a lane that skips source offsets [at, to): history, which covers the copied
+// records, and the epochs that start in the skipped range. It returns nil if the source keeps no epochs, and ErrTruncated if
+// the source's log diverges from history below at.
 func SkippedEpochs(ctx context.Context, src logread.Cluster, p kafka.Part, history []model.EpochStart, at, to int64) ([]model.EpochStart, error) {
 	log, err := logread.EpochsAfter(ctx, src, p, logread.NewestEpoch(history))
 	if err != nil || log.Leader < 0 {
