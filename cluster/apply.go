@@ -67,6 +67,7 @@ func (d *draft) apply(c Command) error {
 	return nil
 }
 
+// moveLanes applies the commands that move lanes. It skips a lane whose epoch has changed since the command was built.
 func (d *draft) moveLanes(c Command) {
 	for _, m := range c.Assign {
 		d.assign(m)

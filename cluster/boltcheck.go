@@ -23,16 +23,16 @@ import (
 
 // The layout of a bbolt file. Each page starts with a header, and the first two are meta pages, which locate the others.
 const (
-	boltHead     = 16 // bytes: page id, flags, element count, overflow page count
-	boltElement  = 16
-	boltBranch   = 0x01
+	boltHead     = 16   // bytes: page id, flags, element count, overflow page count
+	boltElement  = 16   // bytes of one element's header in a branch or leaf page
+	boltBranch   = 0x01 // this and the next two are page types, in the header's flags
 	boltLeaf     = 0x02
 	boltFreelist = 0x10
 	boltMagic    = 0xED0CDAED
 	boltVersion  = 2
-	boltMeta     = 56 // the bytes of a meta page that its checksum covers
-	boltNoList   = ^uint64(0)
-	boltBucket   = 0x01 // flag of a leaf element that is a bucket
+	boltMeta     = 56         // the bytes of a meta page that its checksum covers
+	boltNoList   = ^uint64(0) // the freelist's page id if none is stored
+	boltBucket   = 0x01       // flag of a leaf element that is a bucket
 )
 
 var native = binary.NativeEndian
@@ -88,7 +88,8 @@ type boltWalk struct {
 	seen           map[uint64]bool
 }
 
-// newBoltWalk starts from the newest intact meta page. It tries each possible page size to find the second one.
+// newBoltWalk starts from the newest intact meta page. It tries each possible page size to find the second meta page, because
+// the first, which states the size, may be damaged.
 func newBoltWalk(file []byte) (*boltWalk, error) {
 	type meta struct{ size, root, freelist, end, tx uint64 }
 	var found []meta
@@ -150,7 +151,7 @@ func (w *boltWalk) visitPage(id uint64, kinds uint16) ([]byte, error) {
 // checkFreelist marks the free pages as seen, so that no tree may use them.
 func (w *boltWalk) checkFreelist(p []byte) error {
 	n, at := uint64(native.Uint16(p[10:])), uint64(boltHead)
-	if n == 0xFFFF {
+	if n == 0xFFFF { // the count is too large for the header, and precedes the page ids
 		n, at = native.Uint64(p[at:]), at+8
 	}
 	if n > w.end || at+8*n > uint64(len(p)) {
@@ -181,6 +182,7 @@ func (w *boltWalk) checkTree(id uint64) error {
 	}
 	for i := range n {
 		e := p[boltHead+i*boltElement:]
+		// A branch element has the key's position and size (4 bytes each), then the child's page id.
 		if uint64(native.Uint32(e))+uint64(native.Uint32(e[4:])) > uint64(len(e)) {
 			return fmt.Errorf("%w: page %d, element %d", errDamaged, id, i)
 		}
@@ -199,6 +201,7 @@ func (w *boltWalk) checkLeaf(p []byte) error {
 	}
 	for i := range n {
 		e := p[boltHead+i*boltElement:]
+		// A leaf element has flags, the key's position relative to the element, the key's size and the value's size (4 bytes each).
 		key := uint64(native.Uint32(e[4:]))
 		value := key + uint64(native.Uint32(e[8:]))
 		end := value + uint64(native.Uint32(e[12:]))

@@ -90,6 +90,7 @@ func (n *Node) queryPeers(ctx context.Context) (hellos []Hello, errs []error) {
 	if anyRefused(errs) || slices.ContainsFunc(hellos, Hello.hasCluster) {
 		n.sawCluster.Store(true)
 	}
+	// A fixed order lets joinOrBootstrap recognise errors that it has already logged.
 	slices.SortFunc(errs, func(a, b error) int { return slices.Compare([]byte(a.Error()), []byte(b.Error())) })
 	return hellos, errs
 }
@@ -117,7 +118,7 @@ func (n *Node) leaderFromPeers(ctx context.Context) string {
 	return ""
 }
 
-// requestJoin asks the leader to add this node as a new member, which remembers no earlier vote.
+// requestJoin asks the leader that a peer names to add this node, which has no Raft state, to the voters.
 func (n *Node) requestJoin(ctx context.Context, hellos []Hello) error {
 	for _, h := range hellos {
 		if h.Leader != "" {

@@ -21,7 +21,7 @@ const (
 	pathReport = "/cluster/v1/report"
 	pathRemove = "/cluster/v1/remove"
 	pathHash   = "/cluster/v1/hash"
-	pathAgreed = "/cluster/v1/agreed"
+	pathAgreed = "/cluster/v1/agreed" // returns the index of the leader's view, for a backup
 	// pathServing routes all other requests to Options.Serving.
 	pathServing = "/"
 )
@@ -34,8 +34,8 @@ const (
 // Hello is a node's response to a peer that is looking for the cluster or its leader.
 type Hello struct {
 	ID      string `json:"id"`
-	Cluster string `json:"cluster,omitempty"`
-	Empty   bool   `json:"empty"` // the node has no Raft state
+	Cluster string `json:"cluster,omitempty"` // the cluster id; "" if the node knows none
+	Empty   bool   `json:"empty"`             // the node has no Raft state
 	Leader  string `json:"leader,omitempty"`
 	// Restores is true if the node has a backup to start a new cluster from.
 	Restores bool `json:"restores,omitempty"`
@@ -173,5 +173,5 @@ func handle[In, Out any](mux *http.ServeMux, path string, fn func(context.Contex
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(v) // the client has disconnected
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
 }

@@ -32,7 +32,7 @@ type Command struct {
 	Gone     *Gone     `json:"gone,omitempty"`
 	Leave    string    `json:"leave,omitempty"` // a member whose process is about to stop
 	Left     string    `json:"left,omitempty"`  // a member whose process has stopped cleanly
-	// Config activates a configuration, given as hashes by key.
+	// Config replaces View.Config: a hash of each setting's value, by configuration key.
 	Config   map[string]string `json:"config,omitempty"`
 	Assign   []Move            `json:"assign,omitempty"`   // immediate moves of lanes without a live owner
 	Plan     []Move            `json:"plan,omitempty"`     // step 1 of a planned move: sets the next owner
@@ -41,7 +41,7 @@ type Command struct {
 	Stop     *Stop             `json:"stop,omitempty"`
 }
 
-// Found sets the id of a new cluster. It has no effect on a cluster that has one.
+// Found sets the id of a newly founded cluster. It has no effect on a cluster that has one.
 type Found struct {
 	Cluster string `json:"cluster"`
 }
@@ -59,7 +59,7 @@ type Offer struct {
 	Topics []OfferedTopic `json:"topics"`
 }
 
-// OfferedTopic is a topic whose lanes can be copied.
+// OfferedTopic is a topic whose lanes can be copied. See Topic for Limits.
 type OfferedTopic struct {
 	Topic    string          `json:"topic"`
 	Identity model.Identity  `json:"identity"`

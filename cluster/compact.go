@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxLog is how many bytes the log may grow beyond maxTrailing before a snapshot. The bbolt file reuses free pages but never
-	// shrinks, so frequent snapshots keep it small.
+	// maxLog is how many bytes the log may grow beyond maxTrailing before a snapshot, unless the last snapshot is larger. The
+	// bbolt file reuses free pages but never shrinks, so frequent snapshots keep it small.
 	maxLog = 1 << 20
 	// maxTrailing is how many bytes of entries are retained after a snapshot, for followers that lag a little.
 	maxTrailing = 512 << 10
@@ -42,7 +42,7 @@ func (n *Node) compact(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// logTooLarge reports whether the log has grown by more than maxLog, and by more than a snapshot's size.
+// logTooLarge reports whether a snapshot would free more than maxLog bytes of the log, and more than the last snapshot took to write.
 func (n *Node) logTooLarge() bool {
 	grown := n.disk.log.bytes() - maxTrailing
 	return grown > maxLog && grown > n.disk.snapshotBytes()

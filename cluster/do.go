@@ -17,9 +17,9 @@ const (
 	retryEvery     = 200 * time.Millisecond
 )
 
-// Do commits a command through the leader, from any member. It retries until the outcome is known, and the command is applied
-// at most once. It fails if the command is rejected, or if no leader confirms it before ctx ends or commandTimeout passes. A
-// node sends one command at a time, because duplicates are detected by sequence number.
+// Do commits a command through the leader, from any member. It retries, and the command is applied at most once. It fails if
+// the command is rejected, or if no leader confirms it before ctx ends or commandTimeout passes; an unconfirmed command may
+// still be applied. A node sends one command at a time, because one that a higher sequence number overtook would count as a duplicate.
 func (n *Node) Do(ctx context.Context, c Command) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, errors.New("no leader of the cluster was found in time"))
 	defer cancel()
@@ -64,4 +64,5 @@ func (n *Node) tryCommand(ctx context.Context, c Command) (rejected bool, err er
 	return false, err
 }
 
+// isNoLeader reports whether the remote node knew no leader. Only the error's text tells that from a rejected command.
 func isNoLeader(e *remoteError) bool { return e.Text == (&notLeaderError{}).Error() }

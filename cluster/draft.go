@@ -21,7 +21,7 @@ func newDraft(v *View, index uint64) *draft {
 	return &draft{view: *v, editable: make(map[TopicKey]bool), index: index}
 }
 
-// finish returns the new view, or base if nothing was changed.
+// finish returns the new view, or base if nothing was edited. An edit counts even if it left every value as it was.
 func (d *draft) finish(base *View) *View {
 	if !d.changed {
 		return base
@@ -48,6 +48,7 @@ func (d *draft) removeMember(id string) {
 	d.changed = true
 }
 
+// stop records who stopped a link, or lifts the stop if by is "".
 func (d *draft) stop(link, by string) {
 	if !d.stoppedCloned {
 		d.view.Stopped = cloned(d.view.Stopped)

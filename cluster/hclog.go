@@ -14,7 +14,7 @@ import (
 	"lockstep/internal/base/loglimit"
 )
 
-// logRepeatEvery is the least time between equal log lines: an unreachable node is tried many times a second.
+// logRepeatEvery is the least time between equal log lines above Debug: an unreachable node is tried many times a second.
 const logRepeatEvery = 15 * time.Second
 
 // hcLog adapts Raft's logger to slog, and limits repeated lines. It lowers Info, Warn and Error by one level, because the node

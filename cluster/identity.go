@@ -14,10 +14,10 @@ import (
 // ErrInUse says that another process holds the data directory.
 var ErrInUse = errors.New("another lockstep process uses this data directory")
 
-// Home is a data directory that this process has locked. No other process with the same identity can run meanwhile, so this
-// one may resume that identity's claims in a state topic without waiting.
+// Home is a data directory that this process has locked. A node that runs alone records its ownership of links under ID. The
+// lock shows that the previous process with that ID has ended, so this one may resume its links without waiting.
 type Home struct {
-	ID   string // the lockstep cluster's identity, a UUID
+	ID   string // the directory's identity, a UUID; not the Raft cluster's id, which is View.Cluster
 	lock *os.File
 }
 
@@ -43,7 +43,7 @@ func Open(dir string) (*Home, error) {
 
 // Close unlocks the directory.
 func (h *Home) Close() error {
-	// Closing alone would leave the lock with a child process that is just being started.
+	// Unlock explicitly: a child process shares the descriptor between fork and exec, and would keep the lock after Close.
 	if file, err := h.lock.SyscallConn(); err == nil {
 		_ = file.Control(func(fd uintptr) { _ = unix.Flock(int(fd), unix.LOCK_UN) })
 	}

@@ -63,7 +63,7 @@ func (n *Node) ensureClusterID(ctx context.Context) error {
 	return n.applyAsLeader(ctx, Command{Found: &Found{Cluster: uuid.NewString()}})
 }
 
-// leaderContact is this node's last contact with another member as the leader.
+// leaderContact says when this node, as a follower, last heard from the leader id. The zero value means no such contact.
 type leaderContact struct {
 	id string
 	at time.Time
@@ -167,7 +167,7 @@ func (p *planner) requestReleases(ctx context.Context, reports map[string]receiv
 		case ready[ref] == l.Next:
 			toRelease = append(toRelease, ref)
 		case now.Sub(since) > p.n.o.Timing.Ready:
-			toCancel = append(toCancel, Move{LaneEpoch: ref, Why: l.Why})
+			toCancel = append(toCancel, Move{LaneEpoch: ref, Why: l.Why}) // an empty To cancels the move
 		default:
 			waits[ref] = since
 		}
@@ -287,7 +287,7 @@ func (n *Node) watchLeader(ctx context.Context) error {
 		}
 		_, id := n.raft.LeaderWithID()
 		if n.raft.State() == raft.Candidate {
-			id = "" // the target of a transfer names the old leader until the election ends, which needs a quorum
+			id = "" // during a leadership transfer to this node, Raft names the old leader until the election ends, which needs a quorum
 		}
 		if id == "" && n.disk.log.writeError() != nil {
 			id = raft.ServerID(n.leaderFromPeers(ctx))
@@ -313,8 +313,8 @@ func (n *Node) recordLeaderContact(id string) {
 	n.lastLeader = leaderContact{id, at}
 }
 
-// takePreviousLeader returns and clears the last contact with another leader. If this node later succeeded itself, the old
-// contact would make that member look dead.
+// takePreviousLeader returns and clears the last contact with another leader. If it were kept and this node's leader tasks
+// restarted, the planner would count that member's lease from the old contact, and take it for dead.
 func (n *Node) takePreviousLeader() (previous leaderContact) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

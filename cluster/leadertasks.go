@@ -43,7 +43,7 @@ func (n *Node) Lead(fns ...func(ctx context.Context) error) {
 }
 
 // PassOn transfers leadership to another member, if this node leads. It first stops the leader tasks and waits for them until
-// ctx ends, so a task that calls PassOn must pass its own context. An error means that no node took over.
+// ctx ends, so a task that calls PassOn must pass its own context, or it would wait for itself. An error means that no node took over.
 func (n *Node) PassOn(ctx context.Context) error {
 	if n.checkLeader() != nil {
 		return nil

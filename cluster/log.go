@@ -41,7 +41,7 @@ type raftLog struct {
 	log  *slog.Logger
 	fail func(error) // stops the node
 
-	mu      sync.Mutex // guards the fields below
+	mu      sync.Mutex // guards sizes, running, full and damaged
 	store   store
 	sizes   []entrySize // of the entries in the log, in order
 	running bool        // Raft has started, so calls come from its goroutines

@@ -110,7 +110,7 @@ func (n *Node) Say(change func(*Member)) {
 	}
 }
 
-// self returns the entry that this node should have in View.Members.
+// self returns the fields that this node publishes about itself in View.Members.
 func (n *Node) self() Member {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// The metrics of a node.
 var (
 	descLeaderKnown = desc("lockstep_raft_leader_known", "Whether this node knows who leads the cluster.")
 	descIsLeader    = desc("lockstep_raft_is_leader", "Whether this node leads the cluster.")

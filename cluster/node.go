@@ -73,12 +73,12 @@ type Node struct {
 	sawCluster     atomic.Bool // a peer has named a cluster, or rejected this node's handshake
 	restorePending atomic.Bool // a backup is waiting to be loaded; see RestoreFile
 	stopping       sync.Once
-	stopped        chan struct{} // closed when Raft is shut down
+	stopped        chan struct{} // closed when Raft's shutdown begins; see await
 
 	mu            sync.Mutex // guards lastLeader, ownReport and changes to o.Member
 	lastLeader    leaderContact
 	ownReport     Report
-	reportChanged chan struct{}
+	reportChanged chan struct{} // wakes reportLoop
 	memberChanged chan struct{} // wakes keepRegistered
 	leader        atomic.Pointer[Leader]
 	raftStarted   atomic.Bool // the field raft may be read
@@ -154,6 +154,7 @@ func (n *Node) ID() string { return n.o.Member.ID }
 // Run joins or bootstraps the cluster, and runs Raft until ctx ends. It then gives up leadership and returns nil. An error
 // says why this node cannot take part, and gives the remedy.
 func (n *Node) Run(ctx context.Context) error {
+	// The peer port outlives ctx, because Raft still needs it to transfer leadership at shutdown.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
 	g, work := errgroup.WithContext(serving)

@@ -19,8 +19,8 @@ func (n *Node) raftConfig() *raft.Config {
 	c.LocalID = raft.ServerID(n.o.Member.ID)
 	c.HeartbeatTimeout, c.ElectionTimeout = n.o.Timing.Election, n.o.Timing.Election
 	c.LeaderLeaseTimeout = n.o.Timing.Election // the longest that Raft allows: a slow disk is no reason to step down
-	c.CommitTimeout = 10 * time.Millisecond    // until followers learn of a commit; a moving lane stalls for this long twice
-	c.SnapshotThreshold = math.MaxUint64       // see compact
+	c.CommitTimeout = 10 * time.Millisecond    // how soon idle followers learn of a commit; a moving lane waits for that twice
+	c.SnapshotThreshold = math.MaxUint64       // never: Node.compact triggers snapshots by size and age
 	c.Logger = newHCLog(n.log)
 	c.ShutdownOnRemove = false // a removed node keeps running; see rejoinIfRemoved
 	return c
@@ -63,7 +63,8 @@ func (n *Node) stopRaft() raft.Future {
 	return n.raft.Shutdown()
 }
 
-// await returns the result of a request to Raft. At its shutdown Raft v1.7.3 never responds to those in its queues.
+// await returns the result of a request to Raft, or ErrRaftShutdown once stopRaft is called. Waiting on f alone could block
+// for ever: Raft v1.7.3 never responds to the requests that are queued at its shutdown.
 func (n *Node) await(f raft.Future) error {
 	result := make(chan error, 1)
 	go func() { result <- f.Error() }()
@@ -75,7 +76,7 @@ func (n *Node) await(f raft.Future) error {
 	}
 }
 
-// notLeaderError means that a request needs the leader, and this node is not the leader.
+// notLeaderError means that a request needs the leader, and this node is not the leader or cannot act as one now. It may be retried.
 type notLeaderError struct{ leader string } // leader is "" if unknown
 
 func (e *notLeaderError) Error() string {

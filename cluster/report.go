@@ -15,7 +15,7 @@ import (
 // Report is a member's heartbeat to the leader. Each one renews the member's lease on its lanes; see Timing.Lease.
 type Report struct {
 	Member string `json:"member"`
-	Boot   string `json:"boot"`
+	Boot   string `json:"boot"` // the id of the member's process
 	// Rates holds the recent throughput of the member's lanes. Idle lanes are omitted.
 	Rates []Rate `json:"rates,omitempty"`
 	// Ready lists the lanes that are moving to this member, and that it can take over at once.
@@ -96,7 +96,7 @@ func (n *Node) receiveReport(r Report) error {
 
 // reportTable holds each member's latest report to this node.
 type reportTable struct {
-	mu       sync.Mutex // guards the fields below
+	mu       sync.Mutex // guards byMember
 	byMember map[string]receivedReport
 	changed  chan struct{} // wakes the planner when a report has ready or released lanes
 }

@@ -30,7 +30,7 @@ type secretTLS struct {
 	read func() ([]string, error)
 
 	mu   sync.Mutex           // guards keys
-	keys map[string]secretKey // of the secrets that were read last
+	keys map[string]secretKey // by secret, for those that were read last; cached because deriveKey is slow
 }
 
 // secretKey is the key pair and certificate derived from one secret.

@@ -25,13 +25,13 @@ type View struct {
 // Member is one node's entry in the view.
 type Member struct {
 	ID       string `json:"id"`
-	Raft     string `json:"raft"` // host:port of cluster.listen
-	API      string `json:"api,omitempty"`
+	Raft     string `json:"raft"`          // host:port of cluster.listen
+	API      string `json:"api,omitempty"` // the member's api.listen
 	Version  string `json:"version,omitempty"`
 	Draining bool   `json:"draining,omitempty"` // set by an operator: the member's lanes move away, and it gets no new ones
 	Leaving  bool   `json:"leaving,omitempty"`  // the process is stopping: like Draining, until the member restarts
-	// Config holds hashes, by key, of the configuration that the member runs with, and File those of its configuration file. They
-	// differ while the member waits for the others to get the same file. Per-node keys and secrets are excluded.
+	// Config holds a hash of each setting that the member runs with, by configuration key, and File the same for its configuration
+	// file. They differ while the member waits for the others to get the same file. Per-node keys and secrets are excluded.
 	Config map[string]string `json:"config,omitempty"`
 	File   map[string]string `json:"file,omitempty"`
 	// Boot is the id of the member's process, and Request the sequence number of its latest applied command. A command that is
@@ -70,7 +70,7 @@ type Lane struct {
 	Born  bool   `json:"b,omitempty"` // the partition is newer than the link, so it is copied from its first record, whatever the link's start is
 	// Gone is the reason why the lane has nothing more to copy, or "". It is opaque to this package; Owner shows it in the lane's status.
 	Gone string `json:"g,omitempty"`
-	Why  Why    `json:"w,omitempty"` // the reason for the latest move
+	Why  Why    `json:"w,omitempty"` // why the lane last moved, was planned to move, or lost its owner
 }
 
 // Why is the reason for a lane's move.

@@ -20,15 +20,15 @@ type TLS struct {
 
 // credentials configure the TLS of each connection between members.
 type credentials interface {
-	key() string // the configuration key, for messages
-	check(id string) error
+	key() string           // the configuration key, for messages
+	check(id string) error // fails if this node, id, cannot use the credentials
 	server() (*tls.Config, error)
-	client(id string) (*tls.Config, error)
-	// validFor checks that a client's verified certificate may be used by that node.
+	client(id string) (*tls.Config, error) // id is the node being dialled
+	// validFor checks that a client's verified certificate belongs to id, the node that the client claims to be.
 	validFor(cert *x509.Certificate, id string) error
 }
 
-// newCredentials returns nil if connections are plain.
+// newCredentials returns the configured credentials after checking them, or nil if connections are plaintext.
 func newCredentials(o Options) (credentials, error) {
 	var c credentials
 	switch {

@@ -63,7 +63,7 @@ type wire struct {
 	log      *slog.Logger
 
 	ln       net.Listener
-	refusals loglimit.Limiter[string]
+	refusals loglimit.Limiter[string] // limits the warnings about rejected connections, by host and node
 	raft     *queuedListener
 	rpc      *queuedListener
 	tasks    sync.WaitGroup

@@ -10,19 +10,21 @@ import (
 	"lockstep/internal/model"
 )
 
-// Adoption records that a lane resumed after another program's copy.
+// Adoption records that a lane took over a target partition that another program, such as MirrorMaker 2, had filled.
 type Adoption struct {
 	// To is the target offset below which the other program wrote.
 	To int64 `json:"to"`
-	// Groups may be nil.
+	// Groups is nil if it would list no group.
 	Groups *AdoptedGroups `json:"groups,omitempty"`
 }
 
-// AdoptedGroups lists groups that had committed offsets on the target at an adoption, by their names on the target.
+// AdoptedGroups lists the exceptions to the rule that group sync moves the offsets that the other program committed forward,
+// and never back. Groups have their names on the target.
 type AdoptedGroups struct {
-	// Rewound has the offsets that were ahead of the source's, and among MirrorMaker 2's checkpoints. They may be moved back.
+	// Rewound has, by group, a committed target offset that is a MirrorMaker 2 checkpoint and is ahead of the group's translated
+	// source offset. Group sync may move it back.
 	Rewound map[string]int64 `json:"rewound,omitempty"`
-	// Kept are the groups that committed their offset themselves.
+	// Kept are the groups whose offset is no such checkpoint, and so counts as a consumer's own commit.
 	Kept []string `json:"kept,omitempty"`
 }
 
@@ -36,8 +38,8 @@ func (m *Map) AdoptedGroups() AdoptedGroups {
 
 func (l *lane) adopted() bool { return l.started() && l.newest().Adoption != nil }
 
-// Holes returns the gaps of an adopted copy that the source can still fill, given its log start offset. Gaps in the range that
-// the mirror has deleted are left to [LaneState.Head].
+// Holes returns the ranges that the other program did not copy and the source still has; srcStart is the source's log start
+// offset. Ranges below the map's start are left to [LaneState.Head].
 func (s LaneState) Holes(srcStart int64) []model.Gap {
 	if s.Opening.Adoption == nil || s.Map == nil {
 		return nil
@@ -89,8 +91,8 @@ func (m *Map) inverseUnmapped() *Unmapped {
 	return &Unmapped{SrcFrom: m.unmapped.DstFrom, SrcTo: m.Translate(m.start.Src).Offset, DstFrom: m.unmapped.SrcFrom}
 }
 
-// inherit carries RulesFrom, Adoption, Unmapped and TurnedStart over from the previous opening. Nothing is inherited after a
-// rebuild, or if either topic was recreated.
+// inherit carries Adoption, Unmapped, TurnedStart and, unless the rules changed, RulesFrom over from the previous opening. A
+// failback resets TurnedStart. Nothing is inherited after a rebuild, or if either topic was recreated.
 func (o *Opening) inherit(prev Opening) {
 	if _, same := mergeIdentity(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
 		return
@@ -98,7 +100,7 @@ func (o *Opening) inherit(prev Opening) {
 	if o.Rules != prev.Rules {
 		o.RulesFrom = o.Origin.Src
 	}
-	o.RulesFrom = max(o.RulesFrom, min(prev.RulesFrom, o.Origin.Src)) // an origin goes back after a truncation
+	o.RulesFrom = max(o.RulesFrom, min(prev.RulesFrom, o.Origin.Src)) // the origin moves back if the source's log was truncated
 	if o.Adoption == nil {
 		o.Adoption = prev.Adoption
 	}
@@ -110,8 +112,8 @@ func (o *Opening) inherit(prev Opening) {
 	}
 }
 
-// First returns o as the first opening of a lane for which Lane reports false. An adoption that was not finished may be stored,
-// which o then replaces.
+// First numbers o as the first opening of a lane without state (View.Lane reports false). If an unfinished adoption or
+// Store.Retire has left a provisional opening, o becomes its successor.
 func (v *View) First(o Opening) Opening {
 	o.N = 1
 	o.Prev = ""
@@ -148,7 +150,7 @@ func (s *Store) Adopt(ctx context.Context, l model.Lane, ident model.Identity, m
 	if err := s.writeSpans(ctx, map[model.Lane]*spanWalk{l: w}); err != nil {
 		return Opening{}, fmt.Errorf("store the offset map: %w", err)
 	}
-	if err := s.view.Barrier(ctx); err != nil { // Open counts the entries that the view has read
+	if err := s.view.Barrier(ctx); err != nil { // the caller's Store.Open takes Closed.PlanN and LandN from the view
 		return Opening{}, fmt.Errorf("read the offset map back: %w", err)
 	}
 	end := model.Cursor{Src: m.end.Src, Dst: m.end.Dst, SrcEpoch: -1}

@@ -21,7 +21,7 @@ func (m *Map) Newest(src int64) (model.Span, bool) {
 }
 
 // Copy returns the target offset of the record at source offset src, or false if the map has no copy of it. Translate may
-// return an earlier offset: see Prior.
+// return a lower offset for the same record, so that a consumer does not skip the out-of-order records of a [Prior].
 func (m *Map) Copy(src int64) (dst int64, ok bool) {
 	if t, ok := m.prior.translate(src); ok && t.Kind == Exact {
 		return t.Offset, true

@@ -15,8 +15,8 @@ func (m *Map) Records(dstFrom, dstTo int64) int64 {
 	return m.recordsBelow(dstTo) - m.recordsBelow(dstFrom)
 }
 
-// recordsBelow counts the records below target offset dst. The count may include dropped records, so only the difference
-// between two counts is meaningful.
+// recordsBelow counts the records below target offset dst. The result may include records that DropBefore removed, so only the
+// difference between two results is meaningful.
 func (m *Map) recordsBelow(dst int64) int64 {
 	if m.hasLast && m.last.Dst < dst {
 		return m.recordsThroughBlocks() + countRecords(m.tail) + min(m.last.N, dst-m.last.Dst)

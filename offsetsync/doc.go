@@ -13,6 +13,7 @@
 //     where the offset jumps. A segment is one record of the state topic with a run of such entries.
 //   - Joining plan and landing by count gives spans: runs of records with consecutive offsets on both source and target.
 //   - A mark is a span of no records, at an opening's origin.
+//   - A worker is the process that copies a lane. Trimming deletes state records about copies that the target has deleted.
 //
 // Invariants:
 //   - An opening's plan and landing are append-only, and only one process writes them. Entries that a stale process adds

@@ -16,7 +16,7 @@ const mapVersion = 1
 var ErrMalformed = errors.New("malformed bytes")
 
 // Encode appends the map to out, in the format that DecodeMap reads: a version byte, start, end, number of spans, and three
-// varints for each span.
+// varints for each span. A snapshot's Prior, adoption, unmapped copies and rules are not encoded.
 func (m *Map) Encode(out []byte) []byte {
 	out = append(out, mapVersion)
 	out = binary.AppendUvarint(out, uint64(m.start.Src))
@@ -49,7 +49,7 @@ func DecodeMap(b []byte) (*Map, error) {
 	src, dst := m.start.Src, m.start.Dst
 	for ; n > 0 && r.err == nil; n-- {
 		s := model.Span{Src: r.number(src), Dst: r.number(dst)}
-		s.N = r.number(max(s.Src, s.Dst)) - max(s.Src, s.Dst)
+		s.N = r.number(max(s.Src, s.Dst)) - max(s.Src, s.Dst) // the base makes number reject a span whose end overflows
 		if r.err == nil {
 			r.err = m.Append(s)
 		}

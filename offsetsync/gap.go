@@ -36,6 +36,7 @@ func (l *lane) applyGap(key string, r parsedKey, value []byte) error {
 	return nil
 }
 
+// gapKey is lane/TOPIC/PARTITION/gap/FROM/NONCE. FROM takes the place of an opening's number, so it is parsed into id.n.
 func gapKey(g model.Gap, nonce string) string {
 	return laneKey(g.Lane, kindGap, itoa(g.From), nonce)
 }

@@ -25,7 +25,8 @@ type jumpList struct {
 	segmentStarts []segmentStart // of the segments that have been read and are still stored
 }
 
-// segmentStart is a segment's number, the index of its first entry, and that entry.
+// segmentStart is a segment's number, the first entry that it added to the list, and that entry's index among the opening's
+// stored entries. Trim uses it to find the segments that it can delete.
 type segmentStart struct {
 	seg   int
 	index int64
@@ -182,7 +183,8 @@ func (l *jumpList) firstCount() (int64, bool) {
 	return l.pts[0].Count, true
 }
 
-// dropJoined drops the entries that only records below count c-1 need.
+// dropJoined frees entries once the records below count c are joined. It keeps the one that covers record c-1, which
+// checkCursor needs.
 func (l *jumpList) dropJoined(c int64) {
 	i := sort.Search(len(l.pts), func(i int) bool { return l.pts[i].Count > c-1 })
 	if i > 1 {

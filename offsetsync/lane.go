@@ -22,10 +22,10 @@ type lane struct {
 	queue         []*queuedOpening // valid openings that are not fully joined; the last is the newest
 	joinedCount   int64            // the count, in the term of queue[0], of the next record to join
 	gaps          []model.Gap
-	trimmedSrcEnd *int64        // see trimValue.Behind; nil: nothing was trimmed
+	trimmedSrcEnd *int64        // source offset after the last trimmed record (trimValue.Behind); nil if unknown
 	void          []openingID   // void openings that are still in the log
 	past          []pastOpening // fully joined openings that are still in the log, oldest first
-	fault         error
+	fault         error         // why the map does not reach the newest cursor; nil if it does
 	// dstLogStart is the highest target log start offset that View.DropBefore was given since an opening started an empty map.
 	dstLogStart int64
 	// oldestOpening is the number of the oldest opening whose records the mirror may still hold. gapOpenings[i] is the number of
@@ -40,16 +40,16 @@ type lane struct {
 // pastOpening is a fully joined opening, remembered so that Trim can delete its records.
 type pastOpening struct {
 	openingID
-	dstEnd                   int64 // target offset at which its successor starts
+	dstEnd                   int64 // target offset at which its successor starts; 0 after markAllTrimmable
 	lastPlanSeg, lastLandSeg int   // its last segments' numbers
 }
 
 // queuedOpening is a valid opening with the entries and cursors that were read for it.
 type queuedOpening struct {
 	Opening
-	chained    bool // its predecessor was read
+	chained    bool // its predecessor was read, which proves it valid; see followedBy
 	plan, land jumpList
-	sentEpochs []model.EpochStart
+	sentEpochs []model.EpochStart // the source's leader epochs, as last stored by Store.Plan
 	// latestCursor is the newest stored cursor. usableCursor is the newest one whose entries have all been read.
 	latestCursor, usableCursor *cursorValue
 }
@@ -87,7 +87,7 @@ func (l *lane) applyOpening(o Opening) {
 		return
 	}
 	chained := last != nil && o.Prev == last.Nonce
-	if last != nil && !chained {
+	if last != nil && !chained { // o does not continue last, which was void or trimmed: start again from o
 		l.void = append(l.void, last.id())
 		l.queue = nil
 		last = nil
@@ -158,7 +158,8 @@ func (o *queuedOpening) followedBy(n Opening) bool {
 	return false
 }
 
-// applyOpeningTombstone removes an opening. If that is the newest opening, the lane has no state afterwards.
+// applyOpeningTombstone removes an opening. If it is still queued, the older queued openings go too, and the map restarts at
+// the next one. Without a next one, the lane has no state.
 func (l *lane) applyOpeningTombstone(id openingID) {
 	l.void = slices.DeleteFunc(l.void, func(v openingID) bool { return v == id })
 	if i := slices.IndexFunc(l.past, func(p pastOpening) bool { return p.openingID == id }); i >= 0 {

@@ -10,7 +10,8 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// Claim says that a lockstep cluster owns a link. It is written once; its release is a record of its own.
+// Claim says which Lockstep instance (a single node or a cluster) owns a link, so that two instances do not both run it. It is
+// written once; its release is a record of its own.
 type Claim struct {
 	ID            string    `json:"id"`   // unique
 	Prev          string    `json:"prev"` // the claim that it follows, "" for the link's first
@@ -59,18 +60,20 @@ type Stop struct {
 	Reason string    `json:"reason"`
 	At     time.Time `json:"at"`
 	Lifted bool      `json:"lifted,omitempty"`
-	// Reversed says that a failback has handed the mirrors to the reverse link. Only links that rename have it.
+	// Reversed says that a failback has handed the mirrors to the reverse link. It is set only if the link renames topics.
 	Reversed bool `json:"reversed,omitempty"`
 }
 
-// BirthStop is the id of the stop that every reverse link starts with, and no other link has.
+// BirthStop is the id of the initial stop that keeps a reverse link idle until its first failback. No other link has it.
 const BirthStop = "reverse"
 
+// claimValue and the types below are the stored forms of the records. V is the format version.
 type claimValue struct {
 	V int `json:"v"`
 	Claim
 }
 
+// releaseValue releases a claim, or lifts a stop or a pause.
 type releaseValue struct {
 	V  int       `json:"v"`
 	At time.Time `json:"at"`
@@ -105,7 +108,7 @@ type pauseValue struct {
 // predecessor is valid, all others are void.
 type claims struct {
 	valid    []Claim
-	released map[string]bool
+	released map[string]bool // by claim id
 }
 
 func (c *claims) add(n Claim) {
@@ -226,7 +229,8 @@ func (s *linkState) sortedStops() []Stop {
 	return out
 }
 
-// activePauses returns the pauses that were not lifted, oldest first, then a final pause for each topic that a failover stopped.
+// activePauses returns the pauses that were not lifted, oldest first, then one with Final set for each topic that an active
+// stop names.
 func (s *linkState) activePauses() []model.Pause {
 	all := sortedValues(s.pauses, func(a, b model.Pause) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	all = slices.DeleteFunc(all, func(p model.Pause) bool { return s.lifted[p.ID] })

@@ -56,8 +56,8 @@ func (m *Map) Start() (src, dst int64) { return m.start.Src, m.start.Dst }
 // End returns the cursor: the next source and target offset.
 func (m *Map) End() (src, dst int64) { return m.end.Src, m.end.Dst }
 
-// Rules returns the fingerprint of the rules under which all copies of source offsets from srcFrom on were made, 0 if they are
-// unchanged. Older copies were made under other rules.
+// Rules returns the fingerprint of the rules under which all copies of source offsets from srcFrom on were made; 0 means no
+// rules. Older copies may have been made under other rules.
 func (m *Map) Rules() (fingerprint uint64, srcFrom int64) { return m.rules, m.rulesFrom }
 
 // Append adds a span or a mark, and moves the map's end to the span's end. It rejects a span that starts before the end of the
@@ -84,6 +84,7 @@ func (m *Map) Append(s model.Span) error {
 	return nil
 }
 
+// push makes s the last span. The previous one moves to tail, which is encoded as a block when it is full.
 func (m *Map) push(s model.Span) {
 	if m.hasLast {
 		m.tail = append(m.tail, m.last)
@@ -274,7 +275,7 @@ func (m *Map) Spans() iter.Seq[model.Span] {
 	}
 }
 
-// Len returns the number of spans, including marks.
+// Len returns the number of spans in memory. That includes marks, and spans below the map's start that DropBefore has not freed.
 func (m *Map) Len() int {
 	n := len(m.blocks)*blockLen + len(m.tail)
 	if m.hasLast {

@@ -10,7 +10,7 @@ type Mapped struct {
 	Fault    error  // if not nil, the map must not be used
 }
 
-// Maps returns the maps of all lanes that have been opened. It costs far less than Lane for each.
+// Maps returns the maps of all lanes for which View.Lane reports true. It costs far less than calling Lane for each.
 func (v *View) Maps() map[model.Lane]Mapped {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -23,7 +23,7 @@ func (v *View) Maps() map[model.Lane]Mapped {
 	return out
 }
 
-// Mapped returns one lane's entry of Maps, the zero value for a lane that never was opened.
+// Mapped returns one lane's entry of Maps, or the zero value if there is none.
 func (v *View) Mapped(id model.Lane) Mapped {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -1,7 +1,7 @@
 package offsetsync
 
-// OneToOne returns how many source offsets from src on are copied records that follow each other without a hole, on the
-// source and on the target from offset dst on. all reports that the map covers no other source offset from src on.
+// OneToOne returns the length n of the run in which source offset src+i was copied to target offset dst+i, and whether that
+// run reaches the map's end. Commit metadata that counts offsets from the committed one stays valid only within such a run.
 func (m *Map) OneToOne(src, dst int64) (n int64, all bool) {
 	if _, reordered := m.prior.translate(src); reordered || src < m.start.Src {
 		return 0, false

@@ -22,22 +22,22 @@ type Opening struct {
 	// Origin is the cursor at which the opening starts: next source offset, next target offset, and the number of records already
 	// copied in this term. Within a term, the count continues from the previous opening.
 	Origin model.Cursor
-	Closed *Closed // how opening N-1 ended; nil for the first
+	Closed *Closed // how opening N-1 ended; nil if the lane had no state, and in Store.Retire's opening
 	// Epochs are the source's leader epochs of the records copied below Origin, oldest first, as far as they are known: at most
 	// the newest model.KeepEpochs. A truncated source log is compared with them.
 	Epochs []model.EpochStart
 	// EpochsFirst means that the worker stores each new leader epoch before it sends a record of that epoch. Openings from earlier
 	// releases lack it.
 	EpochsFirst bool
-	// Assigned orders the workers of one owner: a later lane assignment has a larger value. It is 0 if lanes are not assigned. A
-	// worker does not open a lane that a worker with a later assignment has opened.
+	// Assigned is the Raft index at which a Lockstep cluster assigned the lane to the worker; 0 on a single node. A worker does
+	// not open a lane that a worker of the same owner has opened with a higher value.
 	Assigned uint64
 	// Anew marks a rebuild: the map starts empty, and the lane is copied again from Origin. The worker that starts the lane
 	// deletes the target's records below Origin before it sends any.
 	Anew bool
 	// Recreated means that the source or target topic was recreated, for cases that topic ids cannot show. The map starts empty.
 	Recreated bool
-	// Prior describes source records that the target already has. Each opening passes it to the next.
+	// Prior describes source records that the target already had at a failback, or is nil. The caller of Store.Open carries it over.
 	Prior *Prior
 	// Adoption is nil unless the lane resumed after another program's copy. Store.Open carries it over.
 	Adoption *Adoption

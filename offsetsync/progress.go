@@ -36,7 +36,8 @@ func (s *Store) Plan(ctx context.Context, adds map[model.Lane]PlanAdd) error {
 	return errors.Join(errs...)
 }
 
-// preparePlan adds to one lane's plan and returns the records to write. The caller holds the lane's planning gate.
+// preparePlan adds to one lane's plan and returns the records to write. w is nil if the lane is not open; otherwise the caller
+// holds its planning gate (a per-lane lock; see acquire).
 func (s *Store) preparePlan(l model.Lane, w *laneWriter, add PlanAdd) ([]statelog.Entry, error) {
 	if err := w.checkOpen(add.Opening); err != nil {
 		return nil, err
@@ -71,7 +72,7 @@ func (s *Store) unsavedEntries(l model.Lane, kind string, w *laneWriter, sw *seg
 	return out
 }
 
-// write stores entries, then marks the segments of writers as durable or in doubt.
+// write stores entries, then marks the segments of writers as durable, or after an error as in doubt: they may have been stored.
 func (s *Store) write(ctx context.Context, entries []statelog.Entry, writers []*segmentWriter) error {
 	if len(entries) == 0 {
 		return nil

@@ -64,6 +64,6 @@ func (v *View) retiredKeys(id model.Lane) []string {
 	for key, seal := range v.seals[id] {
 		t.keys = append(t.keys, sealKey(seal, key.nonce))
 	}
-	t.addOpenings(id, l, math.MaxInt64)
+	t.addOpenings(id, l, math.MaxInt64) // as if the target had deleted every record
 	return t.keys
 }

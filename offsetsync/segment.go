@@ -79,6 +79,7 @@ func (s *segmentReader) readNew(value []byte) ([]point, error) {
 	return out, nil
 }
 
+// nextPoint decodes an entry. delta is false for a segment's first entry, which is not relative to last.
 func nextPoint(r *reader, delta bool, last point) point {
 	if !delta {
 		return point{r.number(0), r.number(0)}
@@ -106,6 +107,7 @@ func segmentFirst(value []byte) (int64, error) {
 	return first, nil
 }
 
+// segmentHead checks the version byte, and returns the index of the segment's first entry.
 func segmentHead(r *reader) int64 {
 	if v := r.byte(); r.err == nil && v != segmentVersion {
 		r.err = &NewerFormatError{Version: int(v), Known: segmentVersion}

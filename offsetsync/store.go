@@ -49,7 +49,7 @@ type Progress struct {
 	Clean    bool            // no produce request or plan write is awaiting a response
 	// Epochs are like Opening.Epochs, for the records copied below Cursor.
 	Epochs []model.EpochStart
-	// CaughtUp is as in LaneState.
+	// CaughtUp is as in LaneState. If it is zero, readers use the state record's timestamp.
 	CaughtUp time.Time
 }
 
@@ -66,19 +66,19 @@ type sink interface {
 	Partition(topic string, partition int32) int32
 }
 
-// Store writes to a link's state topic. Each process has one, whose nonce keeps the keys of its openings, gaps, seals and
-// terms distinct from those of other processes. It is safe for concurrent use; calls that write the same lane's plan, or the
-// same lane's landing, wait for each other.
+// Store writes to a link's state topic. Its nonce keeps the keys of its openings, gaps, seals and terms distinct from those of
+// other processes, so that compaction never replaces one process's record with another's. It is safe for concurrent use; calls
+// that write the same lane's plan, or the same lane's landing, wait for each other.
 type Store struct {
 	log         sink
 	view        *View
 	nonce       string
 	segmentSize segmentSize
-	attempt     atomic.Uint64
+	attempt     atomic.Uint64 // counts the calls of nextNonce
 
 	mu           sync.Mutex // guards the fields below, never held across I/O
 	lanes        map[model.Lane]*laneWriter
-	gateReleased chan struct{} // closed and replaced whenever gates are released
+	gateReleased chan struct{} // closed and replaced by release, to wake the calls that wait in acquire
 }
 
 // NewStore returns a store. The nonce must be drawn at random when the process starts.
@@ -135,7 +135,8 @@ func (s *Store) Open(ctx context.Context, openings []Opening) (won []bool, err e
 	return won, nil
 }
 
-// prepareOpening sets an opening's nonce, the number of its predecessor's valid entries, and the inherited fields.
+// prepareOpening sets an opening's nonce. If the opening closes the lane's newest one, it also fills in Closed.PlanN,
+// Closed.LandN and the inherited fields.
 func (s *Store) prepareOpening(o *Opening) error {
 	o.Nonce = s.nextNonce()
 	if err := checkCursorRange("", o.Origin); err != nil {

@@ -74,7 +74,7 @@ type tailer struct {
 	epoch int16
 	st    LaneState
 
-	count          int64       // records of the lane so far
+	count          int64       // the count of the lane's next record
 	dstNext        int64       // target offset after the last batch read
 	holes          []model.Run // target offsets (in Run.Src) without a header since the lane's last record
 	ownEnd         int64       // target offset after the lane's last record; at first the stored cursor's
@@ -120,7 +120,7 @@ func (t *tailer) addDataBatch(h batch.Header) error {
 
 // addOwnBatch counts a batch of the lane by its offset range, because compaction may have removed some of its records.
 func (t *tailer) addOwnBatch(h batch.Header) error {
-	first := model.Unwrap(h.BaseSeq, t.count)
+	first := model.Unwrap(h.BaseSeq, t.count) // the count of the batch's first record; sequence numbers wrap, counts do not
 	base := h.BaseOffset
 	n := int64(h.LastOffsetDelta) + 1
 	if d := t.dstNext - base; d > 0 { // the batch starts before the cursor

@@ -10,9 +10,9 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// CurrentGaps returns the gaps that still apply to the mirror. A gap of expired tombstones no longer applies once the lane was
-// copied again from the start, or the mirror has deleted the older records. A hole in an adopted copy no longer applies after
-// a rebuild.
+// CurrentGaps returns the gaps that still apply to the mirror. Two kinds can be repaired. If tombstones expired before they
+// were copied, the mirror may keep deleted keys, but only until it is rebuilt or has deleted the older records. Records that
+// an adopted copy lacks are missing only until a rebuild.
 func (s LaneState) CurrentGaps() []model.Gap {
 	return slices.DeleteFunc(slices.Clone(s.Gaps), func(g model.Gap) bool { return slices.Contains(s.repaired, g) })
 }
@@ -41,7 +41,8 @@ func (v *View) CurrentGaps() []model.Gap {
 }
 
 // Backdate stores an earlier [LaneState.CaughtUp] for lanes that a failback has just reversed and that have copied nothing
-// yet. Applications have been writing to their sources since the failover.
+// yet. They would otherwise count as caught up at the failback, although applications have been writing to their sources since
+// the failover, and tombstones from that time may have expired.
 func (s *Store) Backdate(ctx context.Context, caughtUp map[model.Lane]time.Time) error {
 	var entries []statelog.Entry
 	for l, at := range caughtUp {

@@ -15,7 +15,7 @@ const (
 	Exact Kind = iota
 	// Hole: the offset has no copied record. The result is the next offset that the map has.
 	Hole
-	// BeforeStart: the offset is below the map's start. The result is that start, but see Map.Unmapped.
+	// BeforeStart: the offset is below the map's start. The result is that start's translation, or the first Unmapped copy if any.
 	BeforeStart
 	// Ahead: the offset is beyond the map's cursor. The result is the cursor.
 	Ahead
@@ -52,7 +52,7 @@ func (k *Kind) UnmarshalText(b []byte) error {
 
 // Translation is the result of translating one offset. Off is the distance from the requested offset to the one that was
 // translated in its place: 0 for Exact, forward to the end of a Hole, forward to the map's start for BeforeStart, and back to
-// the cursor for Ahead.
+// the cursor for Ahead. Invert leaves Off at 0 for the records of a Prior.
 type Translation struct {
 	Offset int64
 	Kind   Kind

@@ -78,7 +78,8 @@ type trimSet struct {
 }
 
 // trimmable finds the records that only concern target offsets below logStart. A segment can be deleted when its successor
-// starts at or below logStart. The last segment always stays, because it gives the next record's offset.
+// starts at or below logStart. The last segment always stays, because it gives the next record's offset. The result is empty
+// unless id is the newest opening and all earlier ones are fully joined.
 func (v *View) trimmable(l model.Lane, id openingID, logStart int64) (t trimSet) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -19,7 +19,7 @@ type Turned struct {
 	Forth *Map
 	// At is the cursor to resume at: the next source offset, and the target's log end offset.
 	At    model.Cursor
-	Prior *Prior
+	Prior *Prior // source records from At.Src on that the target already has; nil if none
 	// Anew is as in Opening: the target is emptied, and the source copied from At.Src on.
 	Anew bool
 	// Recreated is as in Opening: the lane's stored state belongs to an earlier topic.
@@ -85,7 +85,7 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 		if !l.Anew {
 			resume.Unmapped = l.Forth.inverseUnmapped()
 		}
-		if f := l.Forth; f != nil && !l.Anew && (f.rules != 0 || f.rulesFrom > 0) { // the forward lane applied rules
+		if f := l.Forth; f != nil && !l.Anew && (f.rules != 0 || f.rulesFrom > 0) { // the forward lane applied rules, so the earlier records may differ
 			resume.RulesFrom = l.At.Src
 		}
 		if walk := walks[l.Lane]; walk != nil {
@@ -124,6 +124,7 @@ func (s *Store) nextOpening(l Turned, t model.Term, at model.Cursor) Opening {
 	return o
 }
 
+// openAll is Open, but fails with ErrForestalled unless every opening is valid.
 func (s *Store) openAll(ctx context.Context, openings []Opening) error {
 	if len(openings) == 0 {
 		return nil
@@ -211,8 +212,8 @@ func (w *spanWalk) nextSpan() (model.Span, bool) {
 	return w.next()
 }
 
-// firstUnknownSrc returns the source offset of m after the last record of known, a map in the opposite direction. It returns 0
-// unless both maps agree on that record.
+// firstUnknownSrc returns the source offset of m after the last record of known, a map in the opposite direction. Unless both
+// maps agree on that record it returns 0, so that all of m is inverted.
 func (m *Map) firstUnknownSrc(known *Map) int64 {
 	if known == nil {
 		return 0

@@ -27,7 +27,7 @@ type View struct {
 	seals   map[model.Lane]map[openingID]Seal // by term and nonce
 	state   linkState
 	unknown map[string]int64
-	err     error
+	err     error // of the first record that could not be applied
 	changed chan struct{}
 	version uint64 // see LanesVersion
 }
@@ -194,7 +194,7 @@ func (l *lane) apply(key string, r parsedKey, value []byte, written time.Time) (
 		}
 		l.applyOpening(o)
 		if l.oldestOpening == o.N && l.newest().id() == r.id {
-			l.caughtUp = written
+			l.caughtUp = written // o started an empty map, so a first copy starts now
 		}
 	case (r.kind == kindPlan || r.kind == kindLand) && value == nil:
 		l.applySegmentTombstone(r)
@@ -252,7 +252,7 @@ func (v *View) Holds(l model.Lane, n uint64) bool {
 	return s != nil && len(s.queue) > 0 && s.oldestOpening <= n
 }
 
-// Lanes returns all lanes that have been opened, in order.
+// Lanes returns the lanes for which Lane reports true, in order.
 func (v *View) Lanes() []model.Lane {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -266,7 +266,7 @@ func (v *View) Lanes() []model.Lane {
 	return out
 }
 
-// SealedLanes returns those of Lanes that have a seal, in order.
+// SealedLanes returns those of Lanes for which a seal or its tombstone was read, in order. Seals may return none for them.
 func (v *View) SealedLanes() []model.Lane {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -363,7 +363,8 @@ func (v *View) Stops() []Stop {
 	return v.state.sortedStops()
 }
 
-// Pauses returns the active pauses of the link and its topics, oldest first, then a final pause for each stopped topic.
+// Pauses returns the active pauses of the link and its topics, oldest first, then one with Final set for each topic that an
+// active stop names.
 func (v *View) Pauses() []model.Pause {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -379,7 +380,7 @@ func (v *View) Seals(l model.Lane) []Seal {
 	})
 }
 
-// Unknown returns how many records were skipped because their kind is unknown, by kind.
+// Unknown returns how many records were skipped because their key is not understood, by kind; "?" counts keys that cannot be split.
 func (v *View) Unknown() map[string]int64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -22,12 +22,12 @@ type laneWriter struct {
 // active segment, which is rewritten under the same key until it is full. Full segments are later merged into one. It does no I/O.
 type segmentWriter struct {
 	size       segmentSize
-	last       point // the newest entry; at first the origin
-	total      int64 // entries added
-	durable    int64 // entries known to be stored
-	seg        int   // number of the active segment
-	inSeg      int   // entries in the active segment
-	enc        []byte
+	last       point         // the newest entry; at first the origin
+	total      int64         // entries added
+	durable    int64         // entries known to be stored
+	seg        int           // number of the active segment
+	inSeg      int           // entries in the active segment
+	enc        []byte        // the active segment's bytes
 	merged     mergedSegment // all entries since the last merge, as one segment
 	maxSentSeg int           // the highest segment number that may have been written; -1: none
 	full       []segment     // full and merged segments, and tombstones, since the last successful write
@@ -55,8 +55,8 @@ func newSegmentWriter(origin point, size segmentSize) segmentWriter {
 	return segmentWriter{size: size, last: origin, maxSentSeg: -1}
 }
 
-// add appends entries. It skips those that are no jump, and those repeated from the previous call. If an entry is lower than
-// an earlier one or contradicts it, add returns ErrPlanOrder and changes nothing.
+// add appends entries. It skips those that the preceding entry implies, and those repeated from the previous call. If an entry
+// is lower than an earlier one or contradicts it, add returns ErrPlanOrder and changes nothing.
 func (w *segmentWriter) add(pts []point) error {
 	repeatable, fresh, err := w.splitNew(pts)
 	if err != nil {
@@ -108,7 +108,7 @@ func indexOf(pts []point, p point) int {
 
 // push appends an entry to the active segment. If that is full, it starts the next segment first.
 func (w *segmentWriter) push(p point) {
-	const maxEntryBytes = 20
+	const maxEntryBytes = 20 // two varints
 	if w.inSeg > 0 && len(w.enc)+maxEntryBytes > w.size.active {
 		w.full = append(w.full, segment{w.seg, w.enc})
 		w.seg++
@@ -168,7 +168,7 @@ func (w *segmentWriter) markDurable() {
 	w.inDoubt = false
 }
 
-// markInDoubt records that writing the segments from unsaved failed. The next write repeats the same bytes.
+// markInDoubt records that writing the segments from unsaved failed. The next write includes their entries again.
 func (w *segmentWriter) markInDoubt() { w.inDoubt = true }
 
 // gate selects the planning or saving flag of a lane. The flags act as locks that, unlike Store.mu, are held across a write.
@@ -193,6 +193,7 @@ func (s *Store) acquire(ctx context.Context, lanes []model.Lane, gs ...gate) (ma
 	}
 }
 
+// tryAcquire takes all the gates and returns a nil wait, or takes none and returns a channel that the next release closes.
 func (s *Store) tryAcquire(lanes []model.Lane, gs []gate) (held map[model.Lane]*laneWriter, wait <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -54,9 +54,9 @@ const (
 )
 
 // Plan returns the moves to start now. It first assigns all orphans. It then plans moves away from draining members, and last
-// for balance, until maxMoves planned moves are in progress. A move in progress is left alone, unless its destination may no
-// longer get lanes. A balanced cluster gets no moves, and the loss of a member moves only that member's lanes. The order of
-// members and lanes does not matter.
+// for balance, until maxMoves planned moves are in progress. A move in progress is left alone, unless its owner is dead or its
+// destination may no longer get lanes. A balanced cluster gets no moves. The loss of a member moves other members' lanes only
+// if loads are uneven once the orphans are assigned. The order of members and lanes does not matter.
 func Plan(members []Member, lanes []Lane, maxMoves int) []Move {
 	p := newPlanner(members)
 	var orphans []Lane
@@ -86,7 +86,7 @@ type planner struct {
 	loads           map[string]*load
 	ranking         ranking // the eligible members
 	moves           []Move
-	movesLeft       int
+	movesLeft       int // how many more planned moves may start
 }
 
 // load is one member's lanes and total cost. A moving lane counts for its destination.
@@ -152,6 +152,7 @@ func (p *planner) assignOrphans(lanes []Lane) {
 	}
 }
 
+// moveToLeastLoaded adds a move. The receiver gets the lane's cost but not the lane, so that one Plan never moves a lane twice.
 func (p *planner) moveToLeastLoaded(l Lane, r Reason, planned bool) {
 	to := p.ranking[0]
 	p.moves = append(p.moves, Move{Lane: l.Lane, From: l.Owner, To: to.id, Planned: planned, Reason: r})
@@ -187,7 +188,8 @@ func (p *planner) draining() (ids []string) {
 	return ids
 }
 
-// balance moves lanes from the most to the least loaded member, until both are within tolerance or no lane is light enough.
+// balance moves lanes from the most to the least loaded member, until both are within tolerance or no lane is light enough. A
+// lane may cost at most half their difference, so that the receiver does not end up with more load than the giver.
 func (p *planner) balance() {
 	if len(p.ranking) < 2 {
 		return
