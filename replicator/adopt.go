@@ -43,7 +43,7 @@ func (op *opener) adoptEmpty(e *entry) {
 	if op.opt.Adopting.Automatic { // the other program may have committed offsets in an empty partition too
 		e.next.Adoption = &offsetsync.Adoption{To: e.end}
 	}
-	// That offset cannot belong to a topic that is newer than the link.
+	// The other program's recorded offset cannot belong to a topic that is newer than the link.
 	if e.intent.startsEmpty() && e.intent.adoption.ResumeAt > 0 && !e.newTopic {
 		e.next.Origin.Src = e.intent.adoption.ResumeAt
 	}

@@ -25,15 +25,15 @@ var noWait = func() context.Context {
 	return ctx
 }()
 
-// ruleRun is a batchBuilder's state for a lane with rules. A preparer never waits for a schema registry: at a record whose
-// schema is not cached, it returns the chunk to the lane and starts awaitSchema.
+// ruleRun is a batchBuilder's state while it filters and masks one chunk. So that a slow schema registry does not hold up
+// other lanes, a preparer stops at a record whose schema is not cached, returns the chunk to the lane and starts awaitSchema.
 type ruleRun struct {
 	topic     *rules.Topic
 	counts    model.RuleStatus
-	countedTo int64
-	waitsFor  *batch.Record
-	found     rules.Found // the fields that masks found in the last record
-	missing   bool        // the run ended at a schema that lacks a mask's field
+	countedTo int64         // see ruleState.countedTo
+	waitsFor  *batch.Record // the record whose schema must be fetched; nil: none
+	found     rules.Found   // the fields that masks found in the last record
+	missing   bool          // the run ended at a schema that lacks a mask's field
 
 	kept   *keptRecords
 	first  batch.Header  // of the batch that the first kept record is from
@@ -59,7 +59,7 @@ func (k *keptRecords) add(r batch.Record) {
 	k.records = append(k.records, r)
 }
 
-// copy keeps null and empty apart.
+// copy appends b to k.data and returns the copy. Null stays distinct from empty, since a null value is a tombstone.
 func (k *keptRecords) copy(b []byte) []byte {
 	switch {
 	case b == nil:
@@ -141,7 +141,7 @@ func (w *batchBuilder) applyRules(h batch.Header, b []byte) {
 }
 
 func (w *batchBuilder) applyTo(ctx context.Context, r batch.Record) error {
-	if r.Offset+1 == w.chunk.waitedTo { // its schema was just fetched, but the result need not be cached
+	if r.Offset+1 == w.chunk.waitedTo { // the schema was just fetched but may not be cached, so allow a request
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(w.lane.m.work, rules.RegistryTimeout)
 		defer cancel()
@@ -157,6 +157,7 @@ func (w *batchBuilder) applyTo(ctx context.Context, r batch.Record) error {
 	return nil
 }
 
+// count adds a record's outcome to the counts, unless the record was counted before.
 func (r *ruleRun) count(rec batch.Record, o rules.Outcome) {
 	if rec.Offset < r.countedTo {
 		return

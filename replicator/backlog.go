@@ -19,7 +19,7 @@ type loadState struct {
 	// fallingBehind says that the lag grew while the lane was busy, which makes it merge more. It stays set until the backlog is
 	// gone; otherwise merging would end as soon as it helped.
 	fallingBehind      bool
-	fallingBehindRate  int64 // the lowest bytes per second at which the lag grew
+	fallingBehindRate  int64 // the lowest copy rate, in bytes per second, that did not keep the lag from growing
 	lagMark            int64 // the lag in offsets at markedAt
 	bytesMark          int64 // the bytes copied at markedAt
 	markedAt           time.Time

@@ -26,11 +26,13 @@ type batchBuilder struct {
 	out           []*outgoing
 	jumps         []model.Jump
 	refusal       *refusal
-	spare         []outgoing
+	spare         []outgoing // see newOutgoing
 	stop          stopCut
 	transactional bool // the chunk holds transactional records
 }
 
+// build adds the chunk's batches to w.out, except markers, aborted batches and those that are copied already. It ends early at
+// stop_at, at a record that cannot be sent (w.refusal), or at one that waits for a schema.
 func (w *batchBuilder) build() {
 	aborted := batch.NewAborted(w.chunk.aborted)
 	w.at.src = max(w.at.src, w.chunk.from)
@@ -176,6 +178,7 @@ func (w *batchBuilder) newOutgoing() *outgoing {
 	return o
 }
 
+// refuse ends the chunk at records that cannot be sent. next is the source offset after them, or 0 if no skip is suggested.
 func (w *batchBuilder) refuse(r model.Reason, next int64, detail string) {
 	w.refusal = &refusal{next: next, reason: r, detail: detail, limits: w.limits}
 	w.refusal.limits.Now = 0

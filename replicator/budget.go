@@ -6,14 +6,14 @@ import (
 	"sync/atomic"
 )
 
-// Budget bounds the bytes of fetch responses that the process buffers, over all links and lanes. One large response may exceed
-// it, because a batch is never cut.
+// Budget bounds the bytes of fetch responses, and of rebuilt and merged batches, that the process buffers over all links. Only
+// fetchers wait for room, so it can be exceeded, as by one large response: a batch is never cut.
 type Budget struct {
 	limit atomic.Int64
 	used  atomic.Int64
 
-	mu    sync.Mutex // guards freed
-	freed chan struct{}
+	mu    sync.Mutex    // guards freed
+	freed chan struct{} // closed and replaced by wake
 }
 
 // NewBudget returns a budget of the given size.
@@ -69,8 +69,8 @@ func (b *Budget) wake() {
 	b.freed = make(chan struct{})
 }
 
-// buffer counts one fetch response against the budget. All its batches point into the same array, so the bytes are free only
-// when the last batch has been acknowledged or dropped.
+// buffer counts one fetch response, or one rebuilt or merged batch, against the budget. A response's batches point into the
+// same array, so its bytes are free only when the last batch has been acknowledged or dropped.
 type buffer struct {
 	budget *Budget
 	size   int64

@@ -82,6 +82,7 @@ func (e *entry) carriesOut(kind model.OrderKind) bool {
 	return e.intent != nil && e.intent.kind == kind && !e.intent.carriedOutBy(e.state.Opening)
 }
 
+// sameMirror and sameSource return false after they have stopped the lane, or queued it for a retry.
 func (op *opener) sameMirror(ctx context.Context, e *entry, dst logread.Cluster, terms []model.Term) bool {
 	if !e.dstByName() {
 		return true

@@ -15,14 +15,14 @@ const maxLaneFetch = 1 << 29
 
 // chunk is one partition's part of a fetch response.
 type chunk struct {
-	gen     uint32
-	from    int64 // the fetch offset; earlier records of the first batch are copied already, or deleted
+	gen     uint32 // lane.gen when the fetch was requested
+	from    int64  // the fetch offset; earlier records of the first batch are copied already, or deleted
 	raw     []byte
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	buf     *buffer
 	at      time.Time // when the response arrived
 	holes   holes
-	last    batch.Header // of its last whole batch
+	last    batch.Header // the header of the last whole batch
 
 	waits    bool  // the chunk is not prepared until a schema is fetched
 	waitedTo int64 // the source offset after the record that needed the schema

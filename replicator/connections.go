@@ -8,8 +8,8 @@ import (
 	"lockstep/replicator/internal/flow"
 )
 
-// runSpreader moves lanes between the connections to the target. One goroutine does all of it, so that no lane is moved to a
-// connection that is being closed.
+// runSpreader moves lanes from a saturated connection to extra connections to the same target broker, and back when those are
+// idle. One goroutine does both, so that no lane is moved to a connection that is being closed.
 func (ss *senders) runSpreader(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

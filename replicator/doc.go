@@ -12,6 +12,11 @@
 //   - An opening is one start of a lane. It has a clean end if every batch got a response before the lane stopped.
 //   - The plan maps a term's nth record to its source offset, by listing the jumps. Landings do that for target offsets.
 //   - An order is an operator's command, and an intent the part of it that a lane's next opening carries out.
+//   - The claim is the record in the state topic that names the link's owner. An owner may run several processes, each with
+//     some of the lanes; they too are called workers. An offer assigns lanes to this process.
+//   - A lane drains by sending nothing new and waiting for its responses.
+//   - A repair finds out which failed batches the target wrote, and keeps the term. A recovery seals first, and starts a new one.
+//   - The readable end is the source's last stable offset, or its high watermark if the link reads uncommitted records.
 //
 // Invariants, enforced in lifecycle.go, batchbuilder.go and settle.go:
 //   - a batch carries, as its sequence, the number of records that the lane copied in its term before it;

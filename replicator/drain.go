@@ -132,12 +132,12 @@ func (lk *link) untrackLeadersLocked(l *lane) {
 	}
 	if f := l.fetch.via; f != nil {
 		l.fetch.via = nil
-		lk.spawn(func(context.Context) { f.dismiss(l) }) // the fetcher's lock is taken before a lane's
+		lk.spawn(func(context.Context) { f.dismiss(l) }) // in another goroutine, because the fetcher's lock must be taken before a lane's
 	}
 }
 
-// drain stops fetching and sending, waits for all responses, and stores clean ends. A lane that ctx cuts short has no clean end
-// and is sealed at the next start. It reports whether every open lane ended cleanly.
+// drain stops fetching and sending, waits for all responses, and stores clean ends. It returns false if ctx ends the wait. A
+// lane that is cut short, or has a batch with an unknown outcome, gets no clean end and is sealed at the next start.
 func (dr *drainer) drain(ctx context.Context) bool {
 	dr.beginDrain()
 	for !dr.drained() {

@@ -141,7 +141,7 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 	if log.End < end { // the target lost the marker since it was stored
 		dst, readTo = f.dst, log.End
 	}
-	last, tail := end-min(1, l.End+1), offsetsync.Tailed{Cursor: st.Cursor} // the marker, if there is one, follows the last record
+	last, tail := end-min(1, l.End+1), offsetsync.Tailed{Cursor: st.Cursor} // last is the marker's offset, or end if there is no marker
 	if last < st.Cursor.Dst && st.Cursor.Count > 0 {
 		tail.Cursor = recovery.Certain(st, last) // the target's log was truncated: only the remaining records count
 	} else if end-1 != st.Cursor.Dst || l.End < 0 { // otherwise only the marker follows the stored cursor

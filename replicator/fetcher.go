@@ -253,7 +253,8 @@ func (f *fetcher) awaitRoom(ctx context.Context) (int64, bool) {
 	return min(room, f.pool.load.Room()), ok
 }
 
-// responseLimit is the fetcher's part of the room: by its share of the link's busy lanes, and at least an even one.
+// responseLimit returns a fetch request's max bytes. The fetcher gets a share of room, the free bytes, in proportion to its
+// busy lanes and at least an even one. The connection's and the link's windows cap that share.
 func (f *fetcher) responseLimit(room, busy int64) int32 {
 	room = min(room, f.pool.limit.Burst()) // or the link would copy in bursts, with long pauses for all lanes
 	share := max(room/max(1, f.pool.running.Load()), room*busy/max(1, busy, f.pool.load.Busy.Load()))
@@ -383,6 +384,8 @@ func (f *fetcher) adjustFlow(size int64, took time.Duration, backlog bool) {
 	}
 }
 
+// deliver passes one partition of a fetch response to its lane: an error, a diverging epoch, a preferred read replica, or
+// records.
 func (f *fetcher) deliver(w sessionEntry, p *kmsg.FetchResponseTopicPartition, buf *buffer) {
 	err := kerr.ErrorForCode(p.ErrorCode)
 	switch {

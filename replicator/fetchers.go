@@ -18,11 +18,11 @@ type fetchers struct {
 
 	limit       *flow.RateLimit
 	timeout     time.Duration // see fetchTimeout
-	running     atomic.Int64
-	expected    atomic.Int64 // lanes that are about to come from another node; polls are short meanwhile
-	longPolls   atomic.Int64 // in flight; a lane that joins their fetcher waits for them
-	followers   atomic.Bool  // a source leader has named a follower to fetch from
-	outOfMemory flow.Moment  // a fetcher waited for the budget
+	running     atomic.Int64  // the number of fetchers
+	expected    atomic.Int64  // lanes that are about to come from another node; polls are short meanwhile
+	longPolls   atomic.Int64  // in flight; a lane that joins their fetcher waits for them
+	followers   atomic.Bool   // a source leader has named a follower to fetch from
+	outOfMemory flow.Moment   // a fetcher waited for the budget
 
 	mu       sync.Mutex // guards byBroker; taken before a fetcher's lock and a lane's
 	byBroker map[int32][]*fetcher
@@ -32,7 +32,8 @@ func newFetchers(lk *link, source *sourceGuard, p *preparers) *fetchers {
 	return &fetchers{link: lk, source: source, preparers: p, limit: flow.NewRateLimit(), timeout: fetchTimeout, byBroker: make(map[int32][]*fetcher)}
 }
 
-// place gives an open lane to a fetcher of its source leader, or of the follower that the leader named.
+// place gives a lane to a fetcher of its source leader, or of the follower that the leader named. The lane need not be open:
+// nextFetch decides whether it is fetched.
 func (fs *fetchers) place(l *lane) {
 	if fs.source.stopIfReplaced(l) {
 		return

@@ -25,8 +25,8 @@ const (
 
 // foreignState is what a lane knows of other producers.
 type foreignState struct {
-	checkedTo int64 // the target offset below which their records are reported
-	unstored  model.Foreign
+	checkedTo int64         // the target offset below which their records are reported
+	unstored  model.Foreign // their records that storeForeign has not stored yet
 	logged    bool
 }
 
@@ -57,7 +57,7 @@ func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 			grown = append(grown, p)
 		}
 	}
-	if len(grown) == 0 || mc.view.Barrier(ctx) != nil { // a successor stores its term before it writes
+	if len(grown) == 0 || mc.view.Barrier(ctx) != nil { // read all terms, or a newer owner's batches would seem foreign: it stores its term before it writes
 		return
 	}
 	ours, pauses, starts := mc.producers(), mc.pauses(), mc.dst.ListOffsets(ctx, grown, kafka.AtStart, false)

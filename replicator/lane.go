@@ -15,20 +15,21 @@ import (
 // lane is the replication of one partition in this process. It has no goroutine and does no I/O: the manager's workers call it.
 //
 // Its state is divided into parts, which share one lock. A method that needs one part belongs to that part's type, and those
-// of lane join parts. Everywhere, a method whose name ends in Locked needs the lock held.
+// of lane join parts. A method whose name ends in Locked needs that lock held, except for a few methods of link, fetchers and
+// senders, which need the lock of their own maps.
 type lane struct {
 	m           *Manager
 	id          model.Lane
-	topics      atomic.Pointer[model.Identity] // ident, for readers that do not hold mu
+	topics      atomic.Pointer[model.Identity] // a copy of ident, for readers that do not hold mu
 	slot        atomic.Int32                   // the route.slot of its connection to the target leader; all lanes start on 0
 	lastRequest atomic.Uint64                  // the number of the last produce request that took one of its batches
-	restamps    atomic.Bool                    // see checkAppendTime
+	restamps    atomic.Bool                    // the target replaces the records' timestamps; see checkAppendTime
 
-	mu       sync.Mutex // guards everything below, in all parts; never held across I/O
-	ident    model.Identity
-	limits   batch.Limits
-	newTopic bool   // see Assignment.Born
-	gen      uint32 // incremented when buffered batches are dropped; chunks of an older generation are discarded
+	mu       sync.Mutex     // guards everything below, in all parts; never held across I/O
+	ident    model.Identity // the topic ids in use, and the mirror's name
+	limits   batch.Limits   // the batch sizes, timestamps and keys that the mirror accepts
+	newTopic bool           // see Assignment.Born
+	gen      uint32         // incremented when buffered batches are dropped; chunks of an older generation are discarded
 
 	lifecycle
 	fault   faultState
@@ -44,7 +45,7 @@ type lane struct {
 	target  targetState
 	names   nameState
 	recheck recheckState
-	rules   *ruleState
+	rules   *ruleState // nil if the lane never had rules
 	stopAt  *stopState // nil without stop_at
 }
 
@@ -68,7 +69,7 @@ func newLane(m *Manager, a Assignment, now time.Time) *lane {
 	return l
 }
 
-// setTopicsLocked sets the lane's topics. They change only while the lane has nothing in flight.
+// setTopicsLocked sets the lane's topics. The target topic changes only while the lane has nothing in flight.
 func (l *lane) setTopicsLocked(ident model.Identity) {
 	l.ident = ident
 	l.topics.Store(&ident)

@@ -15,7 +15,7 @@ type controlState struct {
 	assigned      uint64         // see Assignment.Epoch
 	supersededBy  uint64         // a later assignment under which another worker opened the lane; 0: none is known
 	intent        *intent        // an operator's command for the next opening
-	match         *matchJob      // the newest match of its target's records; nil once the lane has started
+	match         *matchJob      // the newest comparison of another program's copy with the source; nil once the lane has started
 	wasOffered    bool           // false for a lane that exists only to be shown in the status
 	tracksLeaders bool           // the leaders of its partitions are being tracked
 }

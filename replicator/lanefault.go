@@ -31,7 +31,8 @@ func (s *faultState) clearLocked() {
 
 func (s *faultState) activeLocked() bool { return !s.since.IsZero() }
 
-// causeLocked returns why a lane retries. A partition below min.insync.replicas explains the errors that it can cause.
+// causeLocked returns why a lane retries. belowMinISR, unless it is "", describes a target partition with too few in-sync
+// replicas, and replaces or extends the errors that this can cause.
 func (s *faultState) causeLocked(belowMinISR string) (model.Reason, string) {
 	c := s.cause
 	if belowMinISR == "" || s.atSource {

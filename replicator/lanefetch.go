@@ -11,14 +11,14 @@ import (
 type fetchState struct {
 	mu *sync.Mutex // lane.mu
 
-	via            *fetcher
+	via            *fetcher // nil: the lane is at no fetcher
 	replica        replicaState
 	next           int64 // source offset to fetch
-	epoch          int32 // leader epoch of the batch before next
+	epoch          int32 // leader epoch of the batch before next; -1: unknown
 	maxBytes       int32
 	idleAt         int64     // the offset at which a whole poll returned nothing; -1: none
 	checkingOffset bool      // next was reported as out of range or diverged, and that is being checked
-	truncated      bool      // the source's log was truncated: nothing more of the old branch is sent
+	truncated      bool      // the source's log may no longer hold the fetched records: the lane sends no more, and is reopened
 	errors         int       // fetch errors in a row
 	corrupt        int       // how many of them were CORRUPT_MESSAGE
 	respondedAt    time.Time // when a fetch response last included the lane
@@ -79,7 +79,7 @@ func (s *fetchState) pauseLocked(now time.Time) {
 	s.pauseShort = false
 }
 
-// wantsLeader reports whether the lane's fetches must name no rack.
+// wantsLeader reports whether the lane's fetches must name no rack, so that the leader does not redirect them to a follower.
 func (s *fetchState) wantsLeader(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

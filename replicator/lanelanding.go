@@ -12,12 +12,12 @@ type landingState struct {
 	mu *sync.Mutex // lane.mu
 
 	cursor     model.Cursor
-	exact      bool // the lane has stopped, and no batch can be written after the cursor
-	unsaved    []model.Landing
-	saved      model.Cursor
-	savedClean bool // saved is marked as a clean end
-	copied     struct{ records, bytes, sinceSave int64 }
-	forms      [formCount]int64
+	exact      bool                                      // the lane has stopped, and no batch can be written after the cursor
+	unsaved    []model.Landing                           // jumps of target offsets that are not stored yet
+	saved      model.Cursor                              // the cursor that was stored last
+	savedClean bool                                      // saved is marked as a clean end
+	copied     struct{ records, bytes, sinceSave int64 } // by this process; sinceSave is in bytes
+	forms      [formCount]int64                          // acknowledged batches, by form
 }
 
 // resetLocked sets the cursor to the origin of an opening, which is stored.

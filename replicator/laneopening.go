@@ -16,7 +16,7 @@ type openingState struct {
 	local    bool    // this process stored the opening, and so may store its progress
 	marker   int64   // offset of the marker that started the term; -1: none
 	dstEpoch int32   // the target's leader epoch up to which its log has been verified
-	prior    []int64 // producer ids whose batches the target has already
+	prior    []int64 // producer ids whose source batches are skipped after a failback; see offsetsync.Prior
 
 	groups       int    // how many calls of opener.open are working on the lane
 	termAbove    uint64 // the next opening needs a term above this one; 0: any

@@ -8,11 +8,11 @@ import (
 
 // planState tracks what must be durable before the batches after it are sent: jumps of source offsets, and new leader epochs.
 type planState struct {
-	pending []model.Jump
-	durable int // how many jumps of this opening are stored
-	writes  int // writes to the state topic in flight
+	pending []model.Jump // jumps that were not handed to a write yet
+	durable int          // how many jumps of this opening are stored
+	writes  int          // writes to the state topic in flight
 
-	epochsTaken, epochsDurable int // how many of prepareState.at.epochs a write has taken, and has stored
+	epochsTaken, epochsDurable int // how many of prepareState.at.epochs were handed to a write, and how many are stored
 
 	awaitedSince time.Time // when the next batch was first seen to wait for a write; zero if it does not
 }

@@ -55,5 +55,5 @@ type refusal struct {
 	detail string
 	next   int64        // the source offset after the records, 0 if it is not known
 	final  bool         // its retries are used up
-	limits batch.Limits // that the record was checked against, without Now
+	limits batch.Limits // the limits that the record was checked against; Now is 0, so that they can be compared
 }

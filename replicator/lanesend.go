@@ -16,7 +16,7 @@ const maxInFlight = 5
 type sendState struct {
 	mu *sync.Mutex // lane.mu
 
-	via          *sender
+	via          *sender     // the sender of the last batch; nil before the first
 	queue        []*outgoing // not sent yet
 	merges       []*outgoing // merges in queue that no worker has taken yet
 	inflight     []*outgoing
@@ -25,12 +25,12 @@ type sendState struct {
 	acknowledged bool        // a batch was acknowledged since the lane was opened or repaired
 	inDoubtTo    int64       // records below this count have an unknown outcome, and may still be written
 	lastTS       int64       // largest timestamp of the last acknowledged batch
-	sentAt       time.Time
+	sentAt       time.Time   // when the last batch was sent
 
 	failures              int   // rounds of sending that failed since a batch was acknowledged
-	sequenceErrors        int   // in a row
+	sequenceErrors        int   // OUT_OF_ORDER_SEQUENCE_NUMBER and UNKNOWN_PRODUCER_ID errors in a row
 	corrupt, serverErrors int   // checksum errors and UNKNOWN_SERVER_ERRORs in a row at corruptAt
-	corruptAt             int64 // a source offset
+	corruptAt             int64 // the cursor's source offset when those errors occurred
 }
 
 // resetLocked starts sending at the origin of an opening, with a window of one batch.
@@ -150,7 +150,7 @@ type outgoing struct {
 	lane     *lane
 	raw      []byte
 	count    int64 // records of the term before this batch
-	n        int64
+	n        int64 // records in this batch
 	srcFrom  int64 // its records' source offsets: [srcFrom, srcTo)
 	srcTo    int64
 	srcEnd   int64 // the cursor's Src once this batch is acknowledged

@@ -9,8 +9,8 @@ type targetState struct {
 	start       int64          // log start offset up to which the state topic was trimmed
 	end         int64          // offset after the last batch that this process wrote; -1: none
 	unchecked   []foreignRange // offsets that another producer took and that are not inspected yet
-	inspecting  bool
-	belowMinISR string // how the partition that the lane waits for falls short of min.insync.replicas; see watchISRs
+	inspecting  bool           // mirrorChecks.inspect is reading such offsets
+	belowMinISR string         // how the partition that the lane waits for falls short of min.insync.replicas; see watchISRs
 	foreign     foreignState
 }
 

@@ -58,7 +58,7 @@ type lifecycle struct {
 	state  model.State // follows the phase; an active lane also shows retrying, draining or finished
 	reason model.Reason
 	detail string
-	skipTo int64 // see needStopLocked
+	skipTo int64 // the source offset after the records that stopped the lane; 0: no skip is suggested
 	since  time.Time
 }
 
@@ -147,8 +147,8 @@ func (l *lane) restartLocked() {
 	l.m.opener.openQ.push(l)
 }
 
-// resumeLocked restarts a lane that has nothing in flight, unless its topic is paused. A pause is visible here once it is durable,
-// and the code that stored it checks every lane afterwards.
+// resumeLocked restarts a lane that has nothing in flight, unless its topic is paused. No pause is missed: one that is not
+// visible here yet is applied to every lane once it has been read from the state topic.
 func (l *lane) resumeLocked() {
 	l.restartAfterDrain = false
 	if p, ok := l.m.pauses().Of(l.id.Topic); ok {
@@ -300,7 +300,8 @@ func (l *lane) departLocked(d *departure) {
 // restartAfterDrainLocked has a departing lane restart once it has drained.
 func (lc *lifecycle) restartAfterDrainLocked() { lc.restartAfterDrain = true }
 
-// finishDeparture releases the lane if it has drained. unsaved says that only its clean end is still to be stored.
+// finishDeparture releases the lane if it has drained. gone says that the caller need not wait for d any longer, and unsaved
+// that only the lane's clean end is still to be stored.
 func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -26,8 +26,8 @@ type link struct {
 	opt     Options
 	log     *slog.Logger
 	now     func() time.Time
-	store   *offsetsync.Store
-	view    *offsetsync.View
+	store   *offsetsync.Store // writes the state topic
+	view    *offsetsync.View  // the state topic as far as it was read; Barrier reads to its end
 	codecs  *batch.Codecs
 	metrics *Metrics
 	budget  *Budget
@@ -143,7 +143,7 @@ func (lk *link) after(d time.Duration, f func()) {
 	})
 }
 
-// newBackoff is the backoff of all retries here. Its jitter keeps many lanes from retrying at the same moment.
+// newBackoff returns the usual backoff between retries. Its jitter keeps many lanes from retrying at the same moment.
 func newBackoff() pause.Backoff {
 	return pause.Backoff{First: 20 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
 }
@@ -196,8 +196,8 @@ type sealer interface {
 	Seal(ctx context.Context, t model.Term, targets []term.Target) (map[kafka.Part]term.Outcome, term.Way)
 }
 
-// environment holds every call at which a manager waits for something else. The model test replaces it with a simulation, and
-// chooses at each call what happens meanwhile.
+// environment holds the calls at which a manager waits while it opens, repairs and checks lanes. The model test
+// (world_test.go) replaces it with a simulation, and chooses at each call what happens meanwhile.
 type environment struct {
 	src, dst cluster
 	sealer   sealer // set once this instance owns the link, because the way to seal is stored

@@ -184,7 +184,8 @@ var ErrForced = errors.New("stopped before every produce request had a response"
 
 var errStopped = errors.New("stopped")
 
-// shutDown drains all lanes until drainTimeout has passed or hard ends. If they ended cleanly, it releases the link and returns true.
+// shutDown drains all lanes until drainTimeout has passed or hard ends. If all drained in time, it releases the claim and
+// returns true.
 func (m *Manager) shutDown(ctx, hard context.Context) bool {
 	drainCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()

@@ -14,8 +14,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// A lane whose target holds another program's copy is matched outside of the opener, since that can take hours. Matching only
-// reads; adopt.go stores the result.
+// A match compares the source with a copy that another program left on the target, to find where the lane can resume. It runs
+// outside of the opener, since it can take hours. Matching only reads; adopt.go stores the result.
 
 var (
 	// ErrWriterActive says that another program may still write the target partition.
@@ -88,13 +88,13 @@ type matcher struct {
 type matchJob struct {
 	lane      *lane
 	req       MatchRequest
-	automatic bool
+	automatic bool // the opener started the job, not an operator's command
 	began     time.Time
 	done      chan struct{}
 
 	// The lane's lock guards the fields below.
-	activity  string
-	unchecked string
+	activity  string    // what the job is doing, as shown to operators
+	unchecked string    // see PreparedMatch.Unchecked
 	ended     time.Time // zero until done is closed
 	match     Match
 	err       error
@@ -305,7 +305,7 @@ func (l *lane) adviceLocked(skipTo int64) model.Advice {
 	return model.LaneAdvice(l.reason, l.id, skipTo)
 }
 
-// logAdopted logs a lane's match, with one line for each kind of note. It is not limited, since nothing else keeps the notes.
+// logAdopted logs a lane's match, with one line for each kind of note. It bypasses logLimited, since nothing else keeps the notes.
 func (op *opener) logAdopted(id model.Lane, match model.Match) {
 	log := op.log.With("topic", id.Topic, "partition", id.Partition)
 	log.Info("lane adopted", "src_next", match.ResumeAt, "dst_next", match.TargetEnd, "mapped_from", match.MappedFrom, "bytes_read", match.BytesRead)

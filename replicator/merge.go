@@ -19,7 +19,8 @@ import (
 //
 // In lane.send.queue, each merge has a placeholder without bytes until a worker has done it.
 
-// mergeRuleLocked returns false while the lane's window can send all that waits, or merging is off.
+// mergeRuleLocked returns which batches the lane merges now, and up to what size. It returns false if merging is off, or all
+// queued batches can be in flight at once.
 func (ms *mergers) mergeRuleLocked(l *lane) (merge.Rule, bool) {
 	if len(l.send.queue) < 2 {
 		return merge.Rule{}, false
@@ -44,7 +45,7 @@ func (ms *mergers) mergeRuleLocked(l *lane) (merge.Rule, bool) {
 // MergeLimit bounds the merged batches of a topic for the sake of its consumers.
 type MergeLimit struct {
 	Bytes         int32  // 0: nothing is merged
-	Cause, Remedy string // of a limit below the usual one
+	Cause, Remedy string // why Bytes is below the usual limit, and how to raise it; "" if it is not
 }
 
 func (ms *mergers) mergeLimit(topic string) MergeLimit {
@@ -143,7 +144,7 @@ type mergers struct {
 	*link
 	queue  *queue
 	codecs *batch.Codecs // decode no more than one merge may hold
-	cores  int           // that merges may use
+	cores  int           // how many CPU cores merges may use
 }
 
 // serve does merges, one lane's after another's. Several run side by side, also on one lane.
@@ -205,7 +206,7 @@ func (ms *mergers) takeMerge(l *lane) (mergeJob, bool) {
 	return job, true
 }
 
-// join does a lane's job outside of its lock.
+// join merges a job's batches, without the lane's lock. After a panic it returns nil, so they are sent unmerged.
 func (ms *mergers) join(id model.Lane, job mergeJob) (results []merge.Result) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -225,7 +226,7 @@ func (ms *mergers) finishMerge(l *lane, job mergeJob, results []merge.Result) {
 	}
 	parts := job.placeholder.parts
 	last := parts[len(parts)-1]
-	last.srcEnd, last.srcEpoch = job.placeholder.srcEnd, job.placeholder.srcEpoch // see advanceLocked
+	last.srcEnd, last.srcEpoch = job.placeholder.srcEnd, job.placeholder.srcEpoch // lane.advanceLocked may have moved them during the merge
 	var done []*outgoing
 	next := 0
 	for _, r := range results {

@@ -252,7 +252,7 @@ func (c *Collector) ruleCounts(ch chan<- prometheus.Metric, s LinkStatus) {
 	}
 }
 
-// asLabel quotes a path that is not UTF-8, as a label's value must be.
+// asLabel quotes a field path that is not valid UTF-8, which Prometheus would reject as a label value.
 func asLabel(path string) string {
 	if utf8.ValidString(path) {
 		return path

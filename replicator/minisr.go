@@ -38,7 +38,7 @@ func (ss *senders) watchISRs(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
-	// Without metadata nothing is found: an earlier finding must not hide that the cluster is gone.
+	// After an error meta lists no partitions, which clears the findings: an earlier one must not hide that the cluster is gone.
 	meta, _ := ss.opt.Target.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
 	minISR := ss.minISRs(ctx, meta)
 	for l, parts := range waits {

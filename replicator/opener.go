@@ -59,6 +59,7 @@ func (op *opener) retryLater(l *lane, r model.Reason, detail string) {
 	op.after(backoff.Delay(l.fault.attempts), func() { q.push(l) })
 }
 
+// retryOrStop stops the lane for a permanent error, and otherwise calls retryLater. what names the step that failed.
 func (op *opener) retryOrStop(l *lane, what string, err error) {
 	action, reason := kafka.Classify(err)
 	if errors.Is(err, recovery.ErrRegistry) {
@@ -76,21 +77,21 @@ type entry struct {
 	lane         *lane
 	src, dst     logread.Cluster // set during readTails: they combine the lane's requests with those of others
 	ident        model.Identity
-	part         kafka.Part
-	termAbove    uint64
+	part         kafka.Part // the target partition
+	termAbove    uint64     // the opening needs a term above this one; 0: any
 	newTopic     bool
 	fenced       bool  // the link may have a newer owner
 	start, end   int64 // the target's log start offset and high watermark
 	state        offsetsync.LaneState
-	found        bool // the state topic knows the lane
-	next         offsetsync.Opening
-	intent       *intent      // an operator's command, or nil
-	repositioned bool         // the lane resumes where the command says, not at its recovered cursor
-	from         int64        // the source offset that was listed for the command; see intent.offsetQuery
-	term         model.Term   // the new term, once the older one has ended
-	sealed       term.Outcome // the outcome of sealing the older term
-	marker       int64        // offset of the seal's marker; -1: none
-	dstEpoch     int32        // of the target leader that reported the high watermark, or wrote the marker
+	found        bool               // the state topic knows the lane
+	next         offsetsync.Opening // the opening that is being built; its N is 0 until a stage sets it
+	intent       *intent            // an operator's command, or nil
+	repositioned bool               // the lane resumes where the command says, not at its recovered cursor
+	from         int64              // the source offset that was listed for the command; see intent.offsetQuery
+	term         model.Term         // the new term, once the older one has ended
+	sealed       term.Outcome       // the outcome of sealing the older term
+	marker       int64              // offset of the seal's marker; -1: none
+	dstEpoch     int32              // of the target leader that reported the high watermark, or wrote the marker
 	truncation   *recovery.Truncation
 	matched      *batch.Header // of a source without ids: a batch whose record the mirror has
 	rules        laneRules
@@ -374,8 +375,8 @@ func (op *opener) retryOrStopAll(es []*entry, what string, err error) []*entry {
 
 // storeOpenings makes openings durable. One is void if another was stored first, and its lane reads the state again.
 func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entry) {
-	// The state was read after the term was taken. So a failover of the topic with an older term is known by now, and one with a
-	// newer term ends this one.
+	// The state topic was read after the lanes' term was taken. So a failover of the topic that took an older term shows as a
+	// final pause by now, and one that takes a newer term fences the lanes' term.
 	pauses := op.pauses()
 	es = slices.DeleteFunc(es, func(e *entry) bool {
 		return e.lane.drainingOrStopped() || !op.intentApplies(e) || pauses.Final(e.lane.id.Topic)

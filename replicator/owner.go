@@ -40,9 +40,9 @@ type ownership struct {
 	source  *sourceGuard
 	senders *senders
 
-	owned     chan struct{} // closed once the link is claimed
-	standby   atomic.Pointer[Standby]
-	keepClaim atomic.Bool // the claim outlives Run
+	owned     chan struct{}           // closed once the link is claimed
+	standby   atomic.Pointer[Standby] // nil unless this instance waits for another owner to go
+	keepClaim atomic.Bool             // the claim outlives Run
 }
 
 // Owned is closed once this process owns the link: nothing may be changed on the target before.

@@ -54,6 +54,7 @@ func (cs *commands) orderPause(ctx context.Context, o model.Order) ([]model.Orde
 	return steps, nil
 }
 
+// pauseOne plans and carries out the pause or resume of one topic, or of the whole link if topic is "".
 func (cs *commands) pauseOne(ctx context.Context, o model.Order, topic, subject string) model.OrderStep {
 	var stored *model.Pause
 	if p, ok := cs.pauses().Find(topic); ok {
@@ -102,6 +103,7 @@ func (cs *commands) pausable(kind model.OrderKind, topic string) (lanes []*lane)
 	return lanes
 }
 
+// pauseLanes stores a pause, unless one is stored already, and waits until its lanes have drained.
 func (cs *commands) pauseLanes(ctx context.Context, o model.Order, topic string, stored *model.Pause) error {
 	if stored == nil {
 		stored = &model.Pause{ID: uuid.NewString(), Topic: topic, By: o.By, Reason: o.Reason, At: cs.now()}

@@ -38,7 +38,8 @@ func (ps *preparers) prepareNext(l *lane) bool {
 	return prepared
 }
 
-// prepareChunk works on the lane's oldest chunk. It returns false when there is none, or another worker has the lane.
+// prepareChunk turns the lane's oldest chunk into batches. It returns false if mayPrepareLocked forbids that, or the chunk's
+// holes must first be checked for expired tombstones.
 func (ps *preparers) prepareChunk(l *lane) bool {
 	l.mu.Lock()
 	if !l.mayPrepareLocked() {
@@ -129,7 +130,8 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 	l.proceedLocked()
 }
 
-// advanceLocked moves the cursor, or what the cursor will become, over source offsets that hold nothing to copy.
+// advanceLocked moves the cursor over prepared source offsets that hold nothing to copy, such as markers. While batches are
+// unacknowledged it extends the last of them instead, so that the cursor moves with its acknowledgement.
 func (l *lane) advanceLocked() {
 	if last := l.send.lastLocked(); last != nil {
 		last.srcEnd = max(last.srcEnd, l.prepare.at.src)

@@ -23,8 +23,8 @@ const (
 // recheckState counts the checks for the record at the lane's cursor.
 type recheckState struct {
 	at     int64 // a source offset
-	done   int
-	failed bool // the last check failed, and is not counted
+	done   int   // checks that succeeded at that offset
+	failed bool  // the last check failed, and is not counted
 	queued bool
 }
 
@@ -40,7 +40,7 @@ func (mc *mirrorChecks) awaitsRecheckLocked(l *lane, r model.Reason) bool {
 	switch {
 	case l.recheck.queued:
 	case l.recheck.done >= recheckTries:
-		l.recheck = recheckState{} // for an operator's retry
+		l.recheck = recheckState{} // so that the checks start over after an operator's retry
 		return false
 	case l.recheck.done > 0 || l.recheck.failed:
 		mc.after(recheckPause, func() { mc.recheckQ.push(l) })
@@ -73,8 +73,8 @@ func (mc *mirrorChecks) runRechecks(ctx context.Context) {
 	}
 }
 
-// syncedLimits syncs a topic's configs and returns its mirror's limits, nil if they cannot be read now. Where they may never be
-// read they are empty, so that the broker decides. An error is worth a retry.
+// syncedLimits syncs a topic's configs and returns its mirror's limits. These are nil if reading them failed temporarily, and
+// empty if it failed permanently, so that the broker decides. Any returned error is worth a retry.
 func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) (_ *batch.Limits, syncErr error) {
 	if mc.opt.SyncConfigs != nil {
 		request, cancel := context.WithTimeout(ctx, requestTimeout)

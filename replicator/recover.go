@@ -83,7 +83,8 @@ func unreplicated(was *kafka.Producer, t model.Term, count int64) bool {
 	return was != nil && was.PID == t.PID && was.Epoch == t.Epoch && was.LastSequence >= 0 && model.Unwrap(was.LastSequence, count) >= count
 }
 
-// sealedEnd returns the target offset after the marker. No older term has records from there on.
+// sealedEnd returns the target offset after the marker, from which on no older term has records. Without a marker it returns
+// the high watermark.
 func sealedEnd(ctx context.Context, e *entry) (int64, error) {
 	if e.sealed.Sealed() {
 		return e.sealed.Marker + 1, nil
@@ -93,6 +94,7 @@ func sealedEnd(ctx context.Context, e *entry) (int64, error) {
 	return now.Offset, now.Err
 }
 
+// recoveryFailed stops the lane if the logs contradict its stored state. Other errors go to retryOrStop.
 func (op *opener) recoveryFailed(e *entry, err error) {
 	switch {
 	case errors.Is(err, errReplaced): // the whole link has been stopped

@@ -10,8 +10,9 @@ import (
 	"lockstep/replicator/internal/orders"
 )
 
-// A refresh is a rebuild that starts at the topic's configured start, records no gap, and needs no stopped lane. The caller
-// has checked that the link is a staging link, has stored the command's period, and has made compacted mirrors accept DeleteRecords.
+// A refresh replaces the records of a staging link's mirrors. It is a rebuild (empty the mirror, then copy again) that starts
+// at the topic's configured start, records no gap, and needs no stopped lane. The caller has checked that the link is a
+// staging link, has stored the command's time range, and has made compacted mirrors accept DeleteRecords.
 
 // refreshSubjects returns this process's lanes of a command's topics.
 func (cs *commands) refreshSubjects(o model.Order) []*lane {

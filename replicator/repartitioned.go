@@ -8,7 +8,8 @@ import (
 	"lockstep/internal/rules"
 )
 
-// Repartitioned topics have no lanes. These methods give them the link's rules, slice and rate limit.
+// Repartitioned topics are copied by their masked keys, without lanes (internal/feature/repartition). These methods give that
+// copy the link's rules, start, stop_at and rate limit.
 
 // RulesFor returns a source topic's rules, or why it may not be copied. An error is temporary.
 func (m *Manager) RulesFor(ctx context.Context, topic, mirror string) (_ *rules.Topic, refused string, _ error) {

@@ -31,8 +31,8 @@ type Replacement struct {
 // sourceGuard keeps every lane stopped while the source is a replaced one.
 type sourceGuard struct {
 	*link
-	mu      sync.Mutex // guards the fields below; a leaf
-	current *Replacement
+	mu      sync.Mutex    // guards the fields below; a leaf
+	current *Replacement  // nil: the source is not replaced
 	changed chan struct{} // closed when current changes
 }
 
@@ -49,6 +49,7 @@ func (sg *sourceGuard) replacement() *Replacement {
 	return sg.current
 }
 
+// setReplaced records a replacement, or clears it with nil. A second replacement does not overwrite the first.
 func (sg *sourceGuard) setReplaced(r *Replacement) (changed bool) {
 	sg.mu.Lock()
 	defer sg.mu.Unlock()

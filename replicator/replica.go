@@ -40,7 +40,7 @@ func (f *fetcher) readFrom(l *lane, replica int32) {
 	l.mu.Lock()
 	r := &l.fetch.replica
 	stayAtLeader := now.Before(r.leaderUntil)
-	if stayAtLeader && f.rack == "" { // a custom replica selector needs no rack, and leaves no choice
+	if stayAtLeader && f.rack == "" { // redirected although no rack was sent: a custom replica selector leaves no choice
 		stayAtLeader = false
 		l.fetch.pauseLocked(now)
 	}
@@ -143,7 +143,8 @@ func (fs *fetchers) checkReplica(l *lane, readable int64, now time.Time) (leave 
 	return r.broker < 0 || now.Sub(r.since) >= replicaFor
 }
 
-// raiseSourceOffsetsLocked records a follower's offsets. The leader's are at least as high, so they never lower or renew what is known.
+// raiseSourceOffsetsLocked records a follower's offsets. A follower may lag, so they never lower the known offsets, and do not
+// count as a fresh report (updatedAt).
 func (l *lane) raiseSourceOffsetsLocked(start, stable, end int64, now time.Time) {
 	if s := l.source; s.end >= 0 {
 		if stable < 0 {

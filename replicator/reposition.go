@@ -29,21 +29,21 @@ import (
 //     An adopt that has matched records stores its map first, which counts only with that opening.
 type intent struct {
 	kind        model.OrderKind
-	reason      string
-	stoppedFor  refusal   // why the lane was stopped
-	wasRunning  bool      // the lane was retrying or copying, and was stopped for this command
-	opening     uint64    // the lane's newest opening before the command; a newer one has carried it out
-	to          int64     // skip: the source offset to resume at
-	afterGap    bool      // retry: resume after what the source has deleted
-	from        int64     // adopt, refresh: the timestamp or special offset for ListOffsets
-	logStart    int64     // adopt: the source's log start offset; what is not copied from there on is a gap
-	adoption    *adoption // adopt: the match to resume after; nil: at from
-	automatic   bool      // adopt: no command waits for it
-	refresh     bool      // rebuild: it is a refresh
-	awaitsTopic bool      // rebuild: until the lane is offered with a target topic that is not the lost one
-	lost        model.TopicID
-	storedGap   model.Gap  // the gap that an earlier attempt has stored
-	result      chan error // gets one value: nil once the lane has started, or why it did not
+	reason      string        // the operator's free text
+	stoppedFor  refusal       // why the lane was stopped
+	wasRunning  bool          // the lane was retrying or copying, and was stopped for this command
+	opening     uint64        // the lane's newest opening before the command; a newer one has carried it out
+	to          int64         // skip: the source offset to resume at
+	afterGap    bool          // retry: resume after what the source has deleted
+	from        int64         // adopt, refresh: the timestamp or special offset for ListOffsets
+	logStart    int64         // adopt: the source's log start offset; what is not copied from there on is a gap
+	adoption    *adoption     // adopt: the match to resume after; nil: at from
+	automatic   bool          // adopt: no command waits for it
+	refresh     bool          // rebuild: it is a refresh
+	awaitsTopic bool          // rebuild: until the lane is offered with a target topic that is not the lost one
+	lost        model.TopicID // rebuild: the id of the target topic that is to be replaced
+	storedGap   model.Gap     // the gap that an earlier attempt has stored
+	result      chan error    // gets one value: nil once the lane has started, or why it did not
 }
 
 // stopError is the result of a command whose lane has stopped again.
@@ -75,7 +75,7 @@ func (l *lane) restartWith(it *intent, needsTopic bool) bool {
 	l.prepare.singlyTo = 0
 	l.fetch.corrupt, l.fetch.errors = 0, 0
 	it.awaitsTopic = needsTopic && l.control.offered.Dst == it.lost
-	if it.awaitsTopic { // otherwise another worker may have created the topic meanwhile
+	if it.awaitsTopic { // false if another worker has created the topic meanwhile
 		l.awaitTopicLocked()
 		return true
 	}
@@ -202,8 +202,9 @@ func (op *opener) applyCleanSkip(ctx context.Context, e *entry) bool {
 	return to == e.state.Cursor.Src || op.skip(ctx, e, op.src, e.state.Cursor, to)
 }
 
-// skip moves the next opening's origin from at to another source offset, and records the gap. After an operator's skip the source's
-// leader epochs stay known, so that a truncation is found. They end here if the operator overrides a comparison of the logs.
+// skip moves the next opening's origin from at to another source offset, and records the gap. After an operator's skip the
+// opening keeps the source's leader epochs, so that a later truncation is found. It drops them if the lane had stopped for a
+// truncated source or with an uncertain cursor (see cleanReason): the operator then overrides the comparison of the logs.
 func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at model.Cursor, to int64) bool {
 	var epochs []model.EpochStart
 	var err error

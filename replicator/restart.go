@@ -21,7 +21,8 @@ func (lk *link) restart(was model.Reason, lanes ...*lane) {
 	})
 }
 
-// restart restarts the lane. It returns false while the lane has something in flight.
+// restart resumes the lane if it is still stopped for the reason was. It returns false if the caller must try again, because
+// the lane has something in flight.
 func (l *lane) restart(was model.Reason) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,8 +55,8 @@ func (l *lane) atRest() bool {
 	return l.atRestLocked()
 }
 
-// restartRestored restarts lanes that stopped because their source topic was recreated, once the state topic knows the new
-// topic: Lockstep restored it from its copy and stored where every record is.
+// restartRestored restarts lanes that stopped because their source topic or mirror was recreated, once the state topic knows
+// the new topic: Lockstep restored it, and stored where every record is.
 func (m *Manager) restartRestored(lanes []*lane) {
 	m.restart(model.ReasonRecreated, xslices.Filter(lanes, m.sourceRestored)...)
 	m.restart(model.ReasonTargetLost, xslices.Filter(lanes, m.mirrorRestored)...)
@@ -73,6 +74,8 @@ func (l *lane) mirrorLostLocked() bool {
 	return l.phase.stopped() && l.reason == model.ReasonTargetLost && l.control.intent == nil
 }
 
+// sourceRestored reports whether a lane stopped for a recreated source topic, and an opening for the new topic was stored
+// since.
 func (m *Manager) sourceRestored(l *lane) bool {
 	l.mu.Lock()
 	stopped, offered, foundAt := l.recreatedLocked(), l.control.offered, l.names.recreatedAt

@@ -13,7 +13,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// The opener chooses a lane's rules, and they hold for the whole opening. When others apply, the lane drains and is opened again.
+// Rules filter, sample and mask records. The opener chooses a lane's rules, and they hold for the whole opening. When others
+// apply, the lane drains and is opened again.
 
 // laneRules are the rules of one topic, as they were chosen for a lane.
 type laneRules struct {
@@ -35,7 +36,7 @@ func (r laneRules) same(o laneRules) bool {
 	return r.topic.Same(o.topic) && r.refused == o.refused
 }
 
-// ruleState is what a lane knows of its rules. A lane that never had any has none.
+// ruleState holds a lane's rules and counts their outcomes. It is nil for a lane that never had any.
 type ruleState struct {
 	laneRules
 	counts    model.RuleStatus

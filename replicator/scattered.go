@@ -5,9 +5,9 @@ import (
 	"lockstep/replicator/internal/merge"
 )
 
-// prepareSmall prepares and merges the small chunks of a scattered fetch response in the caller's goroutine, and returns the lanes
-// that are left for the workers. The senders are woken once at the end, so the response becomes one produce request for each
-// target broker. A request takes only one batch of a partition.
+// prepareSmall handles a scattered fetch response: one with a few records each for many lanes. It prepares and merges the
+// small chunks in the caller's goroutine, and returns the lanes that are left for the workers. A produce request takes only
+// one batch of a partition, so merging, and waking the senders once at the end, lets the lanes of a target broker share one request.
 func (ps *preparers) prepareSmall(lanes []*lane) (rest []*lane) {
 	prepared := make([]*lane, 0, len(lanes))
 	for _, l := range lanes {

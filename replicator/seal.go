@@ -15,7 +15,8 @@ import (
 	"lockstep/replicator/term"
 )
 
-// endTerms gives lanes a new term and seals their older ones. It returns the entries to which no older term can append any more.
+// endTerms gives lanes a new term and seals their older ones. It returns the entries that are sealed, and those that continue
+// without a marker (see withoutSeal).
 func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 	above := uint64(0)
 	for _, e := range es {
@@ -258,8 +259,8 @@ func (bq *brokerQueues) lookUpUnsealed(l *lane) {
 	}
 }
 
-// confirmOwnership reads the state topic to its end after a seal. Only then is the old worker's plan complete, and a new owner is seen
-// before anything is opened.
+// confirmOwnership reads the state topic to its end, and fails the link if it has another owner or a failover has stopped it.
+// After a seal, only this read makes the old worker's plan complete, and shows a new owner before anything is opened.
 func (op *opener) confirmOwnership(ctx context.Context) error {
 	if err := op.view.Barrier(ctx); err != nil {
 		return err

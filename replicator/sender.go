@@ -36,7 +36,7 @@ type route struct {
 type sender struct {
 	route
 	pool   *senders
-	ready  *queue
+	ready  *queue // lanes that may have a batch to send
 	pipe   *kafka.Pipeline
 	cancel context.CancelFunc
 
@@ -179,6 +179,7 @@ func (s *sender) adjustFlow(f flow.Flight, crowded, responded bool) {
 	}
 }
 
+// encode builds a produce request with acks=all. If a topic has no id, the request is limited to versions that use topic names.
 func (s *sender) encode(r *produceRequest) kmsg.Request {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks = -1
@@ -218,6 +219,7 @@ type partitionResponse struct {
 	err        error
 }
 
+// handleResponse passes each batch's outcome to its lane. An error of the whole request, err, is the outcome of every batch.
 func (s *sender) handleResponse(r *produceRequest, resp kmsg.Response, err error) {
 	var responses []partitionResponse
 	if pr, ok := resp.(*kmsg.ProduceResponse); ok && err == nil {

@@ -26,7 +26,7 @@ func (l *lane) take(s *sender) *outgoing {
 	return l.send.takeLocked(s, l.m.now())
 }
 
-// sendable reports whether take would hand out a batch.
+// sendable reports whether the lane has a batch ready. take may still return none, for a merge or to another sender.
 func (l *lane) sendable() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +93,7 @@ func (l *lane) handleFailureLocked(o *outgoing, base int64, err error) {
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
 		code, _ := errors.AsType[*kerr.Error](err)
 		l.handleTooLargeLocked(o, code)
-	case errors.Is(err, kerr.CorruptMessage) && o.form == formMerge: // a skip would leave out intact batches too
+	case errors.Is(err, kerr.CorruptMessage) && o.form == formMerge: // suggest no skip: it would leave out intact batches too
 		l.handleCorruptLocked(0, detail)
 	case errors.Is(err, kerr.CorruptMessage):
 		l.handleCorruptLocked(o.srcTo, detail)
@@ -102,6 +102,8 @@ func (l *lane) handleFailureLocked(o *outgoing, base int64, err error) {
 	}
 }
 
+// handleOtherErrorLocked handles the remaining produce errors. If one record may have caused the error, the batch's records are
+// sent one by one to find it. Other permanent errors stop the lane, and temporary ones lead to a repair or a new term.
 func (l *lane) handleOtherErrorLocked(o *outgoing, err error, detail string) {
 	action, reason := kafka.Classify(err)
 	if errors.Is(err, kerr.InvalidRecord) && o.n == 1 {
@@ -178,9 +180,11 @@ func (l *lane) handleTooLargeLocked(o *outgoing, code *kerr.Error) {
 	l.opening.rejectedSize = int32(len(o.raw)) // the topic accepts less than was read from its configs
 }
 
-// corruptTries is how often a batch with a bad checksum is fetched again before the lane stops.
+// corruptTries is how many attempts in all a corrupt batch gets before the lane stops.
 const corruptTries = 3
 
+// handleCorruptLocked reopens the lane, so that a corrupt batch is fetched again, and stops it after corruptTries. next is as
+// skipTo in needStopLocked.
 func (l *lane) handleCorruptLocked(next int64, detail string) {
 	l.send.countErrorsAtLocked(l.landing.cursor.Src)
 	l.send.corrupt++

@@ -60,7 +60,7 @@ func (l *lane) noteBlockedBy(s *sender, now time.Time) {
 	}
 }
 
-// hungAfter is how long a lane waits for the response of a broker that is no longer its leader.
+// hungAfter is when a response of the target is overdue, so that the partition's leader and ISR are checked.
 const hungAfter = 3 * time.Second
 
 // targetLeaderAge, per lane, spaces out the routine metadata requests of a large link to its target. They are rarely needed
@@ -150,8 +150,8 @@ func (l *lane) quiet(now time.Time) bool {
 	return fetching && (!l.fault.activeLocked() || l.fault.noData) && !l.fault.hangingTxn && now.Sub(l.fetch.respondedAt) >= quietAfter
 }
 
-// checkStuck takes the source's end offset from ListOffsets. It returns the lane's fetcher if the lane has been behind it for too
-// long.
+// checkStuck returns the lane's fetcher, and records a fault, if the lane has been below end, the source's readable end, for
+// behindFor without a fetch response. Otherwise it returns nil.
 func (l *lane) checkStuck(end int64, now time.Time) *fetcher {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -23,7 +23,7 @@ type Start struct {
 	Last   int64         // offsets before the end, or before stop_at; used when not zero
 	Day    when.Moment   // a relative day; used when not zero
 
-	ofPeriod bool // At also applies to partitions that appear later
+	ofPeriod bool // At is from a refresh's stored time range, and also applies to partitions that appear later
 }
 
 // relative returns Day or Ago.
@@ -46,7 +46,8 @@ type RuleSlices struct {
 	Index  func(topic string) int // of a source topic's rule; negative without one
 }
 
-// slicer resolves start and stop_at to source offsets, and finishes the lanes that have reached their end.
+// slicer limits the copy to a slice: the records between start and stop_at. It resolves both to source offsets, and finishes
+// the lanes that have reached their end.
 type slicer struct {
 	*link
 	recorder *recorder
@@ -159,8 +160,8 @@ func (sl *slicer) listOffsets(ctx context.Context, parts []kafka.Part, at []int6
 	return out
 }
 
-// relativeStart returns the timestamp or special offset at which a topic starts, or from which Last counts back. A partition that
-// was found later counts back from the link's "now", so that it loses nothing that was written since.
+// relativeStart returns the timestamp or special offset at which a topic starts, or from which Last counts back. A partition
+// that is newer than the link (born) counts back from the time that storeNow stored, so that it loses nothing that was written since.
 func (sl *slicer) relativeStart(t Tuning, topic string, born bool) int64 {
 	now := sl.sliceNow(t.Start.setting(), topic)
 	if t.Start.Last == 0 {

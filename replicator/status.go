@@ -26,7 +26,7 @@ type LinkStatus struct {
 	Advice  *model.Advice // Remedy as data
 	Since   time.Time
 	Lanes   []model.LaneStatus
-	Batches map[string]int64 // by form
+	Batches map[string]int64 // acknowledged batches, by form: pass, rebuild or merge
 	// SourceRoundTrip and TargetRoundTrip are the network round trips to the clusters; 0 while one is not known.
 	SourceRoundTrip, TargetRoundTrip time.Duration
 	// Removed is what the lanes of retired topics had counted, by metric. The link's counters include it.
@@ -146,7 +146,7 @@ func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model
 			continue
 		case model.StateWaiting, model.StateOpening, model.StateCopying, model.StateRetrying, model.StateDraining:
 		}
-		next := l.fetch.nextOffset() // first: a response that arrives after reached is not copied yet
+		next := l.fetch.nextOffset() // read before reached: a later fetch response moves it past records that are not copied yet
 		done = done && l.reached(end)
 		if next < end {
 			rest[l.srcPart()] = kafka.Read{Offset: next, MaxBytes: logread.OneBatchFetch}

@@ -27,7 +27,7 @@ type stopState struct {
 	at       int64 // stop_at in milliseconds since 1970
 	end      int64 // the high watermark after that time; -1: not listed yet
 	expected int64 // the offset that the source listed for that time, which bounds the lag; -1: none
-	cut      bool  // the next record is not before stop_at
+	cut      bool  // the next record's timestamp is at or after stop_at
 	finished bool  // all before the end is acknowledged, and the end is stored
 }
 

@@ -25,7 +25,7 @@ type recorder struct {
 	planQs   [statelog.Partitions]*queue
 	flushNow chan struct{}
 	flushing chan struct{} // held while cursors are being stored
-	unstored grace.Failure // of storing cursors; guarded by flushing
+	unstored grace.Failure // tracks how long storing cursors has failed; guarded by flushing
 }
 
 func newRecorder(lk *link, mirrors *mirrorChecks) *recorder {
@@ -63,6 +63,7 @@ type planWrite struct {
 
 func (p planWrite) empty() bool { return len(p.jumps)+len(p.epochs) == 0 }
 
+// plan stores the lanes' pending jumps and leader epochs in one write, and then lets the batches that waited for it be sent.
 func (rc *recorder) plan(ctx context.Context, lanes []*lane) {
 	adds := make(map[model.Lane]offsetsync.PlanAdd, len(lanes))
 	shares := make(map[*lane]planWrite, len(lanes))

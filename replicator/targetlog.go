@@ -68,7 +68,7 @@ func Landed(ctx context.Context, dst *kafka.Cluster, lanes map[model.Lane]offset
 	logread.InRounds(ctx, nil, dst, lanesPerRound, len(ids), func(i int, _, dst logread.Cluster) {
 		st, log := lanes[ids[i]], logs[parts[i]]
 		var err error
-		if log.Err == nil && log.End < st.Cursor.Dst { // the state was read before the response
+		if log.Err == nil && log.End < st.Cursor.Dst { // the cursor was read before the offsets were listed, so the log has shrunk
 			err = fmt.Errorf("%w: it ends at offset %d, the lane was at %d", errTailLost, log.End, st.Cursor.Dst)
 		} else {
 			st, err = extendToLogEnd(ctx, dst, parts[i], st, log, known[parts[i]])

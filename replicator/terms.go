@@ -102,6 +102,7 @@ func (t *terms) take(ctx context.Context, last model.Term) (model.Term, error) {
 	return term.Next(ctx, t.link.opt.Target, t.link.opt.Link, last, t.link.opt.Owner, term.Options{Logger: t.link.log, Way: t.link.sealWay()})
 }
 
+// newest returns the newest term that was read from the state topic, of any owner, or the zero term.
 func (t *terms) newest() model.Term {
 	all := t.link.view.Terms()
 	if len(all) == 0 {

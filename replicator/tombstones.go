@@ -93,8 +93,8 @@ func (c *catchUp) due(at time.Time) bool {
 	return !c.stored.IsZero() && at.Sub(c.stored) >= storeCaughtUpEvery || c.reported.After(c.stored) && !c.reported.After(at)
 }
 
-// notePoll records that the source's readable end was no higher than the lane knows it when a poll was sent. An observation
-// that the cursor has not reached is kept, so that a lane with steady lag advances too.
+// notePoll records that when a poll was sent, the source had nothing readable beyond the end that the lane knows now. An
+// earlier observation is kept until the cursor reaches it; otherwise a lane with steady lag would never reach one.
 func (l *lane) notePoll(gen uint32, sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,7 +121,7 @@ func (f *fetcher) notePoll(sent time.Time, throttled bool) {
 
 // holesHarmlessLocked reports whether a chunk can be prepared without first reading the source's configs or recording a gap.
 func (ps *preparers) holesHarmlessLocked(l *lane, c *chunk) bool {
-	if !l.source.caughtUp.hasRecords { // a key that was deleted before now has no value left to copy
+	if !l.source.caughtUp.hasRecords { // the mirror is empty, so a tombstone that has expired by now had nothing to delete there
 		l.source.caughtUp.advance(c.at)
 		l.source.caughtUp.firstEnd = l.source.readableLocked()
 		return true

@@ -29,7 +29,7 @@ func (l *lane) applyTopicChangeLocked(a Assignment) {
 	case back:
 		l.limits = a.Limits
 		l.m.spawn(func(context.Context) { l.m.restart(model.ReasonSourceDeleted, l) })
-	case a.Identity.Src.IsZero() && !was.Src.IsZero(): // an accepted source cluster without ids must not be sent the former one's
+	case a.Identity.Src.IsZero() && !was.Src.IsZero(): // the accepted source cluster has no topic ids: reopen the lane, to fetch by name
 		l.limits = a.Limits
 		l.fetch.truncated = l.phase.open()
 		l.setTopicsLocked(model.Identity{DstTopic: was.DstTopic, Dst: was.Dst})
@@ -112,6 +112,7 @@ func (m *Manager) DeletedEarlier(lanes []model.Lane) {
 	m.showGone(lanes, model.ReasonSourceDeleted, (*lane).stopQuietly)
 }
 
+// showGone stops lanes by calling stop. It first adds those that this process does not have, so that the status shows them.
 func (lk *link) showGone(lanes []model.Lane, why model.Reason, stop func(l *lane, why model.Reason, detail string)) {
 	for _, id := range lanes {
 		a, detail := Assignment{Lane: id}, "the topic does not exist any more"
@@ -156,10 +157,10 @@ type Refusal struct {
 	DstTopic string
 }
 
-// refusedMirror reports whether lanes that stopped for a reason resume when they are offered again.
+// refusedMirror reports whether a reason says that the link may not write the mirror. Such lanes resume when they are offered again.
 func refusedMirror(r model.Reason) bool { return r == model.ReasonOtherLink || r == model.ReasonCycle }
 
-// refusal returns the stored refusal of a source topic.
+// refusal calls Options.Refusal, if that is set.
 func (lk *link) refusal(topic string) Refusal {
 	if lk.opt.Refusal == nil {
 		return Refusal{}

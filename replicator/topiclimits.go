@@ -8,8 +8,8 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// shrinkLimits rereads the topic's limits for lanes whose last batch was rejected as too large. If they are no smaller, it
-// tries three quarters of the rejected size.
+// shrinkLimits rereads the topic's limits for lanes whose last batch was rejected as too large. If the limits would still
+// allow that batch, it tries three quarters of the rejected size.
 func (op *opener) shrinkLimits(ctx context.Context, es []*entry) []*entry {
 	for _, e := range es {
 		e.lane.mu.Lock()
@@ -46,7 +46,7 @@ func (l *lane) setLimits(limits batch.Limits) {
 	l.opening.rejectedSize = 0
 }
 
-// setTargetLimitsLocked applies limits that were read from the target alone.
+// setTargetLimitsLocked applies limits that were read from the target, and keeps those that describe the source topic.
 func (l *lane) setTargetLimitsLocked(limits batch.Limits) {
 	limits.SourceMaxBytes, limits.SourceMaxDecompressed = l.limits.SourceMaxBytes, l.limits.SourceMaxDecompressed
 	l.limits = limits

@@ -41,7 +41,8 @@ func (l *lane) reopenTruncated(opening uint64) {
 	l.proceedLocked()
 }
 
-// known returns the lane's own cursor and epochs if it copied in the stored opening and the target holds that, else the stored ones.
+// known returns the newest cursor whose source leader epochs are known, with those epochs. That is the cursor in memory if it
+// belongs to the stored opening and lies between the stored cursor and the recovered one, at. Otherwise it is the stored cursor.
 func (e *entry) known(at model.Cursor) recovery.Known {
 	l, st := e.lane, e.state
 	l.mu.Lock()

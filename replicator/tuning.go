@@ -8,7 +8,7 @@ import (
 // Tuning is the configuration that may change while lanes copy.
 type Tuning struct {
 	Start          Start       // where lanes begin that were never copied
-	Stop           when.Moment // before which records lanes end; the zero value is no end
+	Stop           when.Moment // stop_at: lanes end before their first record with this timestamp or a later one; zero: no end
 	PauseOnGap     bool        // a lane stops when the source deleted records before they were read
 	BytesPerSecond int64       // fetched from the source by this process; 0 is no limit
 	SharedLimit    bool        // BytesPerSecond is for all processes together, each with the share of its lanes
@@ -16,7 +16,8 @@ type Tuning struct {
 	RuleSlices     *RuleSlices // nil if no rule has its own start or stop_at
 }
 
-// Tune applies another configuration, from the next opening, gap and fetch response on. Only lanes whose rules changed restart.
+// Tune applies another configuration, from the next opening, gap and fetch response on. A lane restarts only if its rules
+// changed, or it had reached a stop_at that is now later or removed.
 func (m *Manager) Tune(t Tuning) {
 	if was := m.tuned.Swap(&t); was != nil && was.Rules != t.Rules {
 		m.drainer.reviewRules(m.all(), nil)
