@@ -53,7 +53,7 @@ func (m *Manager) sendBottleneckLocked(l *lane, now time.Time) model.Bottleneck 
 	if rate, slow := s.usage.SlowRate(now); slow {
 		return m.load.Target.Bottleneck(sideTarget, s.broker, rate)
 	}
-	if l.send.queue[0].parts != nil && len(l.send.inflight) < l.send.windowLocked(l.m.senders) {
+	if l.send.queue[0].parts != nil && len(l.send.inflight) < l.send.windowLocked(m.senders) {
 		return model.Bottleneck{Limit: model.LimitCPU, Detail: "batches wait to be merged",
 			Remedy: "give Lockstep more cores or add nodes; larger producer batches (linger.ms) need no merging"}
 	}

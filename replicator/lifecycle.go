@@ -220,7 +220,7 @@ func (l *lane) proceedLocked() {
 		l.send.queue = append(l.send.failed, l.send.queue...)
 		l.send.failed = nil
 		if !l.recheck.queued { // otherwise the check queues it
-			l.m.opener.queueLocked(l, l.m.opener.repairQ)
+			l.queueLocked(l.m.opener.repairQ)
 		}
 	case phaseReopenDue, phaseFenced:
 		l.opening.unsealed = true
@@ -228,7 +228,7 @@ func (l *lane) proceedLocked() {
 		l.opening.checkOwner = l.phase == phaseFenced
 		l.dropBuffersLocked()
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
-		l.m.opener.queueLocked(l, l.m.opener.openQ)
+		l.queueLocked(l.m.opener.openQ)
 	case phaseStopDue:
 		l.finishStopLocked()
 	case phaseWaiting, phaseOpening, phaseCopying, phaseRepairing, phaseStopped, phasePaused, phaseClosed:

@@ -197,13 +197,13 @@ func (l *lane) handleCorruptLocked(next int64, detail string) {
 
 // queueLocked queues the lane for a repair or an opening. The first retry of a batch is immediate, as after a change of leader,
 // unless the target throttles the lane: each retry counts against the quota. Further ones back off.
-func (op *opener) queueLocked(l *lane, q *queue) {
+func (l *lane) queueLocked(q *queue) {
 	throttled := l.send.failures > 0 && l.fault.cause.reason == model.ReasonThrottled
 	if l.send.failures <= 1 && !throttled || l.control.intent != nil {
 		q.push(l)
 		return
 	}
-	op.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
+	l.m.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
 }
 
 // inDoubtLocked reports whether a batch with an unknown outcome may still be written: one that the cursor has not passed.
