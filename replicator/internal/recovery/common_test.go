@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,7 +33,7 @@ func (p countedPartition) ReadAt(ctx context.Context, part kafka.Part, off int64
 	return resp, err
 }
 
-// The source has lost the last ten copied records. Each copy's offset is 7 higher than its original's.
+// The source has refill in place of the last ten copied records. Each copy's offset is 7 higher than its original's.
 func TestCommon_CompactedLogs(t *testing.T) {
 	t.Parallel()
 	codecs, err := batch.NewCodecs(1 << 20)
@@ -43,6 +44,10 @@ func TestCommon_CompactedLogs(t *testing.T) {
 	between := func(from, to int) func(int) bool { return func(i int) bool { return from <= i && i < to } }
 	allBut := func(every, rest int) func(int) bool { return func(i int) bool { return i%every != rest } }
 	none := between(0, 0)
+	var intact []string
+	for i := fork; i < copied; i++ {
+		intact = append(intact, fmt.Sprint("1:", i))
+	}
 	for name, c := range map[string]struct {
 		srcGone, dstGone func(int) bool
 		refill           []string
@@ -61,6 +66,12 @@ func TestCommon_CompactedLogs(t *testing.T) {
 		"the new records are gone":  {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:z"}, want: fork, fetches: 100},
 		"refilled alike":            {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:99992"}, want: fork, fetches: 100},
 		"refilled alike, no epochs": {srcGone: between(9, fork-1), dstGone: none, refill: []string{"2:", "2:", "2:99992"}, noEpochs: true, want: 9, fetches: 100},
+		// A source that was restored from a backup writes its new records in the old leader epoch.
+		"restored and refilled":         {srcGone: none, dstGone: between(copied-3, copied), refill: slices.Repeat([]string{"1:x"}, 20), want: fork, fetches: 100},
+		"restored, one new record left": {srcGone: none, dstGone: none, refill: append([]string{"1:x"}, slices.Repeat([]string{"1:"}, 20)...), want: fork, fetches: 100},
+		"nothing lost, the newest gone": {srcGone: none, dstGone: between(copied-1, copied), refill: intact, want: copied, fetches: 8},
+		"nothing lost, most gone":       {srcGone: none, dstGone: between(500, copied), refill: intact, want: copied, fetches: 100},
+		"only an older record differs":  {srcGone: none, dstGone: between(fork+7, copied), refill: append(slices.Repeat([]string{"1:x"}, 6), intact[6:]...), want: copied, fetches: 100},
 	} {
 		fetches := 0
 		logOf := func(from, to int, gone func(int) bool, more []string) countedPartition {
