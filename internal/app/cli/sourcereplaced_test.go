@@ -9,6 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// acceptClusterID makes the source accept clients that expect id, and reject those that expect its actual ID. A client names
+// the ID from its metadata on each new connection (KIP-1242), so a change of the metadata alone would lock it out.
+func (s *lossScene) acceptClusterID(id, actual string) {
+	swapped := map[string]string{id: actual, actual: id}
+	s.src.ControlKey(kmsg.ApiVersions.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		s.src.KeepControl()
+		if req := r.(*kmsg.ApiVersionsRequest); req.ClusterID != nil {
+			req.ClusterID = new(swapped[*req.ClusterID])
+		}
+		return nil, nil, false
+	})
+}
+
 // Topic sync sees the new cluster ID first, and the request that should confirm it fails.
 func TestStatus_ReplacedSourceThatFailsAtFirst(t *testing.T) {
 	t.Parallel()
@@ -19,6 +32,7 @@ func TestStatus_ReplacedSourceThatFailsAtFirst(t *testing.T) {
 		if err != nil {
 			s.Fatal(err)
 		}
+		s.acceptClusterID("another", *meta.ClusterID)
 		meta.ClusterID = new("another")
 		var recovered atomic.Bool
 		s.src.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
