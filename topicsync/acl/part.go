@@ -127,7 +127,7 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 	if err := p.o.Journal.storeMarks(ctx, pl.newMarks); err != nil {
 		return outcome(s, pl, err)
 	}
-	done, err := p.apply(ctx, pl)
+	done, err := p.apply(ctx, s, pl)
 	switch {
 	case partial(s):
 	case groupsErr != nil:
@@ -212,13 +212,19 @@ func requestedItems(items []drift.Item, o *drift.Order) []drift.Item {
 }
 
 // apply executes a plan, and returns the new marks of the ACLs that it changed. Changes that restrict access are sent before
-// those that widen it.
-func (p *Part) apply(ctx context.Context, pl plan) (map[Binding]mark, error) {
+// those that widen it. Changes that depend on a failed DENY wait, except in a promotion: applications need their ALLOWs then.
+func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) (map[Binding]mark, error) {
 	newDenies, newAllows := splitDenies(pl.create)
 	oldDenies, oldAllows := splitDenies(pl.remove)
 	done := make(map[Binding]mark)
+	denyErr := p.create(ctx, pl, newDenies, done)
+	if !s.Promotes() {
+		failed := xslices.Filter(newDenies, func(b Binding) bool { return !pl.items[b].Done })
+		newAllows = pl.postpone(newAllows, failed, Binding.overrides)
+		oldDenies = pl.postpone(oldDenies, failed, Binding.replaces)
+	}
 	err := errors.Join(
-		p.create(ctx, pl, newDenies, done),
+		denyErr,
 		p.remove(ctx, pl, oldAllows, done),
 		p.create(ctx, pl, newAllows, done),
 		p.remove(ctx, pl, oldDenies, done))

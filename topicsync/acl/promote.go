@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/grants"
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
@@ -21,7 +22,7 @@ import (
 // source that remains afterwards.
 func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	if partial(s) {
-		in.restrictTo(s.Topics)
+		in.restrictTo(s.Topics, s.Moved)
 	}
 	earlier := in.excludePromoted(s.Orphans)
 	in.promote()
@@ -33,7 +34,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 		return o
 	}
 	if partial(s) { // not marked as created: the link keeps running, and would stage the ACLs again
-		done, err := p.apply(ctx, pl)
+		done, err := p.apply(ctx, s, pl)
 		for b := range done {
 			done[b] = promoted
 		}
@@ -45,7 +46,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 	if err := p.o.Journal.store(ctx, pl.newMarks, found); err != nil {
 		return outcome(s, pl, err)
 	}
-	done, err := p.apply(ctx, pl)
+	done, err := p.apply(ctx, s, pl)
 	return outcome(s, pl, errors.Join(err, p.o.Journal.storeMarks(ctx, done)))
 }
 
@@ -76,11 +77,13 @@ func (in *input) excludePromoted(topics []string) map[Binding]bool {
 }
 
 // restrictTo limits a promotion to some topics. A staged ACL on many topics is created for these by name, since the others are
-// still mirrors.
-func (in *input) restrictTo(topics []drift.Topic) {
+// still mirrors. An ALLOW that waits for a DENY is also created on the other mirrors that the moved groups read.
+func (in *input) restrictTo(topics []drift.Topic, moved ownership.Applications) {
 	marks := make(map[Binding]mark)
+	failed := xslices.Filter(sortedBindings(in.marks), func(b Binding) bool { return b.Deny && in.marks[b] == pending })
 	for b, m := range in.marks {
-		if b.Type != kmsg.ACLResourceTypeTopic {
+		postponed := m == pending && !b.Deny && slices.ContainsFunc(failed, func(denial Binding) bool { return denial.overrides(b) })
+		if b.Type != kmsg.ACLResourceTypeTopic || postponed && b.owner(moved) != ownership.Source {
 			marks[b] = m
 			continue
 		}
