@@ -131,7 +131,9 @@ func (n *Node) serveCalls(ctx context.Context) error {
 	handle(mux, pathJoin, func(_ context.Context, j joinRequest) (struct{}, error) { return struct{}{}, n.admit(j) })
 	handle(mux, pathDo, func(ctx context.Context, c Command) (struct{}, error) { return struct{}{}, n.applyAsLeader(ctx, c) })
 	handle(mux, pathReport, func(_ context.Context, r Report) (struct{}, error) { return struct{}{}, n.receiveReport(r) })
-	handle(mux, pathRemove, func(_ context.Context, r removeRequest) (struct{}, error) { return struct{}{}, n.removeAsLeader(r.ID) })
+	handle(mux, pathRemove, func(ctx context.Context, r removeRequest) (struct{}, error) {
+		return struct{}{}, n.removeAsLeader(ctx, r.ID)
+	})
 	handle(mux, pathHash, n.hashOf)
 	handle(mux, pathAgreed, func(context.Context, struct{}) (viewRef, error) { return n.indexAsLeader() })
 	if n.o.Serving != nil {

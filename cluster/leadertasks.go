@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
@@ -111,7 +112,7 @@ func (n *Node) leadWhenElected(ctx context.Context) error {
 // leadOnce runs the leader tasks until leadership changes, they are suspended, one fails or ctx ends. It returns after all
 // tasks have, and after a suspension is over.
 func (n *Node) leadOnce(ctx context.Context) {
-	n.reports.reset()
+	n.reports.reset(n.raft.CurrentTerm(), time.Now())
 	previous := n.takePreviousLeader()
 	if err := n.await(n.raft.Barrier(raftTimeout)); err != nil {
 		n.log.Debug("cannot start as leader yet", "error", err)

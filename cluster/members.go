@@ -128,7 +128,7 @@ func (e *RefusedError) Error() string { return e.Why }
 
 // Remove has the leader remove a member from the voters and the view. It fails if the member is alive.
 func (n *Node) Remove(ctx context.Context, id string) error {
-	err := n.removeAsLeader(id)
+	err := n.removeAsLeader(ctx, id)
 	nl := (*notLeaderError)(nil)
 	if errors.As(err, &nl) && nl.leader != "" {
 		return n.rpc.call(ctx, nl.leader, pathRemove, removeRequest{id}, nil)
@@ -141,8 +141,12 @@ type removeRequest struct {
 	ID string `json:"id"`
 }
 
-func (n *Node) removeAsLeader(id string) error {
+func (n *Node) removeAsLeader(ctx context.Context, id string) error {
 	if err := n.checkLeader(); err != nil {
+		return err
+	}
+	responds := id == n.ID() || n.respondsAfterElection(ctx, id)
+	if err := cmp.Or(ctx.Err(), n.checkLeader()); err != nil {
 		return err
 	}
 	all := n.Status(time.Now())
@@ -150,7 +154,7 @@ func (n *Node) removeAsLeader(id string) error {
 	switch {
 	case i < 0:
 		return &RefusedError{fmt.Sprintf("node %s is not a member", id)}
-	case all[i].Alive:
+	case all[i].Alive || responds:
 		return &RefusedError{fmt.Sprintf("node %s is alive: stop its process first, and remove it from cluster.peers of the other nodes", id)}
 	}
 	if err := n.await(n.raft.RemoveServer(raft.ServerID(id), 0, callTimeout)); err != nil {
@@ -159,5 +163,17 @@ func (n *Node) removeAsLeader(id string) error {
 	if v, _ := n.fsm.View(); v.Members[id].ID == "" {
 		return nil // a peer that has never started is not in the view
 	}
-	return n.applyAsLeader(context.Background(), Command{Remove: id})
+	return n.applyAsLeader(context.WithoutCancel(ctx), Command{Remove: id})
+}
+
+// respondsAfterElection reports whether a member responds during the first lease of this node's leadership, when a live
+// member may not have reported yet. Later it is false, and the reports alone decide.
+func (n *Node) respondsAfterElection(ctx context.Context, id string) bool {
+	remaining := n.o.Timing.Lease - n.reports.age(n.raft.CurrentTerm(), time.Now())
+	if remaining <= 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, remaining)
+	defer cancel()
+	return n.rpc.call(ctx, id, pathHello, nil, nil) == nil
 }

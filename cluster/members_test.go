@@ -590,3 +590,22 @@ func TestMembers_PeerThatNeverStarted(t *testing.T) {
 		t.Errorf("after the removal: %+v", all)
 	}
 }
+
+// A new leader that has no reports yet removes a stopped node, but neither a live one nor itself.
+func TestRemove_BeforeTheFirstReport(t *testing.T) {
+	t.Parallel()
+	r := newCalmRing(t)
+	r.change = func(o *Options) { o.Timing.Report, o.Timing.Lease = time.Hour, time.Hour }
+	r.start("n1", "n2", "n3")
+	leader := r.nodes[r.leader()]
+	for _, id := range append(r.others(leader.ID()), leader.ID()) {
+		if err := leader.Remove(t.Context(), id); !errors.As(err, new(*RefusedError)) {
+			t.Fatalf("remove the live node %s: %v, want a refusal", id, err)
+		}
+	}
+	stopped := r.others(leader.ID())[0]
+	r.end(stopped)
+	if err := leader.Remove(t.Context(), stopped); err != nil {
+		t.Errorf("remove the stopped node: %v", err)
+	}
+}

@@ -98,6 +98,8 @@ func (n *Node) receiveReport(r Report) error {
 type reportTable struct {
 	mu       sync.Mutex // guards byMember
 	byMember map[string]receivedReport
+	term     uint64 // the Raft term at the last reset
+	resetAt  time.Time
 	changed  chan struct{} // wakes the planner when a report has ready or released lanes
 }
 
@@ -130,8 +132,20 @@ func (r *reportTable) latest() map[string]receivedReport {
 }
 
 // reset drops the reports of this node's earlier leadership.
-func (r *reportTable) reset() {
+func (r *reportTable) reset(term uint64, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	clear(r.byMember)
+	r.term = term
+	r.resetAt = now
+}
+
+// age returns for how long the table has collected reports in a Raft term.
+func (r *reportTable) age(term uint64, now time.Time) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.term != term {
+		return 0
+	}
+	return now.Sub(r.resetAt)
 }
