@@ -104,7 +104,9 @@ func (r *pass) compare(ctx context.Context, topics []drift.Topic, mayRepeat bool
 			records[s.Src] = plans[i].record
 		}
 	}
-	if !r.scope.DryRun() { // also without new records: an earlier pass may have journalled a write that is still pending
+	// Without new records, any change is one that an earlier pass left pending. Lanes do not wait for it again: a target
+	// without a controller accepts records, but no config change.
+	if !r.scope.DryRun() && (len(records) > 0 || r.trigger != beforeFirstRecord) {
 		if err := r.o.Journal.put(ctx, records); err != nil {
 			r.recordFailure(err, nil, topics...)
 			return nil
