@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"lockstep/api"
 	"lockstep/failover"
@@ -74,43 +73,7 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	if err := r.clearTarget(ctx); err != nil {
 		return res, err
 	}
-	defer service.LimitMemory(ctx, r.cfg)()
-	offline := standby.NewOffline(ctx, r.cfg, r.o.Log)
-	closeOffline := sync.OnceFunc(offline.Close)
-	defer closeOffline()
-	runner := &standby.Runner{Offline: offline}
-	var promotions []model.FailoverRun
-	var err error
-	if r.Plan.Resumes && r.o.Rules == nil {
-		promotions, err = runner.FailoverRuns(ctx, r.Plan.Link)
-	}
-	if err == nil && len(promotions) == 0 {
-		err = r.copy(ctx, &res)
-	}
-	if err == nil {
-		err = r.reportSchemas(ctx, offline, len(promotions) > 0, &res)
-	}
-	proceed := func() bool { return err == nil && (!r.hasProblems(&res) || r.o.Force || len(promotions) > 0) }
-	if proceed() {
-		err = r.verify(ctx, offline, &res)
-	}
-	relaxed := r.relaxed.Swap(nil)
-	if proceed() && relaxed != nil && len(*relaxed) > 0 {
-		var problem string
-		_, problem, err = r.copyOnce(ctx) // this run replaces the lenient configs by the archived ones
-		if problem != "" && !r.hasProblems(&res) {
-			res.Problems = append(res.Problems, problem)
-		}
-	}
-	if proceed() && len(promotions) == 0 && r.o.Rules == nil {
-		err = r.checkFailoverFindings(ctx, runner, &res)
-	}
-	if proceed() && r.o.Rules == nil {
-		err = r.promote(ctx, runner, promotions, &res)
-	} else if proceed() {
-		closeOffline() // offline reads the state topic, which is about to be deleted
-		err = r.finishWithRules(ctx, &res)
-	}
+	err := r.runSteps(ctx, &res)
 	damage := r.server.Damage()
 	res.Problems = slices.Insert(res.Problems, 0, xslices.Map(damage, error.Error)...)
 	res.Damaged = len(damage) > 0
@@ -137,6 +100,16 @@ func (r *Restore) copy(ctx context.Context, res *Result) error {
 			return nil
 		}
 	}
+}
+
+// applyArchivedConfigs runs the link once more, which replaces the lenient configs by the archived ones.
+func (r *Restore) applyArchivedConfigs(ctx context.Context, res *Result) error {
+	r.relaxed.Store(nil)
+	_, problem, err := r.copyOnce(ctx)
+	if problem != "" && !r.hasProblems(res) {
+		res.Problems = append(res.Problems, problem)
+	}
+	return err
 }
 
 // copyOnce runs the link once. A partial copy is returned as problem, not as an error.
