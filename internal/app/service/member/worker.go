@@ -56,6 +56,37 @@ func specOf(t *cluster.Topic, l cluster.Lane) laneSpec {
 	return laneSpec{identity: t.Identity, limits: string(t.Limits), epoch: l.Epoch, born: l.Born}
 }
 
+// duty is what this node must do for a lane now.
+type duty int
+
+// The duties after dutyCopy are those of a planned move, in the order in which they arise.
+const (
+	dutyNone duty = iota
+	dutyCopy
+	dutyPrepare        // the next owner prepares the lane, then reports it as ready
+	dutyStayPrepared   // the next owner waits for the owner to stop
+	dutyStop           // the owner begins a clean stop
+	dutyReportReleased // the owner has stopped, so the leader may reassign the lane
+)
+
+// decideDuty returns the duty of the node self. stopBegan and stopped describe its stop of the lane in the current epoch.
+func decideDuty(l cluster.Lane, self string, stopBegan, stopped bool) duty {
+	owns := l.Owner == self
+	switch {
+	case owns && !l.Release:
+		return dutyCopy
+	case owns && stopped:
+		return dutyReportReleased
+	case owns && !stopBegan:
+		return dutyStop
+	case owns, l.Next != self:
+		return dutyNone
+	case l.Release:
+		return dutyStayPrepared
+	}
+	return dutyPrepare
+}
+
 // laneUpdate selects the method of the manager that a lane of this node is passed to.
 type laneUpdate int
 
@@ -124,18 +155,18 @@ func (w *worker) reconcile(v *cluster.View) {
 			total++
 		}
 		ref := cluster.LaneEpoch{Lane: id, Epoch: l.Epoch}
-		switch {
-		case l.Owner == self && l.Release:
+		if l.Owner == self {
 			owned[id] = true
-			if w.hasDeparted(ref) {
-				released = append(released, ref)
-			} else if !w.releasing[ref] {
-				w.releasing[ref] = true
-				toRelease = append(toRelease, id)
-				delete(w.assigned, id)
-			}
-		case l.Owner == self:
-			owned[id] = true
+		}
+		switch decideDuty(l, self, w.releasing[ref], w.hasDeparted(ref)) {
+		case dutyNone:
+		case dutyStop:
+			w.releasing[ref] = true
+			toRelease = append(toRelease, id)
+			delete(w.assigned, id)
+		case dutyReportReleased:
+			released = append(released, ref)
+		case dutyCopy:
 			spec := specOf(t, l)
 			was, had := w.assigned[id]
 			switch decideUpdate(spec, was, had, configActive) {
@@ -149,11 +180,14 @@ func (w *worker) reconcile(v *cluster.View) {
 				offers = append(offers, replicator.Assignment{Lane: id, Identity: t.Identity, Limits: decodeLimits(t.Limits), Born: l.Born, Epoch: l.Epoch})
 			}
 			w.assigned[id] = spec
-		case l.Next == self:
+		case dutyPrepare:
 			incoming[ref] = true
-			if w.expect(ref, t.Identity) && !l.Release {
+			if w.expect(ref, t.Identity) {
 				ready = append(ready, ref)
 			}
+		case dutyStayPrepared:
+			incoming[ref] = true
+			w.expect(ref, t.Identity)
 		}
 	})
 	for id := range w.assigned {

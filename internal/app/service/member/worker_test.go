@@ -41,3 +41,28 @@ func TestDecideUpdate_PassesEachChangeOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestDecideDuty_FollowsAPlannedMove(t *testing.T) {
+	t.Parallel()
+	release := cluster.Lane{Owner: "a", Next: "b", Release: true}
+	for name, c := range map[string]struct {
+		lane               cluster.Lane
+		stopBegan, stopped bool // on node a
+		a, b               duty
+	}{
+		"no owner":       {a: dutyNone, b: dutyNone},
+		"no move":        {lane: cluster.Lane{Owner: "a"}, a: dutyCopy, b: dutyNone},
+		"planned":        {lane: cluster.Lane{Owner: "a", Next: "b"}, a: dutyCopy, b: dutyPrepare},
+		"release is set": {lane: release, a: dutyStop, b: dutyStayPrepared},
+		"stopping":       {lane: release, stopBegan: true, a: dutyNone, b: dutyStayPrepared},
+		"stopped":        {lane: release, stopBegan: true, stopped: true, a: dutyReportReleased, b: dutyStayPrepared},
+		"moved":          {lane: cluster.Lane{Owner: "b"}, a: dutyNone, b: dutyCopy},
+		"no next owner":  {lane: cluster.Lane{Owner: "a", Release: true}, a: dutyStop, b: dutyNone},
+	} {
+		a := decideDuty(c.lane, "a", c.stopBegan, c.stopped)
+		b := decideDuty(c.lane, "b", false, false)
+		if a != c.a || b != c.b {
+			t.Errorf("%s: the duties are %d and %d, want %d and %d", name, a, b, c.a, c.b)
+		}
+	}
+}
