@@ -8,19 +8,24 @@ import (
 	"lockstep/offsetsync"
 )
 
+// This file holds the state topic's records for [History], which `lockstep groups history` shows. Each record is a moment: a
+// snapshot of one group's committed offsets in one topic. Its key ends in one of keepMoments slot numbers. Slots are reused,
+// so compaction bounds the history's size.
+
 // momentValue is the stored form of a moment. At is in Unix milliseconds.
 type momentValue struct {
 	V     int          `json:"v"`
 	At    int64        `json:"at"`
-	Mark  bool         `json:"mark,omitempty"` // moment.unusual
+	Mark  bool         `json:"mark,omitempty"` // taken around an unusualChange, such as a rewind, and so retained longer
 	Parts []momentPart `json:"parts"`
 }
 
+// momentPart holds one partition's offsets; -1 means none or unknown.
 type momentPart struct {
 	Partition  int32 `json:"p"`
-	Source     int64 `json:"src"`
-	Translated int64 `json:"tr"`
-	Target     int64 `json:"dst"`
+	Source     int64 `json:"src"`             // committed on the source
+	Translated int64 `json:"tr"`              // Source, translated by the offset map
+	Target     int64 `json:"dst"`             // committed on the target
 	State      State `json:"state,omitempty"` // omitted for synced
 }
 

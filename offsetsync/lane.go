@@ -12,10 +12,15 @@ import (
 
 // lane builds one lane's offset map from its records in the state topic, applied in log order. View.mu guards it.
 //
-// Openings form a chain: the first one in the log that names the newest valid one as its predecessor is valid, and all others
-// are void. An opening's plan and landing are joined into the map as its cursor advances. Once its successor gives its final
-// cursor, the rest is joined and the opening moves to past. Compaction can leave an older opening's entries after a newer
-// opening, which then waits in the queue.
+// A copied record's count is the number of records copied before it in its term. An opening's plan maps counts to source
+// offsets, and its landing maps them to target offsets. Both have an entry only where the offset jumps, and are stored in
+// segments of many entries. To join them is to pair the two offsets of each count. Trimming deletes the entries of copies
+// that the target has deleted.
+//
+// Processes may race to open a lane, so openings form a chain: the first one in the log that names the newest valid one as its
+// predecessor is valid, and all others are void. An opening is joined into the map as its cursor advances. Once its successor
+// gives its final cursor, the rest is joined and the opening moves to past. Compaction can leave an older opening's entries
+// after a newer opening, which then waits in the queue.
 type lane struct {
 	offsetMap     *Map
 	ident         model.Identity   // the mapped topics; a topic id that a newer opening lacks is kept from older ones
@@ -64,7 +69,8 @@ func (l *lane) newest() *queuedOpening {
 	return l.queue[len(l.queue)-1]
 }
 
-// started reports whether the lane has state: an opening that is not provisional.
+// started reports whether the lane has state: an opening that is not provisional. Provisional openings are the
+// placeholders that Store.Adopt and Store.Retire write.
 func (l *lane) started() bool { return l != nil && len(l.queue) > 0 && !l.newest().Provisional }
 
 // find returns the queued opening with that id, or nil.
@@ -77,7 +83,8 @@ func (l *lane) find(id openingID) *queuedOpening {
 	return nil
 }
 
-// applyOpening queues a valid opening, or records it as void.
+// applyOpening queues a valid opening, or records it as void. The map starts empty again if either topic was recreated or
+// the mirror is rebuilt (Anew).
 func (l *lane) applyOpening(o Opening) {
 	last := l.newest()
 	if last != nil && !last.followedBy(o) {
@@ -301,7 +308,7 @@ func (l *lane) startJoin(o *queuedOpening) {
 	l.offsetMap = NewMap(origin.Src, origin.Dst)
 }
 
-// appendMark adds the mark for an opening's origin to the map.
+// appendMark adds a mark, a span of no records, at the offsets where an opening starts.
 func (l *lane) appendMark(origin model.Cursor) {
 	if err := l.offsetMap.Append(model.Span{Src: origin.Src, Dst: origin.Dst}); err != nil {
 		l.offsetMap = NewMap(origin.Src, origin.Dst) // unreachable: the map was truncated at the origin
@@ -369,7 +376,8 @@ func (l *lane) joinToEnd(o *queuedOpening, c *Closed) error {
 }
 
 // rewind removes the records with counts in [to, l.joinedCount) from the map, and restores their plan entries so that they can
-// be joined again.
+// be joined again. The successor has the last word: it may end the opening before its stored cursor, or replace stored
+// landings with those that it recovered from the target's batch headers.
 func (l *lane) rewind(o *queuedOpening, to int64) {
 	if to = max(to, o.Origin.Count); to >= l.joinedCount {
 		return
@@ -430,13 +438,15 @@ func (l *lane) skipTrimmed(o *queuedOpening, to int64) error {
 	return nil
 }
 
-// startMap starts an empty map at the given offsets, or at l.trimmedSrcEnd if that source offset is lower.
+// startMap starts an empty map at the given offsets, or at l.trimmedSrcEnd if that source offset is lower. Nothing was copied
+// in between, so a group that has committed an offset there has missed no copy.
 func (l *lane) startMap(src, dst int64) {
 	l.offsetMap = NewMap(src, dst)
 	l.offsetMap.lowerSrcStart(l.trimmedSrcEnd)
 }
 
-// mapSnapshot returns a clone of the map. It includes prior and unmapped copies as long as the target holds any of them.
+// mapSnapshot returns a clone of the map. As long as the target holds any of them, it includes the copies that spans cannot
+// describe: those that a failback left out of order (Prior), and those from before the map's start (Unmapped).
 func (l *lane) mapSnapshot() *Map {
 	m := l.offsetMap.Clone()
 	o := l.newest()

@@ -14,6 +14,7 @@ import (
 
 // lagPoints remembers when source offsets were first seen to be readable, on both sides of the cursor. The lag in seconds of
 // lanes and of groups comes from these points, without any fetch. The zero value is ready to use.
+// Readable means below the last stable offset, or below the high watermark if the link reads uncommitted records.
 //
 // Times are those of this process's clock. Record timestamps are not used: producers choose them, a record may be written long
 // after its timestamp, and the lane sees only the batches that it copies. So the age of records from before the first
@@ -181,7 +182,7 @@ func (fs *fetchers) listSourceOffsets(ctx context.Context) {
 	for _, l := range fs.all() {
 		switch {
 		case !l.needsSourceOffsets(now):
-		case replaced != nil: // a replaced source's offsets mean other records
+		case replaced != nil: // the source is another cluster now, or was restored from a backup: its offsets mean other records
 			l.source.forgetIfStale(fs.now())
 		default:
 			notFetching[l.srcPart()] = l
@@ -210,8 +211,8 @@ func (l *lane) needsSourceOffsets(now time.Time) bool {
 	switch {
 	case l.opening.n == 0 && l.phase != phasePaused, l.phase == phaseClosed:
 		return false // without a cursor there is no lag
-	case now.Sub(l.source.updatedAt) < listOffsetsEvery/2 && !l.fetch.replica.inUse: // watchReplicas lists only the readable end
-		return false
+	case now.Sub(l.source.updatedAt) < listOffsetsEvery/2 && !l.fetch.replica.inUse:
+		return false // fresh; for a lane that fetches from a follower, only the readable end may be (see watchReplicas)
 	}
 	return l.source.end < 0 || l.fault.activeLocked() || !l.fetchingLocked(now)
 }
@@ -229,6 +230,8 @@ func (l *lane) setSourceOffsets(start, stable, end int64, now time.Time) {
 	l.setSourceOffsetsLocked(start, stable, end, now)
 }
 
+// setSourceOffsetsLocked also tracks since when an open transaction has held the last stable offset, to detect hanging ones.
+// The time during which the partition was idle before that transaction does not count.
 func (l *lane) setSourceOffsetsLocked(start, stable, end int64, now time.Time) {
 	nothingWaited := l.source.stable >= l.source.end
 	l.source.start = start

@@ -12,8 +12,13 @@ import (
 
 // This file holds a lane's phases, their transitions, and what each allows. No other file assigns a field of lifecycle, which
 // TestLifecycle_OnlyItsFileAssigns checks. DESIGN.md draws the state machine.
+//
+// A lane first starts when topic sync offers it. To be paused or given up, it departs: it drains (starts nothing new and awaits
+// its responses), stores its cursor if that is a clean end, and is released. A clean end is a cursor after which no batch can
+// still be written, so that the next start needs no seal. landing.exact says that a stopped lane has one.
 
 // phase is where a lane is in its life. A phase that is "due" ends when the lane's requests in flight have their responses.
+// The order of the constants matters: the methods below test ranges.
 type phase int
 
 const (
@@ -65,17 +70,20 @@ type lifecycle struct {
 // mayOpenLocked reports whether the opener is to work on the lane.
 func (lc *lifecycle) mayOpenLocked() bool { return lc.phase == phaseOpening && !lc.draining }
 
-// mayFetchLocked reports whether the lane wants more records. It also does during a repair.
+// mayFetchLocked reports whether the lane wants more records. It also does during a repair, but not once it has met a
+// record that cannot be sent (a refusal).
 func (l *lane) mayFetchLocked() bool {
 	return l.phase.keepsBuffers() && !l.draining && !l.stopAt.ended() && l.prepare.refusal == nil
 }
 
-// mayPrepareLocked reports whether a worker may take the lane's oldest chunk.
+// mayPrepareLocked reports whether a worker may take the lane's oldest chunk. A chunk may have to wait for a schema or, if it
+// was fetched by topic name, for the check that the topic was not recreated.
 func (l *lane) mayPrepareLocked() bool {
 	return l.mayFetchLocked() && !l.prepare.running && len(l.prepare.chunks) > 0 && !l.prepare.chunks[0].waits && l.names.confirmedLocked(&l.prepare.chunks[0])
 }
 
-// maySendLocked reports whether the lane has a batch that may be sent now.
+// maySendLocked reports whether the lane has a batch that may be sent now. A batch waits while it is being merged (parts),
+// and until its jumps and leader epochs are in the state topic, where recovery needs them.
 func (l *lane) maySendLocked() bool {
 	return l.runningLocked() && !l.fetch.truncated && len(l.send.queue) > 0 && l.send.queue[0].parts == nil && !l.waitsForPlanLocked() &&
 		(len(l.send.inflight) == 0 || len(l.send.inflight) < l.send.windowLocked(l.m.senders))
@@ -191,7 +199,8 @@ func (lc *lifecycle) needRepairLocked() { lc.phase = phaseRepairDue }
 func (lc *lifecycle) needReopenLocked() { lc.phase = phaseReopenDue }
 func (lc *lifecycle) markFencedLocked() { lc.phase = phaseFenced }
 
-// finishRepairLocked lets the lane copy again, with one batch in flight until the next acknowledgement.
+// finishRepairLocked lets the lane copy again, with one batch in flight until the next acknowledgement. A broker that does not
+// know the producer id accepts any first sequence, so a second batch could take the place of a rejected one.
 func (l *lane) finishRepairLocked() {
 	l.phase = phaseCopying
 	l.send.acknowledged = false
@@ -204,6 +213,7 @@ func (l *lane) reopenLocked() {
 }
 
 // proceedLocked enters the phase that is due, once the lane has no request in flight. It is called after every response.
+// Only a repair does not wait for plan writes, since it stays in the same opening.
 func (l *lane) proceedLocked() {
 	if len(l.send.inflight) > 0 || l.plan.writes > 0 && l.phase != phaseRepairDue {
 		return

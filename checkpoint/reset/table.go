@@ -40,8 +40,8 @@ type table struct {
 type row struct {
 	group          cell
 	key            checkpoint.Key
-	offset, logEnd int64
-	noOffset       bool // the tool shows "-": there is no committed offset
+	offset, logEnd int64 // logEnd (0: unknown) serves to warn of a file from another cluster
+	noOffset       bool  // the tool shows "-": there is no committed offset
 }
 
 // tableOfRow infers the layout of a file without a header from one line. It returns nil if no separator makes the line a valid row.
@@ -153,6 +153,9 @@ func newTable(header string, separator byte, names []string) (*table, error) {
 }
 
 // parseRow reads one line. complete is false for a last line without a line end.
+//
+// A group name with blanks splits into extra cells. An empty client id can hide one of them, so an invalid row is split again
+// by width even if it has the right number of cells.
 func (t *table) parseRow(line string, complete bool) (row, error) {
 	cells, err := splitCells(line, t.separator)
 	if err != nil {

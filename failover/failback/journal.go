@@ -5,15 +5,18 @@ import (
 	"lockstep/internal/model"
 )
 
-// The names of the lists that a failback stores with its run in the journal.
+// The names of the lists that a failback stores with its run in the journal. They hold what a resumed run cannot observe
+// again, because its own steps have changed the clusters.
 const (
 	keptFenced      = "barred"    // the topics to which the run adds a deny ACL
-	keptDivergences = "stands"    // each lane's divergence, once the old source was quiet
-	keptExport      = "export"    // the tail topic's end offset before the export
-	keptAttempts    = "appending" // see appendAttempt
+	keptDivergences = "stands"    // where each lane's two logs diverge, once writes to the old source had stopped
+	keptExport      = "export"    // the offset at which the export of uncopied records starts in the tail topic
+	keptAttempts    = "appending" // the producer ids under which the run appends records; see appendAttempt
 )
 
 // cursorsAtFailover returns each lane's cursor and source end offset as its failover recorded them, just before the stop.
+// Applications may have written to the mirror from that cursor on, so the earliest failover that is still in effect counts.
+// The end offset shows whether the old source has lost uncopied records since.
 func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	out := make(map[model.Lane]failover.Frozen)
 	for _, s := range j.Forth.View.Stops() {
@@ -29,7 +32,8 @@ func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	return out
 }
 
-// loadDivergences replaces the lanes' measured divergences with those that the quiet step stored.
+// loadDivergences restores where each lane's logs diverged when writes to the old source had stopped (StepQuiet). A newer
+// measurement may be wrong, because later steps append and delete records.
 func (j *job) loadDivergences(run *model.FailoverRun) error {
 	all, err := failover.KeptOf[divergence](j.Forth.Journal, run.ID, keptDivergences)
 	if err != nil {

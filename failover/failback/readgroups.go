@@ -25,6 +25,10 @@ import (
 	"lockstep/internal/model"
 )
 
+// After a failback, the reverse link (j.Back) syncs committed offsets from the new source (j.Forth.Dst) to the old source
+// (j.Forth.Src), overwriting those there. This file reads the groups on both, so that the plan can report beforehand which
+// groups cannot be synced and which offsets would be lost.
+
 // deniedGroup is a group that Lockstep can list but not describe. With DESCRIBE on the cluster, brokers list other teams' groups too.
 type deniedGroup struct{ cluster, name string }
 
@@ -59,7 +63,8 @@ func (j *job) checkSinks(f *findings) {
 	}
 }
 
-// readOldGroups reads the old source's groups that the reverse link would commit to.
+// readOldGroups reads the old source's groups that the reverse link would commit to. Unlike readGroups, it includes those that
+// the new source lacks.
 func (j *job) readOldGroups(ctx context.Context) (checkpoint.Picture, error) {
 	filter, err := j.Back.Groups.Filter()
 	if err != nil {
@@ -92,7 +97,8 @@ func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.P
 	return newGroups, oldGroups, append(denied, more...), err
 }
 
-// checkGroups adds the plan's findings about groups. A denied group blocks the run only if the forward link has synced it.
+// checkGroups adds the plan's findings about groups. A denied group blocks the run only if the forward link has synced it:
+// skipping that one would leave stale offsets on the old source, whereas the others may be unrelated to the link.
 func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if !j.Back.Groups.Sync {
 		return
@@ -104,7 +110,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	filter, filterErr := j.Back.Groups.Filter()
 	newGroups, oldGroups, denied, err := j.readGroupsWithRetry(ctx)
 	if err = cmp.Or(filterErr, err); err != nil {
-		f.unchecked(err) // the positions step reads them too, while the run can be aborted
+		f.unchecked(err) // saveOldOffsets reads groups again, while the run can still be aborted
 		return
 	}
 	if j.reverseState == nil || !j.reverseIsCopying() { // otherwise the reverse link has already overwritten the offsets
@@ -112,7 +118,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, newGroups, denied))
 		j.checkLaterCommits(ctx, f)
 	}
-	synced := j.Forth.Bases.All() // by the old source's names
+	synced := j.Forth.Bases.All() // what the forward link has committed, by group name on the old source
 	var committed, deniedSynced, deniedOthers []string
 	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
 		if oldName := filter.Target(name); len(synced[oldName]) > 0 {

@@ -17,7 +17,7 @@ type Path struct {
 	roundTripNanos atomic.Int64
 	reachable      atomic.Bool                  // the newest measurement succeeded
 	Buffer         atomic.Pointer[SocketBuffer] // nil until the first measurement
-	Refused        Moment                       // an extra connection failed before its first response
+	Refused        Moment                       // when an extra connection to a broker last failed before any response; CanOpen backs off
 }
 
 // SocketBuffer is the broker config for the socket buffer that records pass: send on the source, receive on the target.
@@ -76,7 +76,7 @@ func (p *Path) Measure(ctx context.Context, c *kafka.Cluster, bufferConfig strin
 
 // Bottleneck attributes a slow connection to the broker's socket buffer if the bytes in flight match its size, and otherwise
 // to the network. Linux doubles a socket buffer's size and uses part of that for bookkeeping, so a full buffer has between
-// half and twice the configured bytes in flight.
+// half and twice the configured bytes in flight. The check adds a margin to both bounds. rate is in bytes per second.
 func (p *Path) Bottleneck(side string, broker int32, rate int64) model.Bottleneck {
 	roundTrip := p.RoundTrip()
 	inFlight := int64(float64(rate) * roundTrip.Seconds())

@@ -38,8 +38,9 @@ func RulesOf(set *rules.Set, topic string, m *offsetsync.Map) Rules {
 var ErrRegistry = errors.New("apply the rules to a source record")
 
 // Digest returns the digest that the copy of a source record should have. A record that is filtered out gets the zero digest,
-// which matches no copy. ok is false if the digest is unknown. That includes a record that is unreadable now, since the
-// registry may have lost its schema, and one that an earlier release may have copied with a different mask.
+// which matches no copy. ok is false if the digest is unknown. That includes a record that is unreadable now (an error, or
+// Dropped), since the registry may have lost its schema after the copy, and one that an earlier release may have masked
+// differently (Revised).
 func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok bool, err error) {
 	switch {
 	case r.Offset < c.knownFrom:
@@ -74,7 +75,9 @@ func digestOf(r batch.Record) logscan.Digest {
 	return logscan.DigestOf(r)
 }
 
-// Comparer compares the records of source partition From with their copies in target partition To.
+// Comparer compares the records of source partition From with their copies in target partition To. Offsets alone prove
+// nothing: after an unclean leader election, the source may hold other records at offsets that were already copied. Recovery
+// compares to find where the logs diverge, and to verify a recovered cursor.
 type Comparer struct {
 	Src, Dst logread.Cluster
 	Codecs   *batch.Codecs
@@ -83,7 +86,8 @@ type Comparer struct {
 }
 
 // Same reports whether dstOff holds the copy of the record at srcOff. compared is false if either record is gone, or the
-// expected copy is unknown. A marker at srcOff counts as a mismatch.
+// expected copy is unknown. A marker at srcOff counts as a mismatch: a record was copied from there, so the source's log
+// has been rewritten.
 func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compared bool, err error) {
 	src, ok, err := logread.RecordAt(ctx, c.Src, c.Codecs, c.From, srcOff)
 	if !ok || err != nil {
@@ -101,7 +105,8 @@ func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compare
 }
 
 // targetDigests returns the digests of the target's records in [from, to), by offset. If the log starts inside a batch, a
-// fetch still returns the whole batch. The offsets of records below the log start may have been guessed, so those are skipped.
+// fetch still returns the whole batch. The offsets of deleted records may have been guessed, so from must not
+// be below the log start offset.
 func (c Comparer) targetDigests(ctx context.Context, from, to int64) (map[int64]logscan.Digest, error) {
 	out := make(map[int64]logscan.Digest)
 	for h, b := range logread.Batches(ctx, c.Dst, c.To, from, to) {
