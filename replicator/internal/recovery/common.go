@@ -155,13 +155,11 @@ func (c Comparer) forkByEpochs(ctx context.Context, st offsetsync.LaneState) (in
 
 // compareNext compares the first copied record after source offset src and below srcEnd that both logs still have, and returns
 // its source offset, or -1 if it finds none. Each log skips what the other lacks, so a hole's size does not matter.
+// The target is read first: after a failover it has more holes, and it is usually nearer.
 func (c Comparer) compareNext(ctx context.Context, m *offsetsync.Map, src, srcEnd int64) (_ int64, same bool, _ error) {
+	from := src + 1
 	for range maxSkips {
-		srcNext, err := c.firstRecord(ctx, c.Src, c.From, m.SpanFrom(src+1).Src, srcEnd)
-		if err != nil {
-			return -1, false, err
-		}
-		dstNext, err := c.firstRecord(ctx, c.Dst, c.To, m.SpanFrom(srcNext).Dst, m.SpanFrom(srcEnd).Dst)
+		dstNext, err := c.firstRecord(ctx, c.Dst, c.To, m.SpanFrom(from).Dst, m.SpanFrom(srcEnd).Dst)
 		rec := m.SpanFromTarget(dstNext)
 		if err != nil || rec.Src >= srcEnd {
 			return -1, false, err
@@ -170,14 +168,17 @@ func (c Comparer) compareNext(ctx context.Context, m *offsetsync.Map, src, srcEn
 		if err != nil || compared {
 			return rec.Src, same, err
 		}
-		src = rec.Src
+		from, err = c.firstRecord(ctx, c.Src, c.From, rec.Src+1, srcEnd)
+		if err != nil {
+			return -1, false, err
+		}
 	}
 	return -1, false, nil
 }
 
 // firstRecord returns the offset of a log's first record in [from, to), or to.
 func (c Comparer) firstRecord(ctx context.Context, cl logread.Cluster, p kafka.Part, from, to int64) (int64, error) {
-	log := logscan.Log{Cluster: cl, Part: p, Codecs: c.Codecs, Isolation: logscan.Uncommitted}
+	log := logscan.Log{Cluster: cl, Part: p, Codecs: c.Codecs, Isolation: logscan.Uncommitted, FetchBytes: logread.OneBatchFetch}
 	for r, err := range log.Records(ctx, from, to) {
 		if !logread.Outside(err) {
 			return r.Offset, err

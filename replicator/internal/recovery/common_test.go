@@ -6,12 +6,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/logread"
 )
 
 // countedPartition counts fetches, and returns one batch for each.
@@ -96,6 +98,57 @@ func TestCommon_CompactedLogs(t *testing.T) {
 		got, err := logs.Common(t.Context(), st, 0, int64(fork+len(c.refill)))
 		if got != c.want || err != nil || fetches > c.fetches {
 			t.Errorf("%s: %d, %v after %d fetches, want %d after at most %d", name, got, err, fetches, c.want, c.fetches)
+		}
+	}
+}
+
+// meteredPartition adds up the sizes that fetches ask for, and fails those below an offset.
+type meteredPartition struct {
+	partition
+	asked        *int32
+	readableFrom int64
+}
+
+func (p meteredPartition) ReadAt(ctx context.Context, part kafka.Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error) {
+	*p.asked += maxBytes
+	if off < p.readableFrom {
+		return kmsg.FetchResponseTopicPartition{}, kerr.CorruptMessage
+	}
+	return p.partition.ReadAt(ctx, part, off, maxBytes, committed)
+}
+
+// The usual failback: the old source is intact and far away, and new values have replaced the newest copies on the target.
+func TestCommon_ReadsLittleOfAnIntactSource(t *testing.T) {
+	t.Parallel()
+	codecs, err := batch.NewCodecs(1 << 20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const copied = 1000
+	var records []string
+	for i := range copied {
+		records = append(records, fmt.Sprint("1:", i))
+	}
+	st := offsetsync.LaneState{Map: offsetsync.NewMap(0, 0), Cursor: model.Cursor{Src: copied, Dst: copied, SrcEpoch: -1}, Epochs: []model.EpochStart{{Epoch: 1}}}
+	if err := st.Map.Append(model.Span{N: copied}); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		retained     int
+		readableFrom int64
+	}{
+		"ten replaced":                 {retained: copied - 10},
+		"half replaced":                {retained: copied / 2},
+		"all replaced":                 {},
+		"older records are unreadable": {retained: copied - 10, readableFrom: copied - 1},
+	} {
+		var asked int32
+		src := meteredPartition{partition{codecs: codecs, batches: records, leader: 2}, &asked, c.readableFrom}
+		compacted := slices.Concat(records[:c.retained], slices.Repeat([]string{"1:"}, copied-c.retained))
+		logs := Comparer{Codecs: codecs, Src: src, Dst: partition{codecs: codecs, batches: compacted, leader: 2}}
+		got, err := logs.Common(t.Context(), st, 0, copied)
+		if got != copied || err != nil || asked > 10*logread.OneBatchFetch {
+			t.Errorf("%s: %d, %v after asking the source for %d bytes", name, got, err, asked)
 		}
 	}
 }
