@@ -163,7 +163,7 @@ func (n *Node) removeAsLeader(ctx context.Context, id string) error {
 	if v, _ := n.fsm.View(); v.Members[id].ID == "" {
 		return nil // a peer that has never started is not in the view
 	}
-	return n.applyAsLeader(context.WithoutCancel(ctx), Command{Remove: id})
+	return n.applyAsLeader(context.WithoutCancel(ctx), Command{Remove: id}) // Raft has dropped the voter, so finish even without the caller
 }
 
 // respondsAfterElection reports whether a member responds during the first lease of this node's leadership, when a live
