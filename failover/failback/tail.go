@@ -41,6 +41,21 @@ func (j *job) lanesToForward() (lanes []*lane, topics []string) {
 	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.newPart.Topic }))
 }
 
+// keptTailNotes names the compacted topics in which a kept tail gives keys other values on the old source than on the new one.
+func (j *job) keptTailNotes(ctx context.Context) []string {
+	_, topics := j.lanesToForward()
+	if j.choices.Tail != TailKeep || len(topics) == 0 {
+		return nil
+	}
+	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, topics) // a topic whose configs cannot be read gets no note
+	compacted := xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })
+	if len(compacted) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("in %s (%s), the keys of uncopied records may have other values on %s than on %s until they are written again; --tail rebuild makes them equal",
+		phrase.Count(len(compacted), "compacted topic"), phrase.List(compacted), j.Forth.Src.Name(), j.Forth.Dst.Name())}
+}
+
 // tailBlockers lists why the choice of --tail cannot be carried out.
 func (j *job) tailBlockers(ctx context.Context) (out []string) {
 	if j.choices.Tail == TailRebuild {
