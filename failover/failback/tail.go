@@ -42,6 +42,7 @@ func (j *job) lanesToForward() (lanes []*lane, topics []string) {
 }
 
 // keptTailNotes names the compacted topics in which a kept tail gives keys other values on the old source than on the new one.
+// It advises no rebuild: the export of a compacted topic can be incomplete if the old source was restored from a backup.
 func (j *job) keptTailNotes(ctx context.Context) []string {
 	_, topics := j.lanesToForward()
 	if j.choices.Tail != TailKeep || len(topics) == 0 {
@@ -52,7 +53,7 @@ func (j *job) keptTailNotes(ctx context.Context) []string {
 	if len(compacted) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("in %s (%s), the keys of uncopied records may have other values on %s than on %s until they are written again; --tail rebuild makes them equal",
+	return []string{fmt.Sprintf("in %s (%s), the keys of uncopied records may have other values on %s than on %s until they are written again",
 		phrase.Count(len(compacted), "compacted topic"), phrase.List(compacted), j.Forth.Src.Name(), j.Forth.Dst.Name())}
 }
 
