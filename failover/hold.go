@@ -149,6 +149,14 @@ func (h *Hold) Check() error {
 	return nil
 }
 
+// readAndCheck reads the state topic to its end, and returns [ErrTaken] if it shows another holder.
+func (h *Hold) readAndCheck(ctx context.Context) error {
+	if err := h.journal.view.Barrier(ctx); err != nil {
+		return err
+	}
+	return h.Check()
+}
+
 // Save stores the run. It fails once the lease has been taken over.
 func (h *Hold) Save(ctx context.Context, run model.FailoverRun) error {
 	if err := h.Check(); err != nil {
@@ -161,15 +169,13 @@ func (h *Hold) Save(ctx context.Context, run model.FailoverRun) error {
 	if err != nil {
 		return fmt.Errorf("store run %s: %w", run.ID, err)
 	}
-	if err := h.journal.view.Barrier(ctx); err != nil {
-		return err
-	}
-	return h.Check() // a takeover that precedes this record in the log wins
+	return h.readAndCheck(ctx) // a takeover that precedes this record in the log wins
 }
 
 // Keep stores data under a name, one record per part, for later steps or runs. It replaces all earlier parts of that name.
+// When it succeeds, [Journal.Kept] returns the new parts. It fails once the lease has been taken over.
 func (h *Hold) Keep(ctx context.Context, name string, parts [][]byte) error {
-	if err := h.Check(); err != nil {
+	if err := h.readAndCheck(ctx); err != nil { // all holders of a run write the same keys
 		return err
 	}
 	var entries []statelog.Entry
@@ -183,7 +189,7 @@ func (h *Hold) Keep(ctx context.Context, name string, parts [][]byte) error {
 	if err := h.journal.log.Put(ctx, entries...); err != nil {
 		return fmt.Errorf("store %s of run %s: %w", name, h.run, err)
 	}
-	return nil
+	return h.readAndCheck(ctx)
 }
 
 // Close releases the lease, so that the next holder need not wait for a timeout. It also deletes the oldest runs from the journal.

@@ -1,8 +1,10 @@
 package failover
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -160,7 +162,30 @@ func TestJournal_KeepsThePartsOfAStep(t *testing.T) {
 			if len(got) != len(parts) || string(got[0]) != string(parts[0]) {
 				t.Errorf("kept %q, read %q", parts, got)
 			}
-			pause.For(t.Context(), time.Second) // of the bubble's clock: the holder itself has read it too
+			if own := h.journal.Kept("one", keptFrozen); !slices.EqualFunc(own, parts, bytes.Equal) {
+				t.Errorf("kept %q, and the holder itself reads %q", parts, own)
+			}
+		}
+	})
+}
+
+// Steps store what they are about to change. A holder that has not read the takeover yet must not go on to change it.
+func TestKeep_FailsAfterAnUnreadTakeover(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := &topic{}
+		_, first := hold(t, l.machine(t), "one", false)
+		defer first.Close(t.Context())
+		_, second := hold(t, l.machine(t), "one", true)
+		defer second.Close(t.Context())
+		if err := second.Keep(t.Context(), keptFrozen, [][]byte{[]byte("second")}); err != nil {
+			t.Fatal(err)
+		}
+		if err := first.Keep(t.Context(), keptFrozen, [][]byte{[]byte("first")}); !errors.Is(err, ErrTaken) {
+			t.Errorf("the former holder gets %v, want %v", err, ErrTaken)
+		}
+		if got := bytes.Join(l.machine(t).Kept("one", keptFrozen), nil); string(got) != "second" {
+			t.Errorf("the journal has %q, want the new holder's data", got)
 		}
 	})
 }

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/failover"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
@@ -60,8 +62,41 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 	})
 }
 
+// Topics with different size limits are appended in one attempt each. If the second attempt were stored without the first, a
+// resumed run would append the first topic again.
+func TestAppender_ResumesWithoutDuplicatesWhenTheStateTopicIsSlow(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		ctx, data, state := t.Context(), kafkatest.NewFake(t), kafkatest.NewFake(t)
+		const records = 10
+		var ranges []appendRange
+		var pairs []kafkatest.Pair
+		for _, limit := range []string{"100000", "200000"} {
+			from := kafkatest.Topic(t, data)
+			to := kafkatest.Topic(t, data, kafkatest.TopicOptions{Configs: map[string]string{"max.message.bytes": limit}})
+			kafkatest.Produce(t, data, from, 0, kafkatest.Records(records, 1))
+			ranges = append(ranges, appendRange{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}, end: records})
+			pairs = append(pairs, kafkatest.Pair{Src: from, Dst: to})
+		}
+		state.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			state.KeepControl()
+			state.SleepControl(func() { pause.For(ctx, 300*time.Millisecond) })
+			return nil, nil, false
+		})
+		a := appenderOn(ctx, t, data)
+		for range 2 {
+			a.journal, a.hold = runOf(ctx, t, linktest.Dial(t, "state", state), "dr")
+			if n, err := a.appendAll(ctx, ranges); err != nil || n != 2*records {
+				t.Fatalf("%d records, %v", n, err)
+			}
+			a.hold.Close(ctx)
+		}
+		kafkatest.MustEqual(t, data, data, pairs)
+	})
+}
+
 // appenderOn returns an appender between topics of one cluster.
-func appenderOn(ctx context.Context, t *testing.T, kc *kafkatest.Cluster) *appender {
+func appenderOn(ctx context.Context, t *testing.T, kc kafkatest.Target) *appender {
 	t.Helper()
 	c := linktest.Dial(t, "backup", kc)
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
