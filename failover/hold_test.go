@@ -169,7 +169,7 @@ func TestJournal_KeepsThePartsOfAStep(t *testing.T) {
 	})
 }
 
-// Steps store what they are about to change. A holder that has not read the takeover yet must not go on to change it.
+// Steps store what they are about to change. A holder that has not read the takeover yet must not change it.
 func TestKeep_FailsAfterAnUnreadTakeover(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
