@@ -54,6 +54,7 @@ var requestOutcomes = []struct {
 	{kmsg.DescribeShareGroupOffsets, unaffected, unaffected},
 	{kmsg.OffsetDelete, unaffected, unaffected},
 	{kmsg.DeleteGroups, unaffected, unaffected},
+	{kmsg.ConsumerGroupHeartbeat, unaffected, unaffected},
 	{kmsg.JoinGroup, unaffected, unaffected},
 	{kmsg.SyncGroup, unaffected, unaffected},
 	{kmsg.Heartbeat, unaffected, unaffected},

@@ -31,7 +31,9 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result,
 			return r.State == checkpoint.StatePending || r.State == checkpoint.StateTargetUnreadable || r.State == checkpoint.StateUnstable
 		})
 		if !retry || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
-			return j.groupsResult(rows, unread), ctx.Err()
+			res := j.groupsResult(rows, unread)
+			res.Detail = phrase.Clauses(res.Detail, j.convertGroups(ctx, run, rows))
+			return res, ctx.Err()
 		}
 	}
 }

@@ -59,6 +59,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		return nil, fmt.Errorf("link %s copies no topic %s", s.Link.Name, phrase.List(unknown))
 	}
 	j := &job{Standby: s, opts: o, observed: p}
+	var unprepared []model.Finding
 	done, failedOver := s.linkFailover()
 	if run, ok := s.Journal.Open(); ok && (failedOver || len(s.alreadyFailedOver(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
 		p.Problems = append(p.Problems, finding.RunOpen.New((&UnderwayError{run}).state(), (&UnderwayError{run}).remedy()))
@@ -66,20 +67,23 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		p.Problems = append(p.Problems, finding.FailedOver.New(fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID),
 			model.CmdFailbackPlan.With(s.Link.Name).In("", " shows how to reverse it")))
 	} else {
-		p.Problems = append(p.Problems, s.waveFindings(o)...)
+		unprepared = j.checkClients(ctx)
+		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), unprepared)
 	}
-	return j.asJob(buildPlan(p, o, j.actions()), nil), nil
+	plan := buildPlan(p, o, j.actions())
+	plan.Clients = j.clientsText()
+	for _, f := range unprepared {
+		plan.Clients = withWarning(plan.Clients, f)
+	}
+	return j.asJob(plan, nil), nil
 }
-
-// restartClients is part of every plan, because a consumer that uses assign() may be unknown to the brokers.
-const restartClients = "stop all consumers and producers before they can reach the target; a running consumer can skip or repeat records there without an error"
 
 // buildPlan returns the steps, the expected loss and the verdict of a failover from the observed state p.
 func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
 	found := Judge(p, o)
 	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
 		Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...), Findings: found,
-		Steps: Steps(actions), RPO: risks(p), Groups: outcomes(p.Groups), Clients: restartClients}
+		Steps: Steps(actions), RPO: risks(p), Groups: outcomes(p.Groups)}
 	if len(plan.Because) > 0 {
 		plan.Safe = "no"
 	}

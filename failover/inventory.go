@@ -24,6 +24,8 @@ type Inventory struct {
 	Groups map[string]SourceGroup
 	// GroupsError says why the last attempt to read the groups failed although the source was reachable.
 	GroupsError string
+
+	members map[string]memberKind // by group
 }
 
 // SourceTopic is one topic of the source.
@@ -121,7 +123,11 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 		return inv
 	}
 	next := make(map[string]SourceGroup)
+	unread := make(map[string]bool)
 	for _, r := range pass.Rows {
+		if unreadable(r.State) {
+			unread[r.Group] = true
+		}
 		if was, ok := inv.Groups[r.Group]; ok && r.Topic == "" && unreadable(r.State) {
 			next[r.Group] = was // keep the entry from when the group was readable
 			continue
@@ -146,7 +152,7 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 		}
 	}
 	inv.Groups = next
-	return inv
+	return inv.withMembers(pass.Groups, func(group string) bool { return unread[group] || pass.Partial != nil || pass.Err != nil })
 }
 
 func unreadable(s checkpoint.State) bool {
@@ -203,7 +209,7 @@ func (inv Inventory) withObserved(now checkpoint.Picture, excluded []string, cop
 		}
 	}
 	inv.Groups = next
-	return inv
+	return inv.withMembers(now.Groups, func(group string) bool { return now.Failed[group] != nil || now.Partial != nil })
 }
 
 // selector returns a function that reports whether the link selects a topic. The function caches results, and is for one goroutine.

@@ -13,13 +13,15 @@ import (
 //
 //	source/topic/NAME    a SourceTopic
 //	source/group/NAME    a SourceGroup
+//	source/members/NAME  a membersRecord
 //	source/listed        which of the two lists exist; written after their records
 const (
 	kindSource = "source"
 
-	keyTopic  = "topic"
-	keyGroup  = "group"
-	keyListed = "listed"
+	keyTopic   = "topic"
+	keyGroup   = "group"
+	keyMembers = "members"
+	keyListed  = "listed"
 )
 
 // listedRecord tells an empty list of topics or groups from one that was never read.
@@ -27,6 +29,11 @@ type listedRecord struct {
 	Topics      bool   `json:"topics,omitempty"`
 	Groups      bool   `json:"groups,omitempty"`
 	GroupsError string `json:"groups_error,omitempty"`
+}
+
+// membersRecord is apart from SourceGroup, where earlier releases would take it for the empty entry of an unreadable group.
+type membersRecord struct {
+	Kind memberKind `json:"kind"`
 }
 
 // maxUnsynced bounds the unsynced offsets in one group's record, so that it stays below a megabyte. Their first ones are
@@ -39,18 +46,22 @@ type InventoryLog struct {
 	view View
 	log  Writer
 
-	topics *statelog.Table[string, SourceTopic]
-	groups *statelog.Table[string, SourceGroup]
-	listed *statelog.Table[statelog.Only, listedRecord]
+	topics  *statelog.Table[string, SourceTopic]
+	groups  *statelog.Table[string, SourceGroup]
+	members *statelog.Table[string, membersRecord]
+	listed  *statelog.Table[statelog.Only, listedRecord]
 }
 
 // NewInventoryLog returns the inventory log of the view's link. It has to be called before the view runs.
 func NewInventoryLog(view View, log Writer) *InventoryLog {
 	l := &InventoryLog{view: view, log: log,
-		topics: statelog.NewTable(statelog.Named(kindSource, keyTopic), statelog.Strict[SourceTopic](unmarshal)),
-		groups: statelog.NewTable(statelog.Named(kindSource, keyGroup), statelog.Strict[SourceGroup](unmarshal)),
-		listed: statelog.NewTable(statelog.Single(kindSource, keyListed), statelog.Strict[listedRecord](unmarshal))}
-	view.Handle(kindSource, func(e statelog.Entry) error { return cmp.Or(l.topics.Read(e), l.groups.Read(e), l.listed.Read(e)) })
+		topics:  statelog.NewTable(statelog.Named(kindSource, keyTopic), statelog.Strict[SourceTopic](unmarshal)),
+		groups:  statelog.NewTable(statelog.Named(kindSource, keyGroup), statelog.Strict[SourceGroup](unmarshal)),
+		members: statelog.NewTable(statelog.Named(kindSource, keyMembers), statelog.Lenient[membersRecord]),
+		listed:  statelog.NewTable(statelog.Single(kindSource, keyListed), statelog.Strict[listedRecord](unmarshal))}
+	view.Handle(kindSource, func(e statelog.Entry) error {
+		return cmp.Or(l.topics.Read(e), l.groups.Read(e), l.members.Read(e), l.listed.Read(e))
+	})
 	return l
 }
 
@@ -67,6 +78,12 @@ func (l *InventoryLog) Stored() (inv Inventory) {
 	if listed.Groups {
 		inv.Groups = l.groups.All()
 	}
+	for name, r := range l.members.All() {
+		if inv.members == nil {
+			inv.members = make(map[string]memberKind)
+		}
+		inv.members[name] = r.Kind
+	}
 	return inv
 }
 
@@ -77,7 +94,12 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 		g.Unsynced = g.Unsynced[:min(len(g.Unsynced), maxUnsynced)]
 		groups[name] = g
 	}
-	changes := slices.Concat(diffTable(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), diffTable(l.groups, groups, SourceGroup.equal))
+	members := make(map[string]membersRecord, len(inv.members))
+	for name, kind := range inv.members {
+		members[name] = membersRecord{kind}
+	}
+	changes := slices.Concat(diffTable(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), diffTable(l.groups, groups, SourceGroup.equal),
+		diffTable(l.members, members, func(a, b membersRecord) bool { return a == b }))
 	listed := listedRecord{inv.Topics != nil, inv.Groups != nil, inv.GroupsError}
 	if was, ok := l.listed.Get(statelog.Only{}); !ok || was != listed {
 		changes = append(changes, l.listed.Set(statelog.Only{}, listed))
@@ -86,7 +108,7 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 }
 
 // diffTable returns the records and tombstones that turn the stored list into the next one, in the order of their keys.
-func diffTable[T SourceTopic | SourceGroup](list *statelog.Table[string, T], next map[string]T, equal func(a, b T) bool) (changes []statelog.Change) {
+func diffTable[T SourceTopic | SourceGroup | membersRecord](list *statelog.Table[string, T], next map[string]T, equal func(a, b T) bool) (changes []statelog.Change) {
 	stored := list.All()
 	for name, v := range next {
 		if was, ok := stored[name]; !ok || !equal(was, v) {

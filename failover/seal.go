@@ -48,6 +48,7 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 		return Result{}, err
 	}
 	j.awaitCleanEnds(ctx, began)
+	warning := j.fenceSharedIDs(ctx, run, t)
 	rest, err := replicator.EndClean(ctx, j.Dst, j.Store, j.View, t, all)
 	if err != nil {
 		return Result{}, err
@@ -61,6 +62,7 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 	if clean := len(all) - len(rest); clean > 0 {
 		res.Detail = phrase.Clauses(res.Detail, "not needed for "+phrase.Count(clean, "lane")+" that stopped cleanly")
 	}
+	res.Detail = phrase.Clauses(res.Detail, warning)
 	return res, err
 }
 

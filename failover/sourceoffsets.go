@@ -44,6 +44,8 @@ type Sighting struct {
 	StartKnown bool  `json:"fk,omitempty"`
 	// Transactional says that the lane has ever copied transactional records.
 	Transactional bool `json:"x,omitempty"`
+	// Producers are those of all source batches that the lane has fetched.
+	Producers model.SourceProducers `json:"pr,omitzero"`
 	// State, Reason and Since are set only for a lane that was not copying.
 	State  model.State  `json:"s,omitempty"`
 	Reason model.Reason `json:"r,omitempty"`
@@ -209,7 +211,7 @@ func sightingsOf(lanes []model.LaneStatus, reachable bool, now time.Time, before
 // unknown, or is unchanged while the source is unreachable or the lane is not copying. old is the zero value if there is none.
 func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time) Sighting {
 	s := Sighting{Topic: l.Topic, Partition: l.Partition, End: l.Readable, Lag: float64(int64(l.LagSeconds*10)) / 10,
-		Start: old.Start, StartKnown: old.StartKnown, Transactional: l.Transactional || old.Transactional}
+		Start: old.Start, StartKnown: old.StartKnown, Transactional: l.Transactional || old.Transactional, Producers: l.Producers.Union(old.Producers)}
 	if l.LagAtLeast {
 		s.AtLeast, s.ArrivedAfter = true, old.earliestArrival().UTC().Truncate(time.Second)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/clients"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -58,13 +59,21 @@ func (j *job) actions() []Action {
 	if slices.ContainsFunc(j.observed.Lacks, kafka.Lack.NoSeal) {
 		seals = "waits for late batches in " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", which offers no seal"
 	}
+	commits := "commits the offsets of " + phrase.Count(countGroups(j.observed.Groups), "group")
+	if n := len(j.groupsOf(j.observed.Groups, membersConsumer)); n > 0 {
+		commits += fmt.Sprintf("; gives %d the consumer protocol", n)
+	}
+	promotes := "prepares " + j.Dst.Name() + " for clients: " + promotionText(j.observed.Promotes)
+	if highest, ok := j.highestProducerID(); ok {
+		promotes += fmt.Sprintf("; tries for up to %s to move its producer ids past %d", clients.MoveTimeout, highest)
+	}
 	out = append(out,
 		Action{Name: StepFreeze, Does: "records the offsets of " + phrase.Count(lanes, "lane") + " and " + phrase.Count(countGroups(j.observed.Groups), "group"), Lanes: lanes, CanUndo: true, Do: j.freeze},
 		Action{Name: StepStop, Does: "stops " + what + ": records, offsets and configs", Lanes: lanes, CanUndo: true, Do: j.stop, Undo: j.liftStop},
 		Action{Name: StepSeal, Does: seals, Lanes: lanes, Do: j.seal},
 		Action{Name: StepSettle, Does: "reads each lane's last copied offset from " + j.Dst.Name(), Lanes: lanes, Do: j.settle},
-		Action{Name: StepGroups, Does: "commits the offsets of " + phrase.Count(countGroups(j.observed.Groups), "group"), Do: j.commitGroups},
-		Action{Name: StepPromote, Does: "prepares " + j.Dst.Name() + " for clients: " + promotionText(j.observed.Promotes), Once: true, Do: j.promote})
+		Action{Name: StepGroups, Does: commits, Do: j.commitGroups},
+		Action{Name: StepPromote, Does: promotes, Once: true, Do: j.promote})
 	if len(j.Hooks.AfterFailover) > 0 {
 		out = append(out, j.hook(StepAfter, j.Hooks.AfterFailover, false))
 	}
@@ -173,6 +182,9 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 		left = append(left, "subjects may still be in IMPORT mode: "+err.Error())
 	} else if note != "" {
 		limits = append(limits, note)
+	}
+	if moved := j.moveProducerIDs(ctx, run); moved != "" {
+		limits = append(limits, moved)
 	}
 	if len(left) > 0 {
 		return j.appendFillers(ctx, run, Result{Left: phrase.List(left)})

@@ -29,6 +29,7 @@ type batchBuilder struct {
 	spare         []outgoing // see newOutgoing
 	stop          stopCut
 	transactional bool // the chunk holds transactional records
+	producers     model.SourceProducers
 }
 
 // build adds the chunk's batches to w.out, except markers, aborted batches and those that are copied already. It ends early at
@@ -44,6 +45,9 @@ func (w *batchBuilder) build() {
 		}
 		w.at.epochs = model.AppendEpoch(w.at.epochs, h.LeaderEpoch, max(h.BaseOffset, w.at.src))
 		w.transactional = w.transactional || h.Transactional() && !h.Control()
+		if !h.Control() { // the seals of a link in the other direction are no producer's
+			w.producers.Note(h.PID, h.MaxTimestamp, w.term.PID)
+		}
 		if keep && !w.alreadyOnTarget(h) {
 			w.addUpToStop(h, b)
 		}

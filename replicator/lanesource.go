@@ -3,6 +3,8 @@ package replicator
 import (
 	"sync"
 	"time"
+
+	"lockstep/internal/model"
 )
 
 // sourceState is what is known of the source partition.
@@ -14,6 +16,7 @@ type sourceState struct {
 	stableAt           time.Time // when the last stable offset last moved or equalled the high watermark
 	points             lagPoints
 	caughtUp           catchUp
+	producers          model.SourceProducers
 	transactional      bool // see model.LaneStatus.Transactional
 	readUncommitted    bool // the link's isolation level
 }

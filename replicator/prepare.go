@@ -121,6 +121,7 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 	}
 	l.source.caughtUp.hasRecords = l.source.caughtUp.hasRecords || len(w.out) > 0
 	l.source.transactional = l.source.transactional || w.transactional
+	l.source.producers = l.source.producers.Union(w.producers)
 	if len(w.jumps) > 0 || len(w.at.epochs) > l.plan.epochsTaken {
 		l.plan.pending = append(l.plan.pending, w.jumps...)
 		l.m.recorder.planQ(l).push(l)

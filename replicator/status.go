@@ -90,7 +90,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		Lane: l.id, DstTopic: l.ident.DstTopic, State: l.state, Reason: l.reason, Detail: l.detail, Since: l.since,
 		Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
 		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.source.readableLocked(), DstEnd: l.target.end,
-		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
+		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional, Producers: l.source.producers,
 		Rules: l.rules.statusLocked(l.target.start), AtSource: l.state == model.StateRetrying && l.fault.atSource,
 	}
 	if l.phase.stopped() {

@@ -108,6 +108,7 @@ func commandUses() []Use {
 		{Key: kmsg.ListPartitionReassignments, Sides: Source, Without: "a mirror that is created during a reassignment may get more replicas"},
 		{Key: kmsg.ListTransactions, Sides: Source, Without: age},
 		{Key: kmsg.DescribeTransactions, Sides: Source, Without: age},
+		{Key: kmsg.ConsumerGroupHeartbeat, Sides: Target, Without: "the failover plan names the groups that use the consumer protocol"},
 		{Key: kmsg.DeleteGroups, Sides: Target, Without: "the groups of a drill stay until their offsets expire"},
 
 		// The client library sends these automatically.

@@ -94,6 +94,8 @@ type LaneStatus struct {
 	Bottleneck Bottleneck
 	// Transactional is set once the lane has fetched a batch of transactional records from the source in this process.
 	Transactional bool
+	// Producers are those of the source batches that the lane has fetched in this process.
+	Producers SourceProducers `json:",omitzero"`
 	// Node is the node of the cluster that has the lane, and Moved why it moved there last: new, lost, drain, balance or
 	// stopped. Both are empty where one node works alone.
 	Node, Moved string

@@ -265,6 +265,12 @@ var (
 	StreamsRepeats = Failover.add(Kind{Name: "streams_repeats", Level: note,
 		Meaning: "A Kafka Streams application would process some input again, also with `exactly_once_v2`.",
 		Action:  "Use `--planned`, or expect [counts that are too high](runbooks/jobs.md#kafka-streams)."})
+	RestartConsumers = Failover.add(Kind{Name: "restart_consumers", Level: warning,
+		Meaning: "A group uses `group.protocol=consumer`, and cannot get that protocol on the target. Its [running members](#clients) would fail there.",
+		Action:  "Restart them. On a target before Kafka 4.0 they need `group.protocol=classic`."})
+	RestartProducers = Failover.add(Kind{Name: "restart_producers", Level: warning,
+		Meaning: "A [running producer](#clients) could share its id with another on the target, and lose records without an error.",
+		Action:  "Restart the idempotent producers when they move."})
 
 	// How current the plan's data is.
 	NotRunning = Failover.add(Kind{Name: "not_running", Level: warning,

@@ -1,0 +1,140 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/clients"
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+	"lockstep/replicator"
+	"lockstep/replicator/term"
+)
+
+// This file prepares the target for clients that keep running. Restarted clients need none of it, so a failure is only a warning.
+
+const (
+	// sharedIDFor is how long after its last batch a producer with a lane's id is assumed to be running.
+	sharedIDFor = 7 * 24 * time.Hour
+	// sharedSealTimeout bounds the seals that only such a producer needs.
+	sharedSealTimeout = 5 * time.Second
+)
+
+// checkClients returns warnings for what a run could not prepare.
+func (j *job) checkClients(ctx context.Context) (found []model.Finding) {
+	if !j.observed.Target.OK() {
+		return nil // the requests could time out, and the run warns too
+	}
+	if groups := j.groupsOf(j.observed.Groups, membersConsumer); len(groups) > 0 {
+		if err := j.Dst.Require(ctx, kmsg.ConsumerGroupHeartbeat); err != nil {
+			found = append(found, protocolWarning(groups, err))
+		}
+	}
+	if highest, ok := j.highestProducerID(); ok {
+		if err := clients.CheckProducerIDs(ctx, j.Dst, statelog.Topic(j.Link.Name), highest); err != nil {
+			found = append(found, j.producerIDWarning(err))
+		}
+	}
+	return found
+}
+
+// groupsOf returns, sorted, the rows' groups that have that kind of members on the source.
+func (j *job) groupsOf(rows []checkpoint.Row, kind memberKind) []string {
+	rows = xslices.Filter(rows, func(r checkpoint.Row) bool {
+		return r.Topic != "" && j.observed.Inventory.members[r.Group] == kind && !j.Src.IsArchive()
+	})
+	return xslices.SortedKeys(rows, func(r checkpoint.Row) string { return r.Group })
+}
+
+// convertGroups gives the consumer protocol to the groups that use it on the source, and describes the outcome. A group with
+// uncommitted offsets waits for the resumed run: its members would follow, and start at the wrong offsets.
+func (j *job) convertGroups(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row) string {
+	waiting := xslices.Set(xslices.Filter(rows, outstanding), func(r checkpoint.Row) string { return r.Group })
+	groups := slices.DeleteFunc(j.groupsOf(rows, membersConsumer), func(group string) bool { return waiting[group] })
+	filter, err := j.Link.Groups.Filter()
+	if err != nil || len(groups) == 0 {
+		return "" // a loaded configuration has valid patterns
+	}
+	groups = xslices.Map(groups, filter.Target)
+	var empty []string
+	failed := make(map[string]error)
+	onTarget := j.readTargetGroups(ctx, groups)
+	for _, name := range groups {
+		switch g, exists := onTarget.Groups[name]; {
+		case g.Type == checkpoint.TypeConsumer:
+		case !exists:
+			failed[name] = errors.New("its offsets could not be read there")
+		case !g.Idle(): // a join would convert the group under its members
+			failed[name] = errors.New("it has members of another protocol there")
+		default:
+			empty = append(empty, name)
+		}
+	}
+	maps.Copy(failed, clients.UseConsumerProtocol(ctx, j.Dst, empty))
+	if names := slices.Sorted(maps.Keys(failed)); len(names) > 0 {
+		return warn(ctx, run, protocolWarning(names, failed[names[0]]))
+	}
+	return fmt.Sprintf("%d with the consumer protocol", len(groups))
+}
+
+// highestProducerID returns the highest producer id that the link's lanes have seen on the source. Those outside a wave count
+// too, since their producers may write to its topics later.
+func (j *job) highestProducerID() (id int64, known bool) {
+	var all model.SourceProducers
+	for _, seen := range j.Seen.All(j.Link.Name) {
+		all = all.Union(seen.Producers)
+	}
+	return all.NextID - 1, all.NextID > 0 && !j.Src.IsArchive()
+}
+
+// moveProducerIDs keeps the target from giving a new producer the id of a running one, and describes the outcome.
+func (j *job) moveProducerIDs(ctx context.Context, run *model.FailoverRun) string {
+	highest, ok := j.highestProducerID()
+	if !ok {
+		return ""
+	}
+	if err := clients.MoveProducerIDs(ctx, j.Dst, statelog.Topic(j.Link.Name), highest); err != nil {
+		return warn(ctx, run, j.producerIDWarning(err))
+	}
+	return fmt.Sprintf("new producer ids are above %d", highest)
+}
+
+// sharingLanes returns the lanes whose source partition has a producer with the id that the lane uses on the target.
+func (j *job) sharingLanes() []Lane {
+	seen := j.Seen.All(j.Link.Name)
+	return xslices.Filter(j.observed.Lanes, func(l Lane) bool {
+		return !l.Moved && time.Since(time.UnixMilli(seen[l.Lane].Producers.SharedAt)) < sharedIDFor && !j.Src.IsArchive()
+	})
+}
+
+// fenceSharedIDs writes a marker to the sharing lanes that have stopped cleanly, since the broker could take that producer's batches
+// for retries of the lane's. It returns a warning, or "".
+//
+// The marker is not announced in the state topic, so a lane without it can still end cleanly. With it, the mirror has grown, and
+// is sealed like any other.
+func (j *job) fenceSharedIDs(ctx context.Context, run *model.FailoverRun, t model.Term) string {
+	var targets []term.Target
+	for _, l := range j.sharingLanes() {
+		if st, found := j.View.Lane(l.Lane); found && st.Clean && !replicator.Ended(st) {
+			targets = append(targets, term.Target{Part: l.Part, From: st.Cursor.Dst, Ends: st.Opening.Term})
+		}
+	}
+	if len(targets) == 0 || run.Plan.Kind != model.KindFailover { // a failback that restores topics moves no producer
+		return ""
+	}
+	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.observed.Way, Timeout: sharedSealTimeout})
+	outcomes, _ := sealer.Seal(ctx, t, targets)
+	targets = slices.DeleteFunc(targets, func(x term.Target) bool { return outcomes[x.Part].Sealed() })
+	if len(targets) == 0 {
+		return ""
+	}
+	return warn(ctx, run, sharedIDWarning(xslices.SortedKeys(targets, func(x term.Target) string { return x.Topic }), outcomes[targets[0].Part].Err))
+}

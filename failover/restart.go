@@ -1,0 +1,122 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
+)
+
+// memberKind says what consumes in a source group. It is "" for members of the classic protocol.
+type memberKind string
+
+const (
+	membersConsumer memberKind = "consumer" // members of the consumer protocol
+	membersNone     memberKind = "none"     // the group has commits, and has never had a member
+)
+
+// withMembers returns the inventory with the member kinds of the groups that were read. The groups for which unread is true
+// keep theirs.
+func (inv Inventory) withMembers(read map[string]checkpoint.Group, unread func(group string) bool) Inventory {
+	next := make(map[string]memberKind)
+	for name, kind := range inv.members {
+		if read[name].Type == "" && unread(name) {
+			next[name] = kind
+		}
+	}
+	for name, g := range read {
+		if g.Type == checkpoint.TypeConsumer {
+			next[name] = membersConsumer
+		} else if g.Type == checkpoint.TypeClassic && g.Protocol == "" {
+			next[name] = membersNone
+		}
+	}
+	inv.members = next
+	return inv
+}
+
+// restartClients is part of every plan, because brokers may not know of a consumer that uses assign(), and never tell its library.
+const restartClients = "stop all consumers and producers before they can reach the target, and restart them there; a running consumer can skip or repeat records " +
+	"without an error. Only group members and idempotent producers of Java 4 and librdkafka can follow a bootstrap address that moves after the run"
+
+// clientsText says which clients must be restarted, and names those that the source shows.
+func (j *job) clientsText() string {
+	p := &j.observed
+	covered := xslices.Set(p.Groups, func(r checkpoint.Row) string { return r.Group })
+	var streams, shares, renamed, seen []string
+	for _, name := range slices.Sorted(maps.Keys(p.Inventory.Groups)) {
+		switch g := p.Inventory.Groups[name]; {
+		case g.Streams && covered[name]:
+			streams = append(streams, name)
+		case g.Type == checkpoint.TypeShare && len(j.opts.Topics) == 0:
+			shares = append(shares, name)
+		}
+	}
+	if filter, err := j.Link.Groups.Filter(); err == nil {
+		renamed = xslices.Filter(slices.Sorted(maps.Keys(covered)), func(group string) bool { return filter.Target(group) != group })
+	}
+	add := func(format string, names []string) {
+		if len(names) > 0 {
+			seen = append(seen, fmt.Sprintf(format, phrase.ListUpTo(namedItems, names)))
+		}
+	}
+	add("Kafka Streams (%s)", streams)
+	add("share groups (%s)", shares)
+	add("groups that commit without members, as with assign() (%s)", j.groupsOf(p.Groups, membersNone))
+	add("renamed groups (%s)", renamed)
+	add("clients of renamed topics (%s)", topicsWhere(p.Lanes, func(l Lane) bool { return l.Part.Topic != l.Topic }))
+	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return l.Seen.Transactional }))
+	add("producers of %s, where one has Lockstep's producer id and would see failed sends", topicsWhere(j.sharingLanes(), func(Lane) bool { return true }))
+	if _, known := j.highestProducerID(); !known {
+		seen = append(seen, "idempotent producers, whose ids are not known")
+	}
+	if len(seen) == 0 {
+		return restartClients
+	}
+	return restartClients + ". Restart in any case: " + strings.Join(seen, "; ")
+}
+
+// topicsWhere returns the source topics with a matching lane, except those of completed waves.
+func topicsWhere(lanes []Lane, match func(Lane) bool) []string {
+	return xslices.SortedKeys(xslices.Filter(lanes, func(l Lane) bool { return !l.Moved && match(l) }), func(l Lane) string { return l.Topic })
+}
+
+func protocolWarning(groups []string, cause error) model.Finding {
+	names := phrase.ListUpTo(namedItems, groups)
+	return finding.RestartConsumers.New(fmt.Sprintf("%s cannot get the consumer protocol on the target (%v)", names, cause),
+		model.Say("restart the members of "+names+", with group.protocol=classic if the target has no other"), groups...)
+}
+
+func (j *job) producerIDWarning(cause error) model.Finding {
+	return finding.RestartProducers.New(fmt.Sprintf("the producer ids of %s cannot be moved past the source's (%v)", j.Dst.Name(), cause),
+		model.Say("restart all idempotent producers: a running one can lose records when a new one gets its id"))
+}
+
+func sharedIDWarning(topics []string, cause error) model.Finding {
+	names := phrase.ListUpTo(namedItems, topics)
+	return finding.RestartProducers.New(fmt.Sprintf("a producer of %s has Lockstep's producer id, which cannot be fenced (%v)", names, cause),
+		model.Say("restart the producers of "+names+": a running one can lose records"), topics...)
+}
+
+// warn adds a warning's remedy to the run's advice on clients, and returns the text for the step's detail. An interrupted step is
+// repeated, so it adds nothing.
+func warn(ctx context.Context, run *model.FailoverRun, f model.Finding) string {
+	if ctx.Err() == nil {
+		run.Plan.Clients = withWarning(run.Plan.Clients, f)
+	}
+	return "warning: " + f.Detail
+}
+
+func withWarning(clients string, f model.Finding) string {
+	if strings.Contains(clients, f.Remedy) {
+		return clients
+	}
+	return clients + ". Warning: " + f.Remedy
+}

@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/app/ui"
+	"lockstep/internal/feature/clients"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
+)
+
+// useConsumerProtocol makes app a group of the consumer protocol on the source, and lets the link store that.
+func (s *lossScene) useConsumerProtocol() {
+	s.Helper()
+	if failed := clients.UseConsumerProtocol(s.Context(), linktest.Dial(s.T, "a", s.src), []string{"app"}); len(failed) > 0 {
+		s.Fatal(failed)
+	}
+	s.run(ui.ExitOK, "run --once")
+}
+
+func (s *lossScene) wantGroupOnTarget(groupType, state string) {
+	s.Helper()
+	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(s.Context(), s.dst.Admin())
+	if err != nil || len(resp.Groups) != 1 || !strings.EqualFold(resp.Groups[0].GroupType, groupType) || resp.Groups[0].GroupState != state {
+		s.Errorf("the target lists %+v (%v), want a %s group in state %s", resp, err, groupType, state)
+	}
+	offsets, err := kadm.NewClient(s.dst.Admin()).FetchOffsets(s.Context(), "app")
+	if got, _ := offsets.Lookup("one", 0); err != nil || got.At != 10 {
+		s.Errorf("the group is at offset %d (%v), want 10", got.At, err)
+	}
+}
+
+func TestGroupProtocol_IsGivenWithoutTheSource(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.run(ui.ExitOK, "failover plan dr", "as with assign() (app)")
+		s.useConsumerProtocol()
+		s.sourceDown.Store(true)
+		if plan := s.run(ui.ExitOK, "failover plan dr", "gives 1 the consumer protocol"); strings.Contains(plan, "assign()") {
+			s.Error("the plan still names the group as one without members")
+		}
+		s.wantGroupOnTarget("classic", "Empty")
+		s.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: kerr.CoordinatorLoadInProgress, Count: 2})
+		s.run(ui.ExitOK, "failover run dr --yes", "1 with the consumer protocol")
+		s.wantGroupOnTarget("consumer", "Empty")
+	})
+}
+
+func TestGroupProtocol_FailureOnlyWarns(t *testing.T) {
+	t.Parallel()
+	for _, err := range []*kerr.Error{kerr.UnsupportedVersion, kerr.CoordinatorLoadInProgress} {
+		simulateLoss(t, func(s *lossScene) {
+			s.useConsumerProtocol()
+			s.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: err, Count: -1})
+			s.run(ui.ExitOK, plannedRun, "done, 8 of 8", "Warning: restart the members of app")
+			s.run(ui.ExitOK, "failover status dr", "Warning: restart the members of app")
+		})
+	}
+}
+
+func TestGroupProtocol_LeavesClassicMembersAlone(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.useConsumerProtocol()
+		defer s.join(s.dst, "one").Close()
+		s.run(ui.ExitOK, "failover run dr --yes", "members of another protocol")
+		s.wantGroupOnTarget("classic", "Stable")
+	})
+}
+
+// copyFromProducer copies a batch of that producer id and age in topic one.
+func (s *lossScene) copyFromProducer(id int64, age time.Duration) {
+	s.Helper()
+	batch := kafkatest.NewBatch(id, 0, 0, 1).At(time.Now().Add(-age).UnixMilli())
+	if code := kafkatest.ProduceRaw(s.T, s.src, "one", 0, batch.Bytes()).ErrorCode; code != 0 {
+		s.Fatal(kerr.ErrorForCode(code))
+	}
+	s.run(ui.ExitOK, "run --once")
+}
+
+// countProducerIDs lets a cluster hand out ids from 0 on as Kafka does.
+func countProducerIDs(c *kafkatest.Fake) (next *atomic.Int64) {
+	next = new(atomic.Int64)
+	c.ControlKey(kmsg.InitProducerID.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		if r.(*kmsg.InitProducerIDRequest).TransactionalID != nil {
+			return nil, nil, false
+		}
+		return &kmsg.InitProducerIDResponse{Version: r.GetVersion(), ProducerID: next.Add(1) - 1}, nil, true
+	})
+	return next
+}
+
+func TestProducerIDs_MovePastTheSourceOrWarn(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		id          int64
+		plan, run   string
+		least, most int64
+	}{
+		{77, "move its producer ids past 77", "new producer ids are above 77", 1077, 1400},
+		{60_000, "the limit is 50,000", "Warning: restart all idempotent producers", 0, 10},
+	} {
+		simulateLoss(t, func(s *lossScene) {
+			s.run(ui.ExitOK, "failover plan dr", "idempotent producers, whose ids are not known")
+			s.copyFromProducer(c.id, 0)
+			s.run(ui.ExitOK, "run --once") // which fetches no batch
+			s.sourceDown.Store(true)
+			next := countProducerIDs(s.dst)
+			s.run(ui.ExitOK, "failover plan dr", "safe: yes", c.plan)
+			s.run(ui.ExitOK, "failover run dr --yes", c.run)
+			if got := next.Load(); got < c.least || got > c.most {
+				s.Errorf("the next producer id is %d, want %d to %d", got, c.least, c.most)
+			}
+		})
+	}
+}
+
+func TestSharedProducerID_IsFencedAfterACleanStop(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		age            time.Duration
+		denied, fenced bool
+		says           string
+	}{
+		"running":   {fenced: true, says: "producers of one, where one has Lockstep's producer id"},
+		"long gone": {age: 8 * 24 * time.Hour, says: "3 lanes that stopped cleanly"},
+		"denied":    {denied: true, says: "Warning: restart the producers of one"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateLoss(t, func(s *lossScene) {
+				s.copyFromProducer(kafkatest.Headers(s.T, s.dst, "one", 0, 0)[0].PID, c.age)
+				end := kafkatest.End(s.T, s.dst, "one", 0)
+				if c.denied {
+					s.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.WriteTxnMarkers, kmsg.AddPartitionsToTxn}, Err: kerr.ClusterAuthorizationFailed, Count: -1})
+				}
+				s.run(ui.ExitOK, plannedRun, c.says)
+				if fenced := kafkatest.End(s.T, s.dst, "one", 0) > end; fenced != c.fenced {
+					s.Errorf("the mirror ends in a marker: %t, want %t", fenced, c.fenced)
+				}
+				s.run(ui.ExitOK, "verify dr")
+				s.run(ui.ExitOK, "failback run dr --yes --quiet 10ms")
+			})
+		})
+	}
+}

@@ -1,0 +1,97 @@
+package clients
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/kafka"
+)
+
+const (
+	// protocolTimeout bounds the joins of all groups. The leaves get leaveTimeout more.
+	protocolTimeout = 5 * time.Second
+	leaveTimeout    = 2 * time.Second
+	retryPause      = 200 * time.Millisecond
+	groupsAtOnce    = 32
+	leaveEpoch      = -1
+)
+
+// UseConsumerProtocol converts groups without members to the consumer protocol (KIP-848), and returns an error for each that
+// it could not convert. Committed offsets stay.
+//
+// A commit creates a classic group. Its coordinator answers a running member's heartbeat with GROUP_ID_NOT_FOUND, which is
+// fatal. After a join it answers UNKNOWN_MEMBER_ID, on which the member joins again.
+func UseConsumerProtocol(ctx context.Context, c *kafka.Cluster, groups []string) map[string]error {
+	ctx, cancel := context.WithTimeout(ctx, protocolTimeout)
+	defer cancel()
+	failed := make(map[string]error)
+	cl, err := c.NewClient("clients") // a request that times out must not close the connections of later steps
+	if err != nil {
+		for _, group := range groups {
+			failed[group] = err
+		}
+		return failed
+	}
+	defer cl.Close()
+	member := uuid.NewString() // a retry replaces the member whose response was lost
+	var mu sync.Mutex          // guards failed
+	for len(groups) > 0 {
+		coordinators, unknown := c.Coordinators(ctx, groups)
+		maps.Copy(failed, unknown)
+		found := slices.Collect(maps.Keys(coordinators))
+		parallel.For(len(found), groupsAtOnce, func(i int) {
+			err := joinAndLeave(ctx, kafka.BrokerOf(ctx, cl, coordinators[found[i]]), found[i], member)
+			mu.Lock()
+			defer mu.Unlock()
+			failed[found[i]] = err
+		})
+		maps.DeleteFunc(failed, func(_ string, err error) bool { return err == nil })
+		groups = xslices.Filter(groups, func(group string) bool { return kafka.Transient(failed[group]) })
+		if len(groups) > 0 && !pause.For(ctx, retryPause) {
+			break
+		}
+	}
+	return failed
+}
+
+// joinAndLeave subscribes to no topic, so the member takes no partition from a real one.
+func joinAndLeave(ctx context.Context, coordinator *kgo.Broker, group, member string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	// A member that stays would block commits by tools until its session ends.
+	ctx, cancel := pause.Outlast(ctx, leaveTimeout, context.DeadlineExceeded)
+	defer cancel()
+	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	join.Group = group
+	join.MemberID = member
+	join.RebalanceTimeoutMillis = int32(protocolTimeout.Milliseconds())
+	join.SubscribedTopicNames = []string{}
+	join.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	if err := heartbeat(ctx, coordinator, join); err != nil {
+		return err
+	}
+	leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	leave.Group = group
+	leave.MemberID = member
+	leave.MemberEpoch = leaveEpoch
+	return heartbeat(ctx, coordinator, leave)
+}
+
+func heartbeat(ctx context.Context, coordinator *kgo.Broker, req *kmsg.ConsumerGroupHeartbeatRequest) error {
+	resp, err := req.RequestWith(ctx, coordinator)
+	if err != nil {
+		return kafka.NameRequest(kmsg.ConsumerGroupHeartbeat, err)
+	}
+	return kafka.CodeError(resp.ErrorCode, resp.ErrorMessage)
+}
