@@ -191,7 +191,11 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 	if err != nil {
 		return res, err
 	}
-	run.Plan.RPO = risks(j.observeAfterSettle(ctx, run))
+	settled := j.observeAfterSettle(ctx, run)
+	run.Plan.RPO = risks(settled)
+	if run.Plan.Kind == model.KindFailover {
+		run.Plan.Transactions = j.recordsAtRisk(settled.Lanes)
+	}
 	// The promote step appends fillers, but is not repeated for partitions that were sealed late. A restore has no such step.
 	if promote := run.Step(StepPromote); promote != nil && promote.State == model.RunDone {
 		return j.appendFillers(ctx, run, res)

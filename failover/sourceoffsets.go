@@ -135,6 +135,22 @@ func (s *Sightings) All(link string) map[model.Lane]Sighting {
 	return out
 }
 
+// TransactionalTopics returns the topics in which a lane has fetched transactional records.
+func (s *Sightings) TransactionalTopics() map[string]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.decodeLocked()
+	topics := make(map[string]bool)
+	for _, r := range s.decoded {
+		for i := range r.Lanes {
+			if r.Lanes[i].Transactional {
+				topics[r.Lanes[i].Topic] = true
+			}
+		}
+	}
+	return topics
+}
+
 // Reported returns when a node last stored sightings, the zero time if none ever did.
 func (s *Sightings) Reported() (at time.Time) {
 	s.mu.Lock()

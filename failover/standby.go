@@ -13,6 +13,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/base/ownership"
+	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -35,6 +36,8 @@ type Standby struct {
 	Seen     *Sightings
 	// Inventory has the source's topics and groups as they were stored last. Optional.
 	Inventory *InventoryLog
+	// Stable says up to where the copied transactions are whole. Optional.
+	Stable *atrisk.Log
 	// Sinks stores the Kafka Connect sinks that a run finds. Link has to have them applied. Optional.
 	Sinks *connect.Sinks
 	// Verified has the mismatches that verifications found. Optional.

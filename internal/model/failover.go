@@ -103,6 +103,8 @@ type FailoverPlan struct {
 	Causes []Cause `json:"causes,omitzero"`
 	// Clients says which applications must be restarted after a failover. It does not affect Safe.
 	Clients string `json:"clients,omitempty"`
+	// Transactions is set for an unplanned failover, and for its failback if the link has copied transactions.
+	Transactions *Transactions `json:"transactions,omitempty"`
 }
 
 // GroupOutcome is a run's planned or actual effect on a consumer group that does not simply resume at its committed offsets.

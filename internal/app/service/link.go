@@ -355,7 +355,7 @@ func (l *link) keep(ctx context.Context) error {
 			}
 		}
 		for _, task := range []func(context.Context){l.groups.Run, l.keepSinks, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory,
-			l.removeNoopMismatches, l.watchAddresses, l.keepRestored, l.runRequested, l.watchLateCommits} {
+			l.removeNoopMismatches, l.watchAddresses, l.keepRestored, l.runRequested, l.watchLateCommits, l.keepStableOffsets} {
 			others.Go(func() { task(ctx) })
 		}
 	})

@@ -93,6 +93,9 @@ func (l *link) noteOnce(ctx context.Context) {
 	if err := l.storeInventory(ctx, l.groups.Last()); err != nil && ctx.Err() == nil {
 		l.log.Warn("cannot store the source's topics and groups", "error", err)
 	}
+	if l.View.Barrier(ctx) == nil { // for the report on the lanes, which says whether any is transactional
+		l.storeStableOffsets(ctx, l.newTracker())
+	}
 }
 
 // keepInventory stores the source's topics and groups whenever they change, and reads the mirrors' log start offsets, until ctx ends.

@@ -14,6 +14,7 @@ import (
 	"lockstep/failover/drill"
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/repartition"
 	"lockstep/internal/kafka"
@@ -46,6 +47,7 @@ type State struct {
 	Runs      *failover.Journal
 	Seen      *failover.Sightings
 	Inventory *failover.InventoryLog
+	Stable    *atrisk.Log
 	Drills    *drill.Reports
 	Verified  *verify.Results
 	Claims    *claims.Journal
@@ -67,7 +69,7 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 	s := State{Dst: dst, StateLog: log, View: view, Bases: checkpoint.NewBases(view, log), History: checkpoint.NewHistory(view, log),
 		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
-		Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
+		Stable: atrisk.NewLog(view, log), Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
 		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log)}
 	s.Verified.SourceStarts = func() map[model.Lane]int64 {
 		starts := make(map[model.Lane]int64)
