@@ -74,6 +74,9 @@ func (j *job) clientsText() string {
 	add("clients of renamed topics (%s)", topicsWhere(p.Lanes, func(l Lane) bool { return l.Part.Topic != l.Topic }))
 	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return l.Seen.Transactional }))
 	add("producers of %s, where one has Lockstep's producer id and would see failed sends", topicsWhere(j.sharingLanes(), func(Lane) bool { return true }))
+	if slices.ContainsFunc(p.Lanes, func(l Lane) bool { return l.State.Turned != model.Cursor{} }) { // the mirrors remember older sequences
+		seen = append(seen, "idempotent producers of librdkafka that have run since they last wrote to "+j.Dst.Name())
+	}
 	if _, known := j.highestProducerID(); !known {
 		seen = append(seen, "idempotent producers, whose ids are not known")
 	}

@@ -54,7 +54,7 @@ func (s *Standby) copiedObservation() atrisk.Observation {
 
 func riskSummary(ranges []model.RecordsAtRisk, o atrisk.Observation) string {
 	if len(ranges) == 0 {
-		return "none at risk: every copied transaction is whole"
+		return "none at risk: the failover cuts through no transaction"
 	}
 	known := xslices.Filter(ranges, func(r model.RecordsAtRisk) bool { return r.Transactional })
 	var records int64

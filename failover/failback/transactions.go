@@ -24,11 +24,19 @@ func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
 	if !unplanned || j.observed.failoverID == "" || len(j.Forth.Seen.TransactionalTopics()) == 0 {
 		return nil
 	}
+	if _, returned := j.laterReverseFailover(); returned || j.reverseState != nil && j.reverseIsCopying() {
+		return nil // an earlier failback has changed the old source
+	}
 	if len(ranges) == 0 {
 		return summarize(nil, doubt)
 	}
 	var parts []atrisk.Partition
+	atFailover := j.Forth.Inventory.Stored().Topics
 	for _, l := range j.observed.lanes {
+		_, existed := atFailover[l.Topic]
+		if selected, _ := j.Forth.Link.Selects(l.Topic); !selected || !l.onOldSource && !existed {
+			continue
+		}
 		p := atrisk.Partition{Log: logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart}, Map: l.state.Map, From: l.From, Tail: max(l.From, l.oldStart), End: l.End}
 		if r, atRisk := ranges[l.Lane]; atRisk && l.hasState {
 			p.From = r.From

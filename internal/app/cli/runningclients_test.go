@@ -148,6 +148,8 @@ func TestSharedProducerID_IsFencedAfterACleanStop(t *testing.T) {
 				}
 				s.run(ui.ExitOK, "verify dr")
 				s.run(ui.ExitOK, "failback run dr --yes --quiet 10ms")
+				s.run(ui.ExitOK, "run --once")
+				s.run(ui.ExitOK, "failover plan back --planned", "since they last wrote to a")
 			})
 		})
 	}

@@ -19,7 +19,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-const allWhole = "every copied transaction is whole"
+const allWhole = "the failover cuts through no transaction"
 
 // transfer writes one record to each topic in a transaction.
 func (s *lossScene) transfer(id string, topics ...string) (end func(kgo.TransactionEndTry)) {

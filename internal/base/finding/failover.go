@@ -260,7 +260,7 @@ var (
 		Meaning: "Not all mirrors were searched for Connect's offsets: there are more than the 100 likeliest compacted ones, or a read failed.",
 		Action:  "If you run source connectors, act as for `connect_offsets_ahead`."})
 	TransactionalTopics = Failover.add(Kind{Name: "transactional_topics", Level: note,
-		Meaning: "Topics are written in transactions, and an unplanned failover can leave [part of one](concepts.md#limits) on the target.",
+		Meaning: "Topics are written in transactions, and an unplanned failover can leave [part of one](transactions.md) on the target.",
 		Action:  "Use `--planned` if the source is up."})
 	StreamsRepeats = Failover.add(Kind{Name: "streams_repeats", Level: note,
 		Meaning: "A Kafka Streams application would process some input again, also with `exactly_once_v2`.",

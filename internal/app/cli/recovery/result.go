@@ -185,6 +185,9 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	} else {
 		ui.WriteNext(w, "restart "+clients+" with", "bootstrap.servers="+strings.Join(l.TargetBrokers, ","))
 	}
+	if len(p.Options.Topics) == 0 {
+		ui.WriteHanging(w, "      ", "or move their bootstrap address there, for those that can follow")
+	}
 	when := "when " + l.Source + " is up, make it the standby"
 	if len(p.Options.Topics) > 0 {
 		ui.WriteNext(w, "after the last topics, or to go back, fail over the rest of the link", a.Line("failover run", p.Link, "--planned"))

@@ -26,6 +26,7 @@ export function planView(plan, outdated, planAgain) {
         h('p', {}, `Checked at ${time(plan.at)}. ${outdated}`)),
       plan.kind === 'failback' ? tailPanel(plan) : lossPanel(plan, false)),
     !copiesAll(plan) && missingTable(plan),
+    transactionTables(plan),
     groupTable(plan),
     causeCards(plan.link, causes.filter((c) => c.severity === 'info'), planAgain),
     h('h3', {}, 'Steps'),
@@ -101,6 +102,30 @@ function missingTable(plan) {
   ];
 }
 
+/** @param {SourceRange} r @param {number} from @param {number} to */
+const rangeText = (r, from, to) => `${r.topic}/${r.partition} ${to - from > 1 ? `${from}-${to - 1}` : from}`;
+
+/** A failover's records at risk, or a failback's partial transactions. @param {Plan} plan */
+function transactionTables({ transactions }) {
+  if (!transactions) return [];
+  const ranges = (transactions.at_risk ?? []).filter((r) => r.transactional);
+  const partial = transactions.partial ?? [];
+  return [
+    h('p', {}, h('strong', {}, 'Transactions: '), transactions.summary),
+    ranges.length > 0 && table('Records at risk', ranges.slice(0, MAX_ROWS), (r) => `${r.topic}/${r.partition}`, [
+      { title: 'On the target', cell: (r) => [name(rangeText(r, r.target_from, r.target_to)), r.at_least && ' and later'] },
+      { title: 'Records', numeric: true, cell: (r) => number(r.records) },
+    ]),
+    partial.length > 0 && table('Partial transactions', partial.slice(0, MAX_ROWS), (p) => `${p.producer_id}/${p.epoch}`, [
+      { title: 'Producer and epoch', cell: (p) => `${p.producer_id}, ${p.epoch}` },
+      { title: 'Partial', cell: (p) => (p.exact ? 'yes' : 'maybe') },
+      { title: 'On the target', cell: (p) => name(p.copied.map((r) => rangeText(r, r.target_from, r.target_to)).join(', ')) },
+      { title: 'Only on the old source', cell: (p) => name(p.missing.map((r) => rangeText(r, r.from, r.to)).join(', ')) },
+    ]),
+    more(ranges) || more(partial),
+  ];
+}
+
 /** @param {Plan} plan */
 function groupTable({ groups = [] }) {
   return [
@@ -155,6 +180,7 @@ export function runView(link, run, actions) {
     promoted && causeCards(link.name, link.causes?.filter((c) => ['no_standby', 'topics_failed_over', 'records_lost'].includes(c.kind))),
     plan.kind === 'failback' && run.state === 'done' && afterFailback(live.link(plan.options?.reverse ?? '')),
     plan.kind === 'failback' && !plan.options?.topics && ['done', 'partly'].includes(run.state) && tailPanel(plan),
+    ['done', 'partly'].includes(run.state) && transactionTables(plan),
     unsealed && notice('warn', `${count(unsealed.length, 'partition')} not sealed, so a stale Lockstep process could still write there: `,
       name(unsealed.slice(0, MAX_ROWS).join(', '))),
     run.state !== 'aborted' && stepList(plan.steps), // its steps keep the states from before

@@ -1,0 +1,51 @@
+package kafkatest
+
+import (
+	_ "embed" // for the Python program
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+)
+
+//go:embed python/transfers.py
+var pythonTransfers string
+
+// NewJavaTransfers compiles the program that StartTransfers runs.
+func NewJavaTransfers(t testing.TB) *Java { return newProgram(t, "Transfers.java") }
+
+// StartTransfers starts a transactional producer of Java and one of confluent-kafka, which each write count transfers. A transfer
+// is two records with the same value, which starts with "java" or "python". The topics need two partitions. Every third
+// transfer stays within the first topic, and every seventh is aborted.
+func (j *Java) StartTransfers(t testing.TB, c Target, count int, first, second string) (kill func()) {
+	t.Helper()
+	var processes []*process
+	kill = sync.OnceFunc(func() {
+		for _, p := range processes {
+			if err := p.kill(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for name, argv := range map[string][]string{
+		"java":   {"java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", j.classPath, "Transfers"},
+		"python": {loadPython(t), "-I", "-c", pythonTransfers},
+	} {
+		log := filepath.Join(t.TempDir(), "log")
+		id := name + "-" + first + "-" + strconv.Itoa(count)
+		p, err := startProcess(log, append(argv, strings.Join(c.Brokers(), ","), id, strconv.Itoa(count), first, second)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		processes = append(processes, p)
+		t.Cleanup(func() {
+			kill()
+			if text, err := os.ReadFile(log); err == nil && t.Failed() {
+				t.Logf("%s:\n%s", id, text[max(0, len(text)-1500):])
+			}
+		})
+	}
+	return kill
+}
