@@ -33,7 +33,7 @@ func (j *job) checkClients(ctx context.Context) (found []model.Finding) {
 	if !j.observed.Target.OK() {
 		return nil // the requests could time out, and the run warns too
 	}
-	if groups := j.groupsOf(j.observed.Groups, membersConsumer); len(groups) > 0 {
+	if groups := j.groupsOf(j.observed.Groups, MembersConsumer); len(groups) > 0 {
 		if err := j.Dst.Require(ctx, kmsg.ConsumerGroupHeartbeat); err != nil {
 			found = append(found, protocolWarning(groups, err))
 		}
@@ -47,9 +47,9 @@ func (j *job) checkClients(ctx context.Context) (found []model.Finding) {
 }
 
 // groupsOf returns, sorted, the rows' groups that have that kind of members on the source.
-func (j *job) groupsOf(rows []checkpoint.Row, kind memberKind) []string {
+func (j *job) groupsOf(rows []checkpoint.Row, kind MemberKind) []string {
 	rows = xslices.Filter(rows, func(r checkpoint.Row) bool {
-		return r.Topic != "" && j.observed.Inventory.members[r.Group] == kind && !j.Src.IsArchive()
+		return r.Topic != "" && j.observed.Inventory.Members[r.Group] == kind && !j.Src.IsArchive()
 	})
 	return xslices.SortedKeys(rows, func(r checkpoint.Row) string { return r.Group })
 }
@@ -58,7 +58,7 @@ func (j *job) groupsOf(rows []checkpoint.Row, kind memberKind) []string {
 // uncommitted offsets waits for the resumed run: its members would follow, and start at the wrong offsets.
 func (j *job) convertGroups(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row) string {
 	waiting := xslices.Set(xslices.Filter(rows, outstanding), func(r checkpoint.Row) string { return r.Group })
-	groups := slices.DeleteFunc(j.groupsOf(rows, membersConsumer), func(group string) bool { return waiting[group] })
+	groups := slices.DeleteFunc(j.groupsOf(rows, MembersConsumer), func(group string) bool { return waiting[group] })
 	filter, err := j.Link.Groups.Filter()
 	if err != nil || len(groups) == 0 {
 		return "" // a loaded configuration has valid patterns

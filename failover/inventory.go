@@ -24,8 +24,8 @@ type Inventory struct {
 	Groups map[string]SourceGroup
 	// GroupsError says why the last attempt to read the groups failed although the source was reachable.
 	GroupsError string
-
-	members map[string]memberKind // by group
+	// Members has the groups whose members do not use the classic protocol; nil if there is none.
+	Members map[string]MemberKind
 }
 
 // SourceTopic is one topic of the source.

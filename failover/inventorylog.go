@@ -33,7 +33,7 @@ type listedRecord struct {
 
 // membersRecord is apart from SourceGroup, where earlier releases would take it for the empty entry of an unreadable group.
 type membersRecord struct {
-	Kind memberKind `json:"kind"`
+	Kind MemberKind `json:"kind"`
 }
 
 // maxUnsynced bounds the unsynced offsets in one group's record, so that it stays below a megabyte. Their first ones are
@@ -79,10 +79,10 @@ func (l *InventoryLog) Stored() (inv Inventory) {
 		inv.Groups = l.groups.All()
 	}
 	for name, r := range l.members.All() {
-		if inv.members == nil {
-			inv.members = make(map[string]memberKind)
+		if inv.Members == nil {
+			inv.Members = make(map[string]MemberKind)
 		}
-		inv.members[name] = r.Kind
+		inv.Members[name] = r.Kind
 	}
 	return inv
 }
@@ -94,8 +94,8 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 		g.Unsynced = g.Unsynced[:min(len(g.Unsynced), maxUnsynced)]
 		groups[name] = g
 	}
-	members := make(map[string]membersRecord, len(inv.members))
-	for name, kind := range inv.members {
+	members := make(map[string]membersRecord, len(inv.Members))
+	for name, kind := range inv.Members {
 		members[name] = membersRecord{kind}
 	}
 	changes := slices.Concat(diffTable(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), diffTable(l.groups, groups, SourceGroup.equal),

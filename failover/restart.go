@@ -14,31 +14,35 @@ import (
 	"lockstep/internal/model"
 )
 
-// memberKind says what consumes in a source group. It is "" for members of the classic protocol.
-type memberKind string
+// MemberKind says what consumes in a source group. It is "" for members of the classic protocol.
+type MemberKind string
 
+// The kinds of members.
 const (
-	membersConsumer memberKind = "consumer" // members of the consumer protocol
-	membersNone     memberKind = "none"     // the group has commits, and has never had a member
+	MembersConsumer MemberKind = "consumer" // members of the consumer protocol
+	MembersNone     MemberKind = "none"     // the group has commits, and has never had a member
 )
 
 // withMembers returns the inventory with the member kinds of the groups that were read. The groups for which unread is true
 // keep theirs.
 func (inv Inventory) withMembers(read map[string]checkpoint.Group, unread func(group string) bool) Inventory {
-	next := make(map[string]memberKind)
-	for name, kind := range inv.members {
+	next := make(map[string]MemberKind)
+	for name, kind := range inv.Members {
 		if read[name].Type == "" && unread(name) {
 			next[name] = kind
 		}
 	}
 	for name, g := range read {
 		if g.Type == checkpoint.TypeConsumer {
-			next[name] = membersConsumer
+			next[name] = MembersConsumer
 		} else if g.Type == checkpoint.TypeClassic && g.Protocol == "" {
-			next[name] = membersNone
+			next[name] = MembersNone
 		}
 	}
-	inv.members = next
+	if len(next) == 0 {
+		next = nil
+	}
+	inv.Members = next
 	return inv
 }
 
@@ -69,7 +73,7 @@ func (j *job) clientsText() string {
 	}
 	add("Kafka Streams (%s)", streams)
 	add("share groups (%s)", shares)
-	add("groups that commit without members, as with assign() (%s)", j.groupsOf(p.Groups, membersNone))
+	add("groups that commit without members, as with assign() (%s)", j.groupsOf(p.Groups, MembersNone))
 	add("renamed groups (%s)", renamed)
 	add("clients of renamed topics (%s)", topicsWhere(p.Lanes, func(l Lane) bool { return l.Part.Topic != l.Topic }))
 	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return l.Seen.Transactional }))

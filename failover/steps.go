@@ -60,7 +60,7 @@ func (j *job) actions() []Action {
 		seals = "waits for late batches in " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", which offers no seal"
 	}
 	commits := "commits the offsets of " + phrase.Count(countGroups(j.observed.Groups), "group")
-	if n := len(j.groupsOf(j.observed.Groups, membersConsumer)); n > 0 {
+	if n := len(j.groupsOf(j.observed.Groups, MembersConsumer)); n > 0 {
 		commits += fmt.Sprintf("; gives %d the consumer protocol", n)
 	}
 	promotes := "prepares " + j.Dst.Name() + " for clients: " + promotionText(j.observed.Promotes)
