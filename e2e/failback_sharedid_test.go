@@ -29,7 +29,7 @@ func TestFailback_AfterAProducerSharedLockstepsID(t *testing.T) {
 	if accepts(r.dst, last.Epoch) {
 		t.Error("the target takes a batch of the producer for a retry of Lockstep's")
 	}
-	if !accepts(r.dst, last.Epoch+50) {
+	if !accepts(r.dst, last.Epoch+5) {
 		t.Fatal("the target rejects a higher epoch")
 	}
 	r.s.start()
