@@ -106,7 +106,7 @@ func (g *generator) schemaOf(t reflect.Type) *schema {
 		return typed("boolean")
 	case reflect.String:
 		return typed("string")
-	case reflect.Int32:
+	case reflect.Int16, reflect.Int32:
 		return &schema{Type: typeList{"integer"}, Format: "int32"}
 	case reflect.Int, reflect.Int64, reflect.Uint32, reflect.Uint64:
 		return &schema{Type: typeList{"integer"}, Format: "int64"}

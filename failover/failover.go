@@ -71,7 +71,9 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), unprepared)
 	}
 	plan := buildPlan(p, o, j.actions())
-	plan.Transactions = j.recordsAtRisk(p.Lanes)
+	if !failedOver { // otherwise the run has them
+		plan.Transactions = j.recordsAtRisk(p.Lanes)
+	}
 	plan.Clients = j.clientsText()
 	for _, f := range unprepared {
 		plan.Clients = withWarning(plan.Clients, f)

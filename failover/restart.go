@@ -82,7 +82,7 @@ func (j *job) clientsText() string {
 		seen = append(seen, "idempotent producers of librdkafka that have run since they last wrote to "+j.Dst.Name())
 	}
 	if _, known := j.highestProducerID(); !known {
-		seen = append(seen, "idempotent producers, whose ids are not known")
+		seen = append(seen, "idempotent producers, of which none was seen")
 	}
 	if len(seen) == 0 {
 		return restartClients

@@ -110,7 +110,7 @@ func TestProducerIDs_MovePastTheSourceOrWarn(t *testing.T) {
 		{60_000, "the limit is 50,000", "Warning: restart all idempotent producers", 0, 10},
 	} {
 		simulateLoss(t, func(s *lossScene) {
-			s.run(ui.ExitOK, "failover plan dr", "idempotent producers, whose ids are not known")
+			s.run(ui.ExitOK, "failover plan dr", "idempotent producers, of which none was seen")
 			s.copyFromProducer(c.id, 0)
 			s.run(ui.ExitOK, "run --once") // which fetches no batch
 			s.sourceDown.Store(true)
