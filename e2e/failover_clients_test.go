@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -28,8 +27,8 @@ func numberedRecords(from, to int) (records []*kgo.Record) {
 	return records
 }
 
-// Java clients keep running through a failover, and their bootstrap address then leads to the target. This test records what they
-// do, as docs/failover.md describes it. If it fails with a newer client, that page and the plan's text need a change.
+// Java consumers keep running through a failover, and their bootstrap address then leads to the target. This test records what they
+// do, as docs/applications.md describes it. If it fails with a newer client, that page and the plan's text need a change.
 //
 // Each consumer has read records 0 to 99 and is at source offset 150. On the target, the next record has offset 101.
 func TestFailover_LiveJavaClientsFollowTheBootstrapAddress(t *testing.T) {
@@ -40,7 +39,6 @@ func TestFailover_LiveJavaClientsFollowTheBootstrapAddress(t *testing.T) {
 		level   = "level"   // it grows to exactly 150
 		shorter = "shorter" // it stays below 150
 		elected = "elected" // as longer, but the source's leader epoch is higher than the mirror's
-		written = "written" // by the producer
 	)
 	topics, upTo := []string{longer, level, shorter, elected}, map[string]int{longer: 200, level: 149, shorter: 120, elected: 200}
 	cs := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
@@ -49,7 +47,7 @@ func TestFailover_LiveJavaClientsFollowTheBootstrapAddress(t *testing.T) {
 	src.Stop(t, 1)
 	src.Restart(t, 1)
 	kafkatest.AwaitLeaders(t, src, elected)
-	for _, topic := range []string{longer, level, shorter, written} {
+	for _, topic := range []string{longer, level, shorter} {
 		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic})
 	}
 	everywhere := func(offset int64) stands {
@@ -77,22 +75,19 @@ func TestFailover_LiveJavaClientsFollowTheBootstrapAddress(t *testing.T) {
 		consumer("none", "assign", "metadata.recovery.strategy=none"), // the default before Kafka 4.0
 	}
 	bootstrap := kafkatest.NewProxy(t, src.Brokers()[0])
-	live := kafkatest.NewJavaLiveClients(t).StartLiveClients(t, bootstrap.Addr(),
-		append(consumers, kafkatest.LiveClient{Name: "producer", Kind: "produce", Topics: []string{written}})...)
-	s := newService(t, groupsBetween(src, dst, "live-", append(topics, written))).start()
+	live := kafkatest.NewJavaLiveClients(t).StartLiveClients(t, bootstrap.Addr(), consumers...)
+	s := newService(t, groupsBetween(src, dst, "live-", topics)).start()
 	for _, c := range consumers {
 		s.awaitStands(dst, "live-"+c.Name, everywhere(100))
 	}
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) { return len(live.Values(t, "producer", written)) > 0, "nothing was produced" })
-	producerID := kafkatest.Read(t, src, written, 0, true)[0].ProducerID
+	s.awaitPlanWithoutSource("gives 1 the consumer protocol")
 
 	src.Kill(t, 1)
 	s.kill() // so that every mirror gets its seal at offset 100
-	s.command("failover", "run", s.link(), "--yes").want(t, 0).says(t, "stop all consumers and producers")
+	s.command("failover", "run", s.link(), "--yes").want(t, 0).says(t, "restart")
 	for _, topic := range topics {
 		kafkatest.Produce(t, dst, topic, 0, numberedRecords(100, upTo[topic]))
 	}
-	sealed := kafkatest.End(t, dst, written, 0)
 	bootstrap.Lead(dst.Brokers()[0])
 
 	// readOnTarget waits until a consumer has committed an offset on the target, and what it read there is as expected.
@@ -114,30 +109,19 @@ func TestFailover_LiveJavaClientsFollowTheBootstrapAddress(t *testing.T) {
 	readOnTarget("earliest", longer, 201, exactly(numbers(149, 200)))
 	readOnTarget("earliest", elected, 201, exactly(numbers(0, 200)))
 
-	// A classic member rejoins and reads on from the translated offset. A fetch at its source offset may come first.
+	// A member rejoins and resumes at the translated offset. A fetch at its source offset may come first.
 	for _, topic := range topics {
 		want := numbers(100, upTo[topic])
-		readOnTarget("classic", topic, upTo[topic]+1, func(read []int) bool { return slices.Equal(read[max(0, len(read)-len(want)):], want) })
+		for _, name := range []string{"classic", "consumer"} {
+			readOnTarget(name, topic, upTo[topic]+1, func(read []int) bool { return slices.Equal(read[max(0, len(read)-len(want)):], want) })
+		}
 	}
 
-	// The producer continues with the id that the source gave it.
-	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-		return kafkatest.End(t, dst, written, 0) > sealed, "the producer wrote nothing to the target " + live.Exception(t, "producer")
-	})
-	if got := recordAt(t, dst, written, 0, sealed).ProducerID; got != producerID {
-		t.Errorf("the producer has id %d on the target, and had %d on the source", got, producerID)
-	}
-
-	// A member of the new protocol fails, and a client that does not bootstrap again stalls. Both leave the translated offsets alone.
-	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-		thrown := live.Exception(t, "consumer")
-		return strings.Contains(thrown, "GroupIdNotFoundException"), "the member of the consumer protocol threw: " + thrown
-	})
+	// A client that does not bootstrap again stalls, and leaves the translated offsets alone.
 	for _, topic := range topics {
 		readOnTarget("none", topic, 101, exactly(nil))
 	}
-	s.awaitStands(dst, "live-consumer", everywhere(101))
-	for _, name := range []string{"classic", "assign", "earliest", "none", "producer"} {
+	for _, name := range []string{"classic", "consumer", "assign", "earliest", "none"} {
 		if thrown := live.Exception(t, name); thrown != "" {
 			t.Errorf("%s threw %s", name, thrown)
 		}

@@ -9,27 +9,52 @@ import (
 	"testing"
 )
 
-// LiveClient describes a Java client that runs in the background. Records have numbers as values: a producer writes 0, 1, 2, …
-// to partition 0 of its topic, and "assign" reads partition 0 of each.
+// LiveClient describes a client that runs in the background. Records have numbers as values: a producer writes 0, 1, 2, …
+// to partition 0 of its topic as Send tells it, and "assign" reads partition 0 of each.
 type LiveClient struct {
 	Name    string
-	Kind    string // subscribe, assign or produce
+	Kind    string // subscribe, produce or, only in Java, assign
 	Topics  []string
-	Configs []string // key=value; all others have the client's defaults
+	Configs []string // key=value; all others have the client's defaults. With a transactional.id, each record is a transaction.
 }
 
-// LiveClients is a running JVM with such clients.
-type LiveClients struct{ log string }
+// LiveClients is a running process with such clients.
+type LiveClients struct {
+	log    string
+	counts string // a directory with a file for each producer, whose size is the number of records to send
+}
 
 // NewJavaLiveClients compiles the program that StartLiveClients runs.
-func NewJavaLiveClients(t testing.TB) *Java { return newProgram(t, "LiveClients.java") }
+func NewJavaLiveClients(t testing.TB) *Java { return NewJavaLiveClientsOf(t, Kafka4) }
+
+// NewJavaLiveClientsOf is NewJavaLiveClients with the client of a Kafka version.
+func NewJavaLiveClientsOf(t testing.TB, version string) *Java {
+	t.Helper()
+	javac := requireJavac(t)
+	in, err := loadInstall(version)
+	if err != nil {
+		failUnlessUnfetched(t, err)
+	}
+	return compile(t, javac, 192, []string{in.classPath()}, ownSource(t, "LiveClients.java"))
+}
 
 // StartLiveClients runs clients until the test ends. The receiver comes from NewJavaLiveClients.
 func (j *Java) StartLiveClients(t testing.TB, bootstrap string, clients ...LiveClient) *LiveClients {
 	t.Helper()
-	l := &LiveClients{log: filepath.Join(t.TempDir(), "log")}
-	argv := []string{"java", "-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Dlog4j2.level=WARN",
-		"-Djava.net.preferIPv4Stack=true", "-cp", j.classPath, "LiveClients", bootstrap}
+	return startLiveClients(t, bootstrap, clients, "java", "-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+		"-Dlog4j2.level=WARN", "-Djava.net.preferIPv4Stack=true", "-cp", j.classPath, "LiveClients")
+}
+
+// StartPythonLiveClients runs clients of confluent-kafka for Python until the test ends.
+func StartPythonLiveClients(t testing.TB, bootstrap string, clients ...LiveClient) *LiveClients {
+	t.Helper()
+	return startLiveClients(t, bootstrap, clients, loadPython(t), "-I", "-c", pythonLiveClients)
+}
+
+func startLiveClients(t testing.TB, bootstrap string, clients []LiveClient, argv ...string) *LiveClients {
+	t.Helper()
+	l := &LiveClients{log: filepath.Join(t.TempDir(), "log"), counts: t.TempDir()}
+	argv = append(argv, bootstrap, l.counts)
 	for _, c := range clients {
 		argv = append(argv, strings.Join(slices.Concat([]string{c.Name, c.Kind, strings.Join(c.Topics, ",")}, c.Configs), " "))
 	}
@@ -42,10 +67,25 @@ func (j *Java) StartLiveClients(t testing.TB, bootstrap string, clients ...LiveC
 			t.Error(err)
 		}
 		if text, err := os.ReadFile(l.log); err == nil && t.Failed() {
-			t.Logf("Java clients:\n%s", text[max(0, len(text)-1500):])
+			t.Logf("%s clients:\n%s", filepath.Base(argv[0]), text[max(0, len(text)-1500):])
 		}
 	})
 	return l
+}
+
+// Send lets a producer continue until it has sent total records, each in a batch of its own. It does not wait for them.
+// The first call creates the producer.
+func (l *LiveClients) Send(t testing.TB, client string, total int) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(l.counts, client), make([]byte, total), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Failures returns the errors after which a client has continued. A producer does not send the failed record again.
+func (l *LiveClients) Failures(t testing.TB, client string) []string {
+	t.Helper()
+	return l.printed(t, client+" failed")
 }
 
 // Values returns, in order, the values that a client has read from a topic or had acknowledged.

@@ -1,7 +1,7 @@
 package kafkatest
 
 import (
-	_ "embed" // for the program and its requirements
+	_ "embed" // for the programs and their requirements
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +16,8 @@ var (
 	pythonRequirements string
 	//go:embed python/read_avro.py
 	pythonReadAvro string
+	//go:embed python/live_clients.py
+	pythonLiveClients string
 )
 
 // ReadAvroInPython is ReadConnectJSON for Avro in Confluent's framing, with the AvroDeserializer of confluent-kafka for Python.

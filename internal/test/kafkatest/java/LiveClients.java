@@ -1,7 +1,9 @@
+import java.io.File;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Properties;
+import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -11,12 +13,13 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Runs clients until it is killed. The first argument is bootstrap.servers. Each further one describes a client, in words:
- * its name, its kind (subscribe, assign or produce), its topics, and any configs as key=value.
+ * Runs clients until it is killed. The first argument is bootstrap.servers. The second is a directory with a file for each producer,
+ * whose size is the number of records to send. Each further one describes a client, in words: its name, its kind (subscribe,
+ * assign or produce), its topics, and any configs as key=value.
  */
 public class LiveClients {
     public static void main(String[] args) {
-        for (String client : Arrays.copyOfRange(args, 1, args.length)) {
+        for (String client : Arrays.copyOfRange(args, 2, args.length)) {
             String[] words = client.split(" ");
             String name = words[0], kind = words[1];
             List<String> topics = List.of(words[2].split(","));
@@ -28,7 +31,7 @@ public class LiveClients {
             new Thread(() -> {
                 try {
                     if (kind.equals("produce"))
-                        produce(name, topics.get(0), configs);
+                        produce(name, topics.get(0), new File(args[1], name), configs);
                     else
                         consume(name, kind.equals("assign"), topics, configs);
                 } catch (Exception e) {
@@ -49,12 +52,31 @@ public class LiveClients {
                 System.out.println("> " + name + " " + r.topic() + " " + r.value());
     }
 
-    static void produce(String name, String topic, Properties configs) throws Exception {
+    static void produce(String name, String topic, File count, Properties configs) throws Exception {
+        awaitTurn(count, 0);
         KafkaProducer<String, String> producer = new KafkaProducer<>(configs, new StringSerializer(), new StringSerializer());
+        boolean transactional = configs.containsKey("transactional.id");
+        if (transactional)
+            producer.initTransactions();
         for (int i = 0; ; i++) {
-            producer.send(new ProducerRecord<>(topic, 0, null, Integer.toString(i))).get();
-            System.out.println("> " + name + " " + topic + " " + i);
-            Thread.sleep(100);
+            awaitTurn(count, i);
+            try {
+                if (transactional)
+                    producer.beginTransaction();
+                producer.send(new ProducerRecord<>(topic, 0, null, Integer.toString(i))).get();
+                if (transactional)
+                    producer.commitTransaction();
+                System.out.println("> " + name + " " + topic + " " + i);
+            } catch (ExecutionException e) {
+                System.out.println("> " + name + " failed " + e.getCause());
+                if (transactional)
+                    producer.abortTransaction();
+            }
         }
+    }
+
+    static void awaitTurn(File count, int record) throws InterruptedException {
+        while (count.length() <= record)
+            Thread.sleep(50);
     }
 }
