@@ -158,6 +158,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	})
 	var offsets connectOffsets
 	wg.Go(func() { offsets = s.findConnectOffsets(ctx, o) })
+	var sinks externalSinks
+	wg.Go(func() { sinks = s.findExternalSinks(ctx) })
 	var health TargetHealth
 	wg.Go(func() { health = s.CheckTarget(ctx, o.Topics) })
 	wg.Go(func() { dstAddresses = AddressFindings(ctx, s.Dst) })
@@ -196,6 +198,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	wg.Wait()
 	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
+	p.Problems = append(p.Problems, sinks.findings(&p, o)...)
 	p.Target = health
 	p.Lacks = slices.Concat(srcLacks, dstLacks)
 	p.Schemas = schemaStatus

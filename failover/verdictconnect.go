@@ -40,11 +40,7 @@ func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOption
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	lanes, meta, listErr := s.mirrorPartitions(ctx, nil)
-	led := slices.DeleteFunc(slices.Collect(maps.Values(lanes)), func(p kafka.Part) bool {
-		m, _ := meta.Topics[p.Topic].Part(p.Partition)
-		return m.Leader < 0 // a leaderless partition has a finding of its own
-	})
-	mirrors, err := connect.OffsetsTopics(ctx, s.Dst, led)
+	mirrors, err := connect.OffsetsTopics(ctx, s.Dst, ledPartitions(lanes, meta))
 	c := connectOffsets{topics: make(map[string][]kafka.Part), err: cmp.Or(listErr, err)}
 	selects := selector(s.Link)
 	for id, part := range lanes {
@@ -55,6 +51,13 @@ func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOption
 		}
 	}
 	return c
+}
+
+func ledPartitions(lanes map[model.Lane]kafka.Part, meta kafka.Meta) []kafka.Part {
+	return slices.DeleteFunc(slices.Collect(maps.Values(lanes)), func(p kafka.Part) bool {
+		m, _ := meta.Topics[p.Topic].Part(p.Partition)
+		return m.Leader < 0 // a leaderless partition has a finding of its own
+	})
 }
 
 // writtenSince reports whether one of the target's partitions has a record of that time or later, or may have.

@@ -256,9 +256,12 @@ var (
 	SinkRenamed = Failover.add(Kind{Name: "sink_renamed", Level: warning,
 		Meaning: "The link once synced the group of a Connect sink. It renames the sink's config topic, so by default it does not.",
 		Action:  "Set [`groups.connect_sinks`](groups.md#kafka-connect) to `true` if that Connect cluster fails over, and otherwise to `false`."})
+	SinkOffsetsOutside = Failover.add(Kind{Name: "sink_offsets_outside", Level: warning, Runbook: "connect",
+		Meaning: "A Connect sink, such as Iceberg's, stores Kafka offsets in its destination, and they may mean other records on the target. Only the plan checks this.",
+		Action:  "[Translate them](runbooks/connect.md#sinks-that-store-offsets-outside-kafka) before the workers start on the target."})
 	ConnectUnchecked = Failover.add(Kind{Name: "connect_unchecked", Level: note,
-		Meaning: "Not all mirrors were searched for Connect's offsets: there are more than the 100 likeliest compacted ones, or a read failed.",
-		Action:  "If you run source connectors, act as for `connect_offsets_ahead`."})
+		Meaning: "Not all mirrors were searched for Connect's offsets and sinks: there are more than the 100 likeliest compacted ones, or a read failed.",
+		Action:  "If you run Connect, act as for `connect_offsets_ahead` and `sink_offsets_outside`."})
 	TransactionalTopics = Failover.add(Kind{Name: "transactional_topics", Level: note,
 		Meaning: "Topics are written in transactions, and an unplanned failover can leave [part of one](transactions.md) on the target.",
 		Action:  "Use `--planned` if the source is up."})

@@ -3,11 +3,14 @@ package connect
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/replicator/batch"
@@ -61,6 +64,36 @@ func compacted(ctx context.Context, c *kafka.Cluster, partitions map[string]int,
 	topics = slices.DeleteFunc(topics, func(t string) bool { return cleanups[t].Err == nil && !cleanups[t].Compacted })
 	slices.SortFunc(topics, func(a, b string) int { return cmp.Or(rank[b]-rank[a], cmp.Compare(a, b)) })
 	return topics
+}
+
+func partitionCounts(parts []kafka.Part) map[string]int {
+	partitions := make(map[string]int)
+	for _, p := range parts {
+		partitions[p.Topic]++
+	}
+	return partitions
+}
+
+// searchLikeliest collects what read finds in the QuickSearch likeliest compacted topics among parts. It skips empty topics.
+func searchLikeliest[T string | ExternalSink](ctx context.Context, c *kafka.Cluster, parts []kafka.Part, word string,
+	read func(context.Context, logscan.Log, []logscan.Span) ([]T, error),
+) (found []T, err error) {
+	topics := compacted(ctx, c, partitionCounts(parts), word)
+	if n := len(topics); n > QuickSearch {
+		topics, err = topics[:QuickSearch], fmt.Errorf("only the likeliest %d of %d compacted topics were read", QuickSearch, n)
+	}
+	all, listErr := spans(ctx, c, slices.DeleteFunc(slices.Clone(parts), func(p kafka.Part) bool { return !slices.Contains(topics, p.Topic) }))
+	byTopic := xslices.Group(all, func(s logscan.Span) string { return s.Topic })
+	topics = slices.DeleteFunc(topics, func(topic string) bool { return len(byTopic[topic]) == 0 })
+	var mu sync.Mutex // guards found
+	readErr := readEach(ctx, topics, func(topic string, codecs *batch.Codecs) error {
+		more, err := read(ctx, logscan.Log{Cluster: c, Codecs: codecs}, byTopic[topic])
+		mu.Lock()
+		defer mu.Unlock()
+		found = append(found, more...)
+		return err
+	})
+	return found, cmp.Or(listErr, readErr, err)
 }
 
 // readEach calls read for several topics at a time, and returns the first error after all calls.

@@ -39,6 +39,8 @@ type configTopic struct {
 	others     sample
 	// groups includes those of deleted connectors: Kafka keeps their offsets, and a connector of the same name resumes there.
 	groups map[string]bool
+	// external has the existing sinks that store offsets outside Kafka, by name.
+	external map[string]properties
 }
 
 // Undecided returns the groups that the link would sync if it knew them as sinks.
@@ -135,15 +137,15 @@ func (f *Finder) read(ctx context.Context, src *kafka.Cluster, limit int) error 
 
 func (t *configTopic) read(ctx context.Context, log logscan.Log, s logscan.Span) error {
 	if t.groups == nil || s.End < t.next { // the second: truncated, or recreated on brokers without topic ids
-		*t = configTopic{groups: make(map[string]bool)}
+		*t = configTopic{groups: make(map[string]bool), external: make(map[string]properties)}
 	}
 	for r, err := range log.Records(ctx, max(s.Start, t.next), s.End) {
 		if err != nil {
 			return err
 		}
-		group, ok := parseConfig(r.Key, r.Value)
-		if group != "" {
-			t.groups[group] = true
+		connector, p, ok := parseConfig(r.Key, r.Value)
+		if connector != "" {
+			t.configure(connector, p)
 		}
 		t.next, t.recognised = r.Offset+1, t.recognised || ok
 		if t.recognised {
@@ -156,4 +158,15 @@ func (t *configTopic) read(ctx context.Context, log logscan.Log, s logscan.Span)
 	}
 	t.next = s.End
 	return nil
+}
+
+// configure applies a connector's new config, which is empty if the connector was deleted.
+func (t *configTopic) configure(connector string, p properties) {
+	for _, group := range p.groups(connector) {
+		t.groups[group] = true
+	}
+	delete(t.external, connector)
+	if p.storesOffsets() {
+		t.external[connector] = p
+	}
 }

@@ -1,36 +1,28 @@
 package connect
 
 import (
-	"cmp"
 	"encoding/json"
 	"strings"
 )
 
 // configValue has the fields that identify the records of Connect's KafkaConfigBackingStore.
 type configValue struct {
-	Properties struct {
-		ConnectorClass string `json:"connector.class"`
-		TaskClass      string `json:"task.class"`
-		Topics         string `json:"topics"`
-		TopicsRegex    string `json:"topics.regex"`
-		Group          string `json:"consumer.override.group.id"`
-	} `json:"properties"`
-	Algorithm string `json:"algorithm"`
-	Tasks     *int   `json:"tasks"`
+	Properties properties `json:"properties"`
+	Algorithm  string     `json:"algorithm"`
+	Tasks      *int       `json:"tasks"`
 }
 
-// parseConfig reports whether a record identifies a config topic. If it configures a sink, group is the sink's consumer group.
-func parseConfig(key, value []byte) (group string, ok bool) {
+// parseConfig reports whether a record identifies a config topic. If it configures or deletes a connector, connector is its name.
+func parseConfig(key, value []byte) (connector string, p properties, ok bool) {
 	var v configValue
-	if json.Unmarshal(value, &v) != nil {
-		return "", false
+	if value != nil && json.Unmarshal(value, &v) != nil {
+		return "", p, false
 	}
-	p := v.Properties
+	p = v.Properties
 	switch kind, name, _ := strings.Cut(string(key), "-"); kind {
 	case "connector":
-		if ok = p.ConnectorClass != ""; ok && p.Topics+p.TopicsRegex != "" { // Connect requires one of them of every sink
-			group = cmp.Or(p.Group, "connect-"+name)
-		}
+		connector = name
+		ok = p.ConnectorClass != ""
 	case "task":
 		ok = p.TaskClass != ""
 	case "commit":
@@ -38,7 +30,7 @@ func parseConfig(key, value []byte) (group string, ok bool) {
 	case "session":
 		ok = name == "key" && v.Algorithm != ""
 	}
-	return group, ok
+	return connector, p, ok
 }
 
 // isOffset reports whether a record stores or deletes a source connector's offset. Its key is the connector's name and a source

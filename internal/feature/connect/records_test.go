@@ -1,6 +1,9 @@
 package connect
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 const sinkConfig = `{"properties":{"connector.class":"Sink","topics":"orders","password":"hunter2"}}`
 
@@ -12,6 +15,9 @@ var recordCases = []struct {
 	{key: "connector-a", value: `{"properties":{"connector.class":"Sink","topics":null,"topics.regex":".*"}}`, group: "connect-a", config: true},
 	{key: "connector-a", value: `{"properties":{"connector.class":"Sink","topics":"t","consumer.override.group.id":"connect-b"}}`, group: "connect-b", config: true},
 	{key: "connector-a", value: `{"properties":{"connector.class":"Source"}}`, config: true},
+	{key: "connector-a", value: `{"properties":{"connector.class":"IcebergSink","topics":"t"}}`, group: "connect-a connect-a-coord", config: true},
+	{key: "connector-a", value: `{"properties":{"connector.class":"IcebergSink","topics":"t","iceberg.connect.group-id":"b"}}`, group: "connect-a b-coord", config: true},
+	{key: "connector-a", value: `{"properties":{"connector.class":"IcebergSink","topics":"t","iceberg.control.group-id":"b"}}`, group: "connect-a connect-a-coord b b-coord", config: true},
 	{key: "task-a-0", value: `{"properties":{"task.class":"Task"}}`, config: true},
 	{key: "commit-a", value: `{"tasks":0}`, config: true},
 	{key: "session-key", value: `{"key":"c2VjcmV0","algorithm":"HmacSHA256","creation-timestamp":1}`, config: true},
@@ -39,7 +45,8 @@ func orNull(text string) []byte {
 func TestRecords_AreRecognised(t *testing.T) {
 	t.Parallel()
 	for _, c := range recordCases {
-		group, config := parseConfig(orNull(c.key), orNull(c.value))
+		connector, p, config := parseConfig(orNull(c.key), orNull(c.value))
+		group := strings.Join(p.groups(connector), " ")
 		if offset := isOffset(orNull(c.key), orNull(c.value)); group != c.group || config != c.config || offset != c.offset {
 			t.Errorf("got group %q, config %t, offset %t; want %+v", group, config, offset, c)
 		}
@@ -51,9 +58,9 @@ func FuzzRecords(f *testing.F) {
 		f.Add([]byte(c.key), []byte(c.value))
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
-		group, config := parseConfig(key, value)
-		if offset := isOffset(key, value); config && offset || !config && group != "" {
-			t.Errorf("group %q, config %t, offset %t", group, config, offset)
+		connector, p, config := parseConfig(key, value)
+		if offset := isOffset(key, value); config && offset || !config && connector != "" && p.isSink() {
+			t.Errorf("connector %q, config %t, offset %t", connector, config, offset)
 		}
 	})
 }
