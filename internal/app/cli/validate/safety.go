@@ -29,7 +29,7 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes", main: true})
 	}
 	for _, f := range plan.Findings {
-		if f.Kind == kinds.ConnectOffsetsAhead.Name || f.Kind == kinds.RestartProducers.Name {
+		if f.Kind == kinds.ConnectOffsetsAhead.Name || f.Kind == kinds.SinkOffsetsOutside.Name || f.Kind == kinds.RestartProducers.Name {
 			continue // it applies to a healthy link too, and needs action only at a failover
 		}
 		switch f.Level {
