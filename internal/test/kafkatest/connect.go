@@ -26,9 +26,14 @@ type workerOptions struct {
 // Its group and topics have the names of Kafka's sample configuration, so it needs a private cluster. Offsets are committed every second.
 func StartConnect(t testing.TB, c Target, properties ...string) *Connect {
 	t.Helper()
+	return startDistributed(t, c, []string{"debezium-mariadb-3.7.1", "connect-file-" + Kafka4}, properties...)
+}
+
+func startDistributed(t testing.TB, c Target, plugins []string, properties ...string) *Connect {
+	t.Helper()
 	w := startWorker(t, c, workerOptions{
 		class:   "ConnectDistributed",
-		plugins: []string{"debezium-mariadb-3.7.1", "connect-file-" + Kafka4},
+		plugins: plugins,
 		properties: append([]string{
 			"group.id=connect-cluster", "offset.flush.interval.ms=1000",
 			"config.storage.topic=connect-configs", "config.storage.replication.factor=1",

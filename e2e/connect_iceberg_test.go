@@ -1,0 +1,78 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"lockstep/api"
+	"lockstep/internal/test/kafkatest"
+)
+
+// The workers stop with two unfinished commits: the second batch is in the table but not in the coordinator's committed offset, and
+// the third is only announced on the control topic.
+func TestConnect_IcebergPlannedFailoverAndReturn(t *testing.T) {
+	kafkatest.Long(t)
+	c := newIcebergScene(t)
+	afterFirst := committedAt(t, c.src, coordinatorGroup, controlTopic, 0)
+	c.sinkBatch()
+	restoreTable := c.saveTable()
+	c.sinkBatch()
+	c.worker.Stop(t)
+	restoreTable()
+	commitAt(t, c.src, coordinatorGroup, controlTopic, 0, afterFirst)
+	c.wantCopies(1, 1, 0)
+	c.startLinks()
+
+	c.failOver("dr", " --planned")
+	c.translateTable("dr")
+	if out, err := c.shell(c.runbookLine(storeOffsets)); err == nil || !strings.Contains(out, "already translated") {
+		t.Errorf("a second translation: %v\n%s", err, out)
+	}
+	c.resumeOn(c.dst)
+	c.wantCopies(1, 1, 1, 1)
+	c.returnToSource()
+	c.wantCopies(1, 1, 1, 1, 1)
+}
+
+// The source dies before the announcements of two batches are copied. The table has only the first of them, which is then repeated.
+func TestConnect_IcebergUnplannedFailoverAndReturn(t *testing.T) {
+	kafkatest.Long(t)
+	c := newIcebergScene(t)
+	c.startLinks()
+	c.s.command("topics", "pause", "dr:"+controlTopic, "--yes").want(t, 0)
+	c.s.awaitLane(controlTopic, 0, copyPatience, func(l api.LaneDetail) bool { return l.State == "paused" })
+	c.sinkBatch()
+	restoreTable := c.saveTable()
+	c.sinkBatch()
+	c.s.copied(c.src, lakeTopic)
+	c.worker.Stop(t)
+	c.src.Kill(t, 1)
+	restoreTable()
+
+	c.failOver("dr", "")
+	c.translateTable("dr")
+	c.resumeOn(c.dst)
+	c.wantCopies(1, 2, 1, 1)
+	c.src.Restart(t, 1)
+	for _, topic := range []string{lakeTopic, controlTopic, "connect-configs", "connect-offsets", "connect-status"} {
+		kafkatest.AwaitLeaders(t, c.src, topic)
+	}
+	c.returnToSource()
+	c.wantCopies(1, 2, 1, 1, 1)
+}
+
+func TestConnect_IcebergDropsRecordsUntilTranslated(t *testing.T) {
+	kafkatest.Long(t)
+	c := newIcebergScene(t)
+	c.startLinks()
+	c.worker.Stop(t)
+	c.failOver("dr", " --planned")
+	c.resumeOn(c.dst)
+	c.worker.Stop(t)
+	c.wantCopies(1, 0)
+
+	c.translateTable("dr")
+	c.mustShell(c.runbookLine("lockstep offsets import .*") + " --yes")
+	c.resumeOn(c.dst)
+	c.wantCopies(1, 1, 1)
+}
