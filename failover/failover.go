@@ -59,7 +59,6 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		return nil, fmt.Errorf("link %s copies no topic %s", s.Link.Name, phrase.List(unknown))
 	}
 	j := &job{Standby: s, opts: o, observed: p}
-	var unprepared []model.Finding
 	done, failedOver := s.linkFailover()
 	if run, ok := s.Journal.Open(); ok && (failedOver || len(s.alreadyFailedOver(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
 		p.Problems = append(p.Problems, finding.RunOpen.New((&UnderwayError{run}).state(), (&UnderwayError{run}).remedy()))
@@ -67,17 +66,13 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		p.Problems = append(p.Problems, finding.FailedOver.New(fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID),
 			model.CmdFailbackPlan.With(s.Link.Name).In("", " shows how to reverse it")))
 	} else {
-		unprepared = j.checkClients(ctx)
-		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), unprepared)
+		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx))
 	}
 	plan := buildPlan(p, o, j.actions())
 	if !failedOver { // otherwise the run has them
 		plan.Transactions = j.recordsAtRisk(p.Lanes)
 	}
 	plan.Clients = j.clientsText()
-	for _, f := range unprepared {
-		plan.Clients = withWarning(plan.Clients, f)
-	}
 	return j.asJob(plan, nil), nil
 }
 

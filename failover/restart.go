@@ -115,15 +115,8 @@ func sharedIDWarning(topics []string, cause error) model.Finding {
 // warn adds a warning's remedy to the run's advice on clients, and returns the text for the step's detail. An interrupted step is
 // repeated, so it adds nothing.
 func warn(ctx context.Context, run *model.FailoverRun, f model.Finding) string {
-	if ctx.Err() == nil {
-		run.Plan.Clients = withWarning(run.Plan.Clients, f)
+	if ctx.Err() == nil && !strings.Contains(run.Plan.Clients, f.Remedy) {
+		run.Plan.Clients += ". Warning: " + f.Remedy
 	}
 	return "warning: " + f.Detail
-}
-
-func withWarning(clients string, f model.Finding) string {
-	if strings.Contains(clients, f.Remedy) {
-		return clients
-	}
-	return clients + ". Warning: " + f.Remedy
 }

@@ -29,13 +29,15 @@ const (
 	idMargin = 1000
 	// maxDistance is how many ids a cluster may be behind.
 	maxDistance = 50_000
-	// idTimeout bounds taking one id.
-	idTimeout = 3 * time.Second
+	// firstIDTimeout bounds the first id of each broker, for which the other brokers wait.
+	firstIDTimeout = 3 * time.Second
 	// idsAtOnce is how many requests are in flight to one broker, so that the round trip hardly counts.
 	idsAtOnce = 256
 )
 
-// CheckProducerIDs says why [MoveProducerIDs] would fail, or returns nil. It takes one id from each broker, as any producer that
+var errSlow = errors.New("the broker is slow")
+
+// CheckProducerIDs says why [MoveProducerIDs] is known to fail, or returns nil. It takes one id from each broker, as any producer that
 // starts does, and stores nothing. topic is any topic's name.
 func CheckProducerIDs(ctx context.Context, c *kafka.Cluster, topic string, highest int64) error {
 	return eachBrokerBehind(ctx, c, topic, highest, func(context.Context, *kgo.Broker) error { return nil })
@@ -59,7 +61,7 @@ func MoveProducerIDs(ctx context.Context, c *kafka.Cluster, topic string, highes
 	})
 }
 
-// eachBrokerBehind calls move for the brokers whose ids are not yet well above highest, unless the cluster is too far behind.
+// eachBrokerBehind calls move for the brokers whose ids are not known to be well above highest, unless the cluster is too far behind.
 func eachBrokerBehind(ctx context.Context, c *kafka.Cluster, topic string, highest int64, move func(context.Context, *kgo.Broker) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, MoveTimeout, fmt.Errorf("not done within %s", MoveTimeout))
 	defer cancel()
@@ -78,12 +80,14 @@ func eachBrokerBehind(ctx context.Context, c *kafka.Cluster, topic string, highe
 	defer cl.Close()
 	ids := make([]int64, len(brokers))
 	errs := make([]error, len(brokers))
-	parallel.For(len(brokers), len(brokers), func(i int) { ids[i], errs[i] = takeID(ctx, kafka.BrokerOf(ctx, cl, brokers[i])) })
+	first, cancelFirst := context.WithTimeoutCause(ctx, firstIDTimeout, errSlow)
+	defer cancelFirst()
+	parallel.For(len(brokers), len(brokers), func(i int) { ids[i], errs[i] = takeID(first, kafka.BrokerOf(first, cl, brokers[i])) })
 	if behind := highest - slices.Max(ids); behind > maxDistance && slices.Contains(errs, nil) {
 		return fmt.Errorf("they are %s behind, and the limit is %s", phrase.Grouped(behind), phrase.Grouped(maxDistance))
 	}
 	parallel.For(len(brokers), len(brokers), func(i int) {
-		if errs[i] == nil && ids[i] < highest+idMargin {
+		if errors.Is(errs[i], errSlow) || errs[i] == nil && ids[i] < highest+idMargin {
 			errs[i] = move(ctx, cl.Broker(int(brokers[i])))
 		}
 		if errs[i] != nil {
@@ -95,8 +99,6 @@ func eachBrokerBehind(ctx context.Context, c *kafka.Cluster, topic string, highe
 
 // takeID retries while the broker waits for its next block.
 func takeID(ctx context.Context, broker *kgo.Broker) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, idTimeout)
-	defer cancel()
 	for backoff := (pause.Backoff{First: 20 * time.Millisecond, Max: retryPause}); ; {
 		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, broker)
 		if err == nil {
@@ -105,10 +107,8 @@ func takeID(ctx context.Context, broker *kgo.Broker) (int64, error) {
 		switch {
 		case err == nil:
 			return resp.ProducerID, nil
-		case ctx.Err() != nil:
-			return 0, context.Cause(ctx)
 		case !kafka.Transient(err) || !backoff.Wait(ctx):
-			return 0, err
+			return 0, cmp.Or(context.Cause(ctx), err)
 		}
 	}
 }

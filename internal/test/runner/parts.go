@@ -36,6 +36,7 @@ func parts() []part {
 		{"groups", `e2e/Groups_* e2e/Pipelines_* e2e/TwoWay_*`},
 		{"offsets", `e2e/Offsets_* e2e/Snapshot_* checkpoint/* checkpoint/*/* offsetsync/*`},
 		{"clients", `e2e/Failover_*CountsOn e2e/Failover_Spark* e2e/Failover_ParallelConsumer* e2e/Failover_LiveJava* e2e/RunningClients_*`},
+		{"iceberg", `e2e/Connect_Iceberg*`},
 		{"connect", `e2e/Connect_*`},
 		{"failover", `e2e/Failover_*`},
 		{"transactions", `e2e/Transactions_*`},
