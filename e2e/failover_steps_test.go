@@ -30,7 +30,7 @@ func TestFailover_KilledAtEveryStep(t *testing.T) {
 func failOverDyingAt(t *testing.T, point string, planned bool) {
 	src, dst := pair(t)
 	topic, group := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 2}), groupName("g")
-	kafkatest.Produce(t, src, topic, 0, kafkatest.Records(50, 1))
+	kafkatest.Produce(t, src, topic, 0, kafkatest.Records(50, 1), kafkatest.ProduceOptions{Plain: true}) // a producer id could be Lockstep's, and need a seal
 	stand(t, src, group, at(topic, 0, 31))
 	c := linkBetween(src, dst, []string{topic})
 	c.links[0].more = []string{keeping(group)}

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"lockstep/checkpoint"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/clients"
@@ -34,7 +32,7 @@ func (j *job) checkClients(ctx context.Context) (found []model.Finding) {
 		return nil // the requests could time out, and the run warns too
 	}
 	if groups := j.groupsOf(j.observed.Groups, MembersConsumer); len(groups) > 0 {
-		if err := j.Dst.Require(ctx, kmsg.ConsumerGroupHeartbeat); err != nil {
+		if err := clients.CheckConsumerProtocol(ctx, j.Dst, j.onTarget(groups)[0]); err != nil {
 			found = append(found, protocolWarning(groups, err))
 		}
 	}
@@ -54,16 +52,24 @@ func (j *job) groupsOf(rows []checkpoint.Row, kind MemberKind) []string {
 	return xslices.SortedKeys(rows, func(r checkpoint.Row) string { return r.Group })
 }
 
+// onTarget returns the names that source groups have on the target.
+func (j *job) onTarget(groups []string) []string {
+	filter, err := j.Link.Groups.Filter()
+	if err != nil {
+		return groups // a loaded configuration has valid patterns
+	}
+	return xslices.Map(groups, filter.Target)
+}
+
 // convertGroups gives the consumer protocol to the groups that use it on the source, and describes the outcome. A group with
 // uncommitted offsets waits for the resumed run: its members would follow, and start at the wrong offsets.
 func (j *job) convertGroups(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row) string {
 	waiting := xslices.Set(xslices.Filter(rows, outstanding), func(r checkpoint.Row) string { return r.Group })
 	groups := slices.DeleteFunc(j.groupsOf(rows, MembersConsumer), func(group string) bool { return waiting[group] })
-	filter, err := j.Link.Groups.Filter()
-	if err != nil || len(groups) == 0 {
-		return "" // a loaded configuration has valid patterns
+	if len(groups) == 0 {
+		return ""
 	}
-	groups = xslices.Map(groups, filter.Target)
+	groups = j.onTarget(groups)
 	var empty []string
 	failed := make(map[string]error)
 	onTarget := j.readTargetGroups(ctx, groups)
@@ -88,11 +94,8 @@ func (j *job) convertGroups(ctx context.Context, run *model.FailoverRun, rows []
 // highestProducerID returns the highest producer id that the link's lanes have seen on the source. Those outside a wave count
 // too, since their producers may write to its topics later.
 func (j *job) highestProducerID() (id int64, known bool) {
-	var all model.SourceProducers
-	for _, seen := range j.Seen.All(j.Link.Name) {
-		all = all.Union(seen.Producers)
-	}
-	return all.NextID - 1, all.NextID > 0 && !j.Src.IsArchive()
+	next := j.Seen.everSeen().NextProducerID
+	return next - 1, next > 0 && !j.Src.IsArchive()
 }
 
 // moveProducerIDs keeps the target from giving a new producer the id of a running one, and describes the outcome.
@@ -111,7 +114,7 @@ func (j *job) moveProducerIDs(ctx context.Context, run *model.FailoverRun) strin
 func (j *job) sharingLanes() []Lane {
 	seen := j.Seen.All(j.Link.Name)
 	return xslices.Filter(j.observed.Lanes, func(l Lane) bool {
-		return !l.Moved && time.Since(time.UnixMilli(seen[l.Lane].Producers.SharedAt)) < sharedIDFor && !j.Src.IsArchive()
+		return !l.Moved && time.Since(time.UnixMilli(seen[l.Lane].Producers.Union(l.Seen.Producers).SharedAt)) < sharedIDFor && !j.Src.IsArchive()
 	})
 }
 

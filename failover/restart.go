@@ -73,16 +73,17 @@ func (j *job) clientsText() string {
 	}
 	add("Kafka Streams (%s)", streams)
 	add("share groups (%s)", shares)
-	add("groups that commit without members, as with assign() (%s)", j.groupsOf(p.Groups, MembersNone))
+	add("groups that have had no member, as with assign() (%s)", j.groupsOf(p.Groups, MembersNone))
 	add("renamed groups (%s)", renamed)
 	add("clients of renamed topics (%s)", topicsWhere(p.Lanes, func(l Lane) bool { return l.Part.Topic != l.Topic }))
-	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return l.Seen.Transactional }))
+	transactional := j.Seen.TransactionalTopics()
+	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return transactional[l.Topic] }))
 	add("producers of %s, where one has Lockstep's producer id and would see failed sends", topicsWhere(j.sharingLanes(), func(Lane) bool { return true }))
 	if slices.ContainsFunc(p.Lanes, func(l Lane) bool { return l.State.Turned != model.Cursor{} }) { // the mirrors remember older sequences
 		seen = append(seen, "idempotent producers of librdkafka that have run since they last wrote to "+j.Dst.Name())
 	}
 	if _, known := j.highestProducerID(); !known {
-		seen = append(seen, "idempotent producers, of which none was seen")
+		seen = append(seen, "idempotent producers, since no producer id of the source is stored")
 	}
 	if len(seen) == 0 {
 		return restartClients
@@ -116,7 +117,7 @@ func sharedIDWarning(topics []string, cause error) model.Finding {
 // repeated, so it adds nothing.
 func warn(ctx context.Context, run *model.FailoverRun, f model.Finding) string {
 	if ctx.Err() == nil && !strings.Contains(run.Plan.Clients, f.Remedy) {
-		run.Plan.Clients += ". Warning: " + f.Remedy
+		run.Plan.Clients = "Warning: " + f.Remedy + ". Also: " + run.Plan.Clients
 	}
 	return "warning: " + f.Detail
 }

@@ -62,6 +62,7 @@ type seenRecord struct {
 	V     int        `json:"v"`
 	At    time.Time  `json:"at"`
 	Lanes []Sighting `json:"lanes"`
+	Past  pastLanes  `json:"past,omitzero"`
 }
 
 // Sightings stores the nodes' reports on their lanes in a link's state topic. Its methods may be called from any goroutine,
@@ -135,22 +136,6 @@ func (s *Sightings) All(link string) map[model.Lane]Sighting {
 	return out
 }
 
-// TransactionalTopics returns the topics in which a lane has fetched transactional records.
-func (s *Sightings) TransactionalTopics() map[string]bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.decodeLocked()
-	topics := make(map[string]bool)
-	for _, r := range s.decoded {
-		for i := range r.Lanes {
-			if r.Lanes[i].Transactional {
-				topics[r.Lanes[i].Topic] = true
-			}
-		}
-	}
-	return topics
-}
-
 // Reported returns when a node last stored sightings, the zero time if none ever did.
 func (s *Sightings) Reported() (at time.Time) {
 	s.mu.Lock()
@@ -178,7 +163,7 @@ func NoteEvery(lanes []model.LaneStatus) time.Duration {
 func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneStatus, reachable bool, now time.Time) error {
 	// sightingsOf looks up the earlier reports without a link name.
 	seen := sightingsOf(lanes, reachable, now, s.All(""))
-	var entries []statelog.Entry
+	entries := s.pastEntries(node, seen)
 	n := 0
 	for part := range slices.Chunk(seen, lanesPerRecord) {
 		key := statelog.Key(kindSeen, node, strconv.Itoa(n))
@@ -186,7 +171,7 @@ func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneSta
 			n++
 			continue
 		}
-		value, err := json.Marshal(seenRecord{recordVersion, now, part})
+		value, err := json.Marshal(seenRecord{V: recordVersion, At: now, Lanes: part})
 		if err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"slices"
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -33,20 +34,49 @@ func (j *job) recordsAtRisk(lanes []Lane) *model.Transactions {
 			ranges = append(ranges, r)
 		}
 	}
-	return &model.Transactions{Summary: riskSummary(ranges, observation), AtRisk: ranges}
+	out := &model.Transactions{Summary: riskSummary(ranges, observation), AtRisk: ranges}
+	if left := j.leftBehind(lanes, transactional); len(left) > 0 {
+		text := "those that also wrote to " + phrase.ListUpTo(namedItems, left) + " may be partial and are not listed: the link no longer copies there, and records may be missing"
+		out.Incomplete = true
+		out.Summary = phrase.Clauses(out.Summary, text)
+		if !slices.ContainsFunc(ranges, func(r model.RecordsAtRisk) bool { return r.Transactional }) {
+			out.Summary = text + "; no others are at risk"
+		}
+	}
+	return out
+}
+
+// leftBehind returns the transactional topics that observations no longer cover, unless their mirrors are known to be complete.
+func (j *job) leftBehind(lanes []Lane, transactional map[string]bool) []string {
+	copies := j.stillCopied()
+	topicLanes := xslices.Group(lanes, func(l Lane) string { return l.Topic })
+	return xslices.Filter(xslices.SortedKeys(j.View.Lanes(), func(id model.Lane) string { return id.Topic }), func(topic string) bool {
+		own := topicLanes[topic]
+		switch {
+		case !transactional[topic]:
+			return false
+		case copies(topic) && !slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() }): // only its mirror can be lost
+			return len(own) == 0 && len(j.opts.Topics) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return l.Seen.Reason == model.ReasonTargetLost })
+		}
+		return len(own) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() || l.Missing() != 0 })
+	})
+}
+
+// stillCopied returns a predicate for the source's topics that the link selects, except those of completed waves.
+func (s *Standby) stillCopied() func(topic string) bool {
+	topics := s.Inventory.Stored().Topics
+	selects := selector(s.Link)
+	moved := s.HandedOver()
+	return func(topic string) bool {
+		_, exists := topics[topic]
+		return (exists || topics == nil) && selects(topic) && !moved[topic]
+	}
 }
 
 // copiedObservation returns the stored observation if it still holds.
 func (s *Standby) copiedObservation() atrisk.Observation {
 	o := s.Stable.Stored()
-	topics := s.Inventory.Stored().Topics
-	selects := selector(s.Link)
-	moved := s.HandedOver()
-	copies := func(topic string) bool {
-		_, exists := topics[topic]
-		return exists && selects(topic) && !moved[topic]
-	}
-	if !o.Copied(atrisk.Cursors{Link: s.Link.Name, Lanes: s.View.Maps()}, copies) {
+	if !o.Copied(atrisk.Cursors{Link: s.Link.Name, Lanes: s.View.Maps()}, s.stillCopied()) {
 		return atrisk.Observation{}
 	}
 	return o

@@ -21,7 +21,7 @@ const maxPartial = 10_000
 // link without transactions, and after planned failovers.
 func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
 	ranges, unplanned, doubt := j.recordsAtRisk()
-	if !unplanned || j.observed.failoverID == "" || len(j.Forth.Seen.TransactionalTopics()) == 0 {
+	if !unplanned || j.observed.failoverID == "" || len(ranges)+len(j.Forth.Seen.TransactionalTopics()) == 0 {
 		return nil
 	}
 	if _, returned := j.laterReverseFailover(); returned || j.reverseState != nil && j.reverseIsCopying() {
@@ -37,7 +37,7 @@ func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
 		if selected, _ := j.Forth.Link.Selects(l.Topic); !selected || !l.onOldSource && !existed {
 			continue
 		}
-		p := atrisk.Partition{Log: logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart}, Map: l.state.Map, From: l.From, Tail: max(l.From, l.oldStart), End: l.End}
+		p := atrisk.Partition{Log: logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart}, State: l.state, From: l.From, Tail: max(l.From, l.oldStart), End: l.End}
 		if r, atRisk := ranges[l.Lane]; atRisk && l.hasState {
 			p.From = r.From
 		}
@@ -57,7 +57,7 @@ func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
 	return summarize(found, cmp.Or(doubt, err))
 }
 
-// recordsAtRisk returns what the link's unplanned failovers have stored, including waves. The error says that one has stored nothing.
+// recordsAtRisk returns what the link's unplanned failovers have stored, including waves. The error says that one may have missed some.
 func (j *job) recordsAtRisk() (ranges map[model.Lane]model.RecordsAtRisk, unplanned bool, err error) {
 	ranges = make(map[model.Lane]model.RecordsAtRisk)
 	for _, stop := range j.Forth.View.Stops() {
@@ -69,6 +69,9 @@ func (j *job) recordsAtRisk() (ranges map[model.Lane]model.RecordsAtRisk, unplan
 		if run.Plan.Transactions == nil {
 			err = errors.New("an earlier release ran the failover, and stored no records at risk")
 			continue
+		}
+		if run.Plan.Transactions.Incomplete {
+			err = errors.New("a topic with transactions had left the link before failover " + run.ID)
 		}
 		for _, r := range run.Plan.Transactions.AtRisk {
 			ranges[model.Lane{Link: j.Forth.Link.Name, Topic: r.Topic, Partition: r.Partition}] = r

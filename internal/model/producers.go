@@ -13,11 +13,16 @@ type SourceProducers struct {
 
 // Note adds a batch with the given producer id and timestamp. own is the lane's producer id.
 func (p *SourceProducers) Note(id, timestamp, own int64) {
-	if id < randomProducerIDs {
-		p.NextID = max(p.NextID, id+1)
-	}
+	p.NoteID(id)
 	if id == own {
 		p.SharedAt = max(p.SharedAt, timestamp)
+	}
+}
+
+// NoteID adds a producer id.
+func (p *SourceProducers) NoteID(id int64) {
+	if id < randomProducerIDs {
+		p.NextID = max(p.NextID, id+1)
 	}
 }
 

@@ -7,9 +7,10 @@ type Transactions struct {
 	Summary string `json:"summary"`
 	// AtRisk are the copied records that may belong to such a transaction, in a failover.
 	AtRisk []RecordsAtRisk `json:"at_risk,omitempty"`
-	// Partial are the transactions themselves, in a failback. Incomplete says that there may be more.
-	Partial    []PartialTransaction `json:"partial,omitempty"`
-	Incomplete bool                 `json:"incomplete,omitempty"`
+	// Partial are the transactions themselves, in a failback.
+	Partial []PartialTransaction `json:"partial,omitempty"`
+	// Incomplete says that there may be more than those lists have.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // SourceRange is the offsets [From, To) of a source partition.
@@ -28,8 +29,9 @@ func (r SourceRange) Compare(o SourceRange) int {
 // CopiedRange is a range whose records are at the offsets [TargetFrom, TargetTo) of the mirror.
 type CopiedRange struct {
 	SourceRange
-	TargetFrom int64 `json:"target_from"`
-	TargetTo   int64 `json:"target_to"`
+	TargetTopic string `json:"target_topic"`
+	TargetFrom  int64  `json:"target_from"`
+	TargetTo    int64  `json:"target_to"`
 }
 
 // RecordsAtRisk are the last copied records of a partition.

@@ -60,6 +60,9 @@ func TestGroupProtocol_FailureOnlyWarns(t *testing.T) {
 		simulateLoss(t, func(s *lossScene) {
 			s.useConsumerProtocol()
 			s.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: err, Count: -1})
+			if warns := strings.Contains(s.run(ui.ExitOK, "failover plan dr"), "cannot get the consumer protocol"); warns == err.Retriable {
+				s.Errorf("the plan warns of %v: %t", err, warns)
+			}
 			s.run(ui.ExitOK, plannedRun, "done, 8 of 8", "Warning: restart the members of app")
 			s.run(ui.ExitOK, "failover status dr", "Warning: restart the members of app")
 		})
@@ -110,7 +113,7 @@ func TestProducerIDs_MovePastTheSourceOrWarn(t *testing.T) {
 		{60_000, "the limit is 50,000", "Warning: restart all idempotent producers", 0, 10},
 	} {
 		simulateLoss(t, func(s *lossScene) {
-			s.run(ui.ExitOK, "failover plan dr", "idempotent producers, of which none was seen")
+			s.run(ui.ExitOK, "failover plan dr", "idempotent producers, since no producer id of the source is stored")
 			s.copyFromProducer(c.id, 0)
 			s.run(ui.ExitOK, "run --once") // which fetches no batch
 			s.sourceDown.Store(true)
@@ -153,4 +156,32 @@ func TestSharedProducerID_IsFencedAfterACleanStop(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestProducerIDs_OutliveTheirLane(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.copyFromProducer(77, 0)
+		s.editFile("one, two", "two")
+		s.run(ui.ExitOK, "run --once")
+		s.run(ui.ExitOK, "failover plan dr", "producer ids past 77")
+	})
+}
+
+// After an upgrade or an adoption, no lane has fetched a batch of a producer that is quiet.
+func TestProducerIDs_OfBatchesThatWereCopiedEarlier(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.src.ControlKey(kmsg.DescribeProducers.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			s.src.KeepControl()
+			resp := r.ResponseKind().(*kmsg.DescribeProducersResponse)
+			for _, topic := range r.(*kmsg.DescribeProducersRequest).Topics {
+				resp.Topics = append(resp.Topics, kmsg.DescribeProducersResponseTopic{Topic: topic.Topic, Partitions: []kmsg.DescribeProducersResponseTopicPartition{{
+					ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{{ProducerID: 5000, CurrentTxnStartOffset: -1}}}}})
+			}
+			return resp, nil, true
+		})
+		s.copyFromProducer(77, 0)
+		s.run(ui.ExitOK, "failover plan dr", "producer ids past 5000")
+	})
 }

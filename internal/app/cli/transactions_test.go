@@ -78,7 +78,7 @@ func TestRecordsAtRisk_AreListedAndThenNamed(t *testing.T) {
 		s.sourceDown.Store(false)
 		cut := kafkatest.Headers(s.T, s.src, "one", 0, 102)[0]
 		want := []model.PartialTransaction{{ProducerID: cut.PID, Epoch: cut.Epoch, Exact: kafkatest.Headers(s.T, s.src, "one", 0, 103)[0].Epoch > cut.Epoch,
-			Copied:  []model.CopiedRange{{SourceRange: model.SourceRange{Topic: "one", From: 102, To: 103}, TargetFrom: 101, TargetTo: 102}},
+			Copied:  []model.CopiedRange{{SourceRange: model.SourceRange{Topic: "one", From: 102, To: 103}, TargetTopic: "one", TargetFrom: 101, TargetTo: 102}},
 			Missing: []model.SourceRange{{Topic: "two", From: 103, To: 104}}}}
 		if got := s.transactionsIn("failback"); got.Incomplete || !reflect.DeepEqual(got.Partial, want) {
 			s.Errorf("got %+v, want %+v", got, want)
@@ -127,20 +127,21 @@ func TestRecordsAtRisk_EndWhenTheServiceCatchesUp(t *testing.T) {
 
 		s.run(ui.ExitOK, plannedRun+" --topics three")
 		kafkatest.Produce(s.T, s.src, "three", 0, kafkatest.Records(1, 1))
+		s.awaitCopyOfTransfer(p, "one", allWhole)
 		if _, err := kadm.NewClient(s.src.Admin()).DeleteTopic(s.Context(), "two"); err != nil {
 			s.Fatal(err)
 		}
-		s.awaitCopyOfTransfer(p, "one")
+		s.awaitCopyOfTransfer(p, "one", "no others are at risk")
 	})
 }
 
 // awaitCopyOfTransfer writes a transaction, and waits until it is copied and no longer at risk.
-func (s *lossScene) awaitCopyOfTransfer(p *servicetest.Node, topic string) {
+func (s *lossScene) awaitCopyOfTransfer(p *servicetest.Node, topic, says string) {
 	s.Helper()
 	before := kafkatest.End(s.T, s.dst, topic, 0)
 	s.transfer("later", topic)(kgo.TryCommit)
 	kafkatest.Eventually(s.T, time.Minute, func() (bool, string) { return kafkatest.End(s.T, s.dst, topic, 0) > before, "not copied" })
-	awaitService(s.T, p, "failover plan dr", allWhole)
+	awaitService(s.T, p, "failover plan dr", says)
 }
 
 func TestRecordsAtRisk_IncludeOldOnesWhileAnAddedTopicIsCopied(t *testing.T) {
@@ -150,17 +151,68 @@ func TestRecordsAtRisk_IncludeOldOnesWhileAnAddedTopicIsCopied(t *testing.T) {
 		s.transfer("first", "one", "four")(kgo.TryCommit)
 		s.run(ui.ExitOK, "run --once")
 		s.run(ui.ExitOK, "failover plan dr", allWhole)
-		text, err := os.ReadFile(s.file)
-		if err == nil {
-			err = os.WriteFile(s.file, []byte(strings.ReplaceAll(string(text), "three]", "three, four]")), 0o600)
-		}
-		if err != nil {
-			s.Fatal(err)
-		}
+		s.editFile("three]", "three, four]")
 		if got := s.transactionsIn("failover"); len(got.AtRisk) != 3 || got.AtRisk[0].Records != 101 || got.AtRisk[1].Transactional {
 			s.Errorf("got %+v, want all records", got)
 		}
 		s.run(ui.ExitOK, "run --once")
 		s.run(ui.ExitOK, "failover plan dr", allWhole)
 	})
+}
+
+func TestRecordsAtRisk_NameATopicThatLeftWhileBehind(t *testing.T) {
+	t.Parallel()
+	for name, leave := range map[string]func(*lossScene){
+		"wave":       func(s *lossScene) { s.run(ui.ExitOK, "failover run dr --yes --force --topics two") },
+		"deselected": func(s *lossScene) { s.editFile("one, two, three", "one, three") },
+		"deleted": func(s *lossScene) {
+			if _, err := kadm.NewClient(s.src.Admin()).DeleteTopic(s.Context(), "two"); err != nil {
+				s.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateLoss(t, func(s *lossScene) {
+				s.cutTransfer()(kgo.TryAbort)
+				leave(s)
+				code := ui.ExitOK
+				if name == "wave" {
+					code = ui.ExitPartial // for the moved topic
+				}
+				s.run(code, "run --once")
+				s.sourceDown.Store(true)
+				if out := s.run(ui.ExitOK, "failover run dr --yes --force", "that also wrote to two"); strings.Contains(out, "none at risk") {
+					s.Error("the run says that none is at risk")
+				}
+				s.sourceDown.Store(false)
+				if got := s.transactionsIn("failback"); !got.Incomplete {
+					s.Errorf("got %+v", got)
+				}
+			})
+		})
+	}
+}
+
+func TestPartialTransactions_OfAnEarlierWave(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.cutTransfer()(kgo.TryAbort)
+		s.run(ui.ExitOK, "failover run dr --yes --force --topics one,two", "2 copied records")
+		s.run(ui.ExitPartial, "run --once")
+		s.run(ui.ExitOK, plannedRun+" --force")
+		if got := s.transactionsIn("failback"); len(got.Partial) != 1 {
+			s.Errorf("got %+v", got)
+		}
+	})
+}
+
+func (s *lossScene) editFile(from, to string) {
+	s.Helper()
+	text, err := os.ReadFile(s.file)
+	if err == nil {
+		err = os.WriteFile(s.file, []byte(strings.ReplaceAll(string(text), from, to)), 0o600)
+	}
+	if err != nil {
+		s.Fatal(err)
+	}
 }

@@ -103,7 +103,7 @@ interface Finding extends Advice { level: string; kind: string; items?: string[]
 interface FailoverStep { name: string; does: string; can_undo: boolean; state?: string; detail?: string; began?: string; ended?: string }
 interface Risk { at_least?: boolean; topic: string; records: number | null; bytes: number | null; seconds: number | null; seconds_at_least?: number; as_of?: string }
 interface SourceRange { topic: string; partition: number; from: number; to: number }
-interface CopiedRange extends SourceRange { target_from: number; target_to: number }
+interface CopiedRange extends SourceRange { target_topic: string; target_from: number; target_to: number }
 interface Transactions {
   summary: string; at_risk?: (CopiedRange & { records: number; transactional: boolean; at_least?: boolean })[];
   partial?: { producer_id: number; epoch: number; exact: boolean; copied: CopiedRange[]; missing: SourceRange[] }[];

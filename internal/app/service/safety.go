@@ -66,19 +66,24 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 
 // noteSource periodically stores the source's offsets, which show the loss if the source and this node fail together.
 func (l *link) noteSource(ctx context.Context) {
+	earlier := earlierProducers{}
 	for wait := time.Second; l.cfg.Allows().Failover && pause.For(ctx, wait); {
-		wait = l.noteLanes(ctx)
+		wait = l.noteLanes(ctx, earlier)
 	}
 }
 
 // noteLanes stores the source's offsets and the state of this node's lanes, and returns when to do so again.
-func (l *link) noteLanes(ctx context.Context) time.Duration {
+func (l *link) noteLanes(ctx context.Context, earlier earlierProducers) time.Duration {
 	n, own := l.manager.Lanes()
 	lanes := slices.AppendSeq(make([]model.LaneStatus, 0, n), own)
 	lanes = slices.DeleteFunc(lanes, func(s model.LaneStatus) bool { return s.State == model.StateClosed }) // other nodes may have them now
 	// Lanes are slow to notice a network that drops every packet, so probe the source.
 	reachable := l.sourceWithin(ctx, time.Second) == nil
-	if err := l.Seen.Note(ctx, l.node.ID, lanes, reachable, time.Now().UTC()); err != nil && ctx.Err() == nil {
+	now := time.Now().UTC()
+	if reachable {
+		earlier.addTo(ctx, l, lanes)
+	}
+	if err := l.Seen.Note(ctx, l.node.ID, lanes, reachable, now); err != nil && ctx.Err() == nil {
 		l.log.Debug("cannot store the last known source offsets", "error", err)
 	}
 	return failover.NoteEvery(lanes)
@@ -89,7 +94,7 @@ func (l *link) noteOnce(ctx context.Context) {
 	if !l.ready.Load() || !l.cfg.Allows().Failover {
 		return
 	}
-	l.noteLanes(ctx)
+	l.noteLanes(ctx, earlierProducers{})
 	if err := l.storeInventory(ctx, l.groups.Last()); err != nil && ctx.Err() == nil {
 		l.log.Warn("cannot store the source's topics and groups", "error", err)
 	}

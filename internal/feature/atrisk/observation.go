@@ -73,16 +73,17 @@ func (o Observation) Range(id model.Lane, st offsetsync.LaneState) model.Records
 	if t := o.topic(id.Topic); int(id.Partition) < len(t.Stable) && !t.ID.Differs(st.Opening.Identity.Src) {
 		from = max(from, t.Stable[id.Partition])
 	}
-	r := model.RecordsAtRisk{CopiedRange: copiedRange(id.Topic, id.Partition, st.Map, from, max(from, st.Cursor.Src))}
+	r := model.RecordsAtRisk{CopiedRange: copiedRange(id.Topic, id.Partition, &st, from, max(from, st.Cursor.Src))}
 	r.Records = st.Map.Records(r.TargetFrom, r.TargetTo)
 	return r
 }
 
 // copiedRange translates the source offsets [from, to). The target's range ends with the last copy, and is empty without one.
-func copiedRange(topic string, partition int32, m *offsetsync.Map, from, to int64) model.CopiedRange {
-	r := model.CopiedRange{SourceRange: model.SourceRange{Topic: topic, Partition: partition, From: from, To: to}, TargetFrom: m.Translate(from).Offset}
+func copiedRange(topic string, partition int32, st *offsetsync.LaneState, from, to int64) model.CopiedRange {
+	r := model.CopiedRange{SourceRange: model.SourceRange{Topic: topic, Partition: partition, From: from, To: to},
+		TargetTopic: st.Opening.Identity.DstTopic, TargetFrom: st.Map.Translate(from).Offset}
 	r.TargetTo = r.TargetFrom
-	if last, ok := m.Newest(to - 1); ok && last.Src >= from {
+	if last, ok := st.Map.Newest(to - 1); ok && last.Src >= from {
 		r.TargetTo = last.Dst + 1
 	}
 	return r

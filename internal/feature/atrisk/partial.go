@@ -26,7 +26,7 @@ const (
 // Partition is a partition of the old source. Its offsets [From, Tail) are at risk, and [Tail, End) were never copied.
 type Partition struct {
 	Log             logscan.Log
-	Map             *offsetsync.Map // may be nil if nothing is at risk
+	State           offsetsync.LaneState // may be zero if nothing is at risk
 	From, Tail, End int64
 }
 
@@ -93,7 +93,7 @@ func (s *search) scanAtRisk(ctx context.Context, p Partition) error {
 		if b.Control() || !b.Transactional() || b.BaseOffset >= p.Tail {
 			continue
 		}
-		r := copiedRange(p.Log.Part.Topic, p.Log.Part.Partition, p.Map, b.BaseOffset, min(b.Next(), p.Tail))
+		r := copiedRange(p.Log.Part.Topic, p.Log.Part.Partition, &p.State, b.BaseOffset, min(b.Next(), p.Tail))
 		if r.TargetFrom == r.TargetTo {
 			continue // aborted
 		}

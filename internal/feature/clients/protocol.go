@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/parallel"
@@ -25,6 +24,24 @@ const (
 	groupsAtOnce    = 32
 	leaveEpoch      = -1
 )
+
+// CheckConsumerProtocol returns an error if the cluster is known to lack the consumer protocol. Brokers offer its request even
+// where it is turned off, so the group's coordinator gets an invalid one, which changes nothing.
+func CheckConsumerProtocol(ctx context.Context, c *kafka.Cluster, group string) error {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	if err := c.Require(ctx, kmsg.ConsumerGroupHeartbeat); err != nil {
+		return err
+	}
+	coordinators, _ := c.Coordinators(ctx, []string{group}) // the verdict names a group without one
+	if len(coordinators) == 0 {
+		return nil
+	}
+	if err := leave(ctx, kafka.BrokerOf(ctx, c.Admin(), coordinators[group]), "", ""); kafka.Unsupported(err) {
+		return err
+	}
+	return nil
+}
 
 // UseConsumerProtocol converts groups without members to the consumer protocol (KIP-848), and returns an error for each that
 // it could not convert. Committed offsets stay.
@@ -65,7 +82,7 @@ func UseConsumerProtocol(ctx context.Context, c *kafka.Cluster, groups []string)
 }
 
 // joinAndLeave subscribes to no topic, so the member takes no partition from a real one.
-func joinAndLeave(ctx context.Context, coordinator *kgo.Broker, group, member string) error {
+func joinAndLeave(ctx context.Context, coordinator kmsg.Requestor, group, member string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -81,14 +98,18 @@ func joinAndLeave(ctx context.Context, coordinator *kgo.Broker, group, member st
 	if err := heartbeat(ctx, coordinator, join); err != nil {
 		return err
 	}
-	leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	leave.Group = group
-	leave.MemberID = member
-	leave.MemberEpoch = leaveEpoch
-	return heartbeat(ctx, coordinator, leave)
+	return leave(ctx, coordinator, group, member)
 }
 
-func heartbeat(ctx context.Context, coordinator *kgo.Broker, req *kmsg.ConsumerGroupHeartbeatRequest) error {
+func leave(ctx context.Context, coordinator kmsg.Requestor, group, member string) error {
+	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	req.Group = group
+	req.MemberID = member
+	req.MemberEpoch = leaveEpoch
+	return heartbeat(ctx, coordinator, req)
+}
+
+func heartbeat(ctx context.Context, coordinator kmsg.Requestor, req *kmsg.ConsumerGroupHeartbeatRequest) error {
 	resp, err := req.RequestWith(ctx, coordinator)
 	if err != nil {
 		return kafka.NameRequest(kmsg.ConsumerGroupHeartbeat, err)

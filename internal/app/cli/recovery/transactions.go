@@ -54,7 +54,7 @@ func partialTable(partial []model.PartialTransaction) *ui.Table {
 			answer = "yes"
 		}
 		copied := xslices.Map(p.Copied, func(r model.CopiedRange) string {
-			return partitionText(r.SourceRange) + " " + offsetsText(r.TargetFrom, r.TargetTo)
+			return fmt.Sprintf("%s/%d %s", r.TargetTopic, r.Partition, offsetsText(r.TargetFrom, r.TargetTo))
 		})
 		missing := xslices.Map(p.Missing, func(r model.SourceRange) string { return partitionText(r) + " " + offsetsText(r.From, r.To) })
 		t.Add(strconv.FormatInt(p.ProducerID, 10), strconv.Itoa(int(p.Epoch)), answer, phrase.List(copied), phrase.List(missing))

@@ -102,8 +102,11 @@ function missingTable(plan) {
   ];
 }
 
-/** @param {SourceRange} r @param {number} from @param {number} to */
-const rangeText = (r, from, to) => `${r.topic}/${r.partition} ${to - from > 1 ? `${from}-${to - 1}` : from}`;
+/** @param {SourceRange} range */
+const rangeText = ({ topic, partition, from, to }) => `${topic}/${partition} ${to - from > 1 ? `${from}-${to - 1}` : from}`;
+
+/** @param {CopiedRange} r */
+const targetText = (r) => rangeText({ topic: r.target_topic, partition: r.partition, from: r.target_from, to: r.target_to });
 
 /** A failover's records at risk, or a failback's partial transactions. @param {Plan} plan */
 function transactionTables({ transactions }) {
@@ -113,14 +116,14 @@ function transactionTables({ transactions }) {
   return [
     h('p', {}, h('strong', {}, 'Transactions: '), transactions.summary),
     ranges.length > 0 && table('Records at risk', ranges.slice(0, MAX_ROWS), (r) => `${r.topic}/${r.partition}`, [
-      { title: 'On the target', cell: (r) => [name(rangeText(r, r.target_from, r.target_to)), r.at_least && ' and later'] },
+      { title: 'On the target', cell: (r) => [name(targetText(r)), r.at_least && ' and later'] },
       { title: 'Records', numeric: true, cell: (r) => number(r.records) },
     ]),
     partial.length > 0 && table('Partial transactions', partial.slice(0, MAX_ROWS), (p) => `${p.producer_id}/${p.epoch}`, [
       { title: 'Producer and epoch', cell: (p) => `${p.producer_id}, ${p.epoch}` },
       { title: 'Partial', cell: (p) => (p.exact ? 'yes' : 'maybe') },
-      { title: 'On the target', cell: (p) => name(p.copied.map((r) => rangeText(r, r.target_from, r.target_to)).join(', ')) },
-      { title: 'Only on the old source', cell: (p) => name(p.missing.map((r) => rangeText(r, r.from, r.to)).join(', ')) },
+      { title: 'On the target', cell: (p) => name(p.copied.map(targetText).join(', ')) },
+      { title: 'Only on the old source', cell: (p) => name(p.missing.map(rangeText).join(', ')) },
     ]),
     more(ranges) || more(partial),
   ];
