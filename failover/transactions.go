@@ -58,7 +58,7 @@ func (j *job) leftBehind(lanes []Lane, transactional map[string]bool) []string {
 		case copies(topic) && !slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() }): // only its mirror can be lost
 			return len(own) == 0 && len(j.opts.Topics) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return l.Seen.Reason == model.ReasonTargetLost })
 		}
-		return len(own) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() || l.Missing() != 0 })
+		return len(own) == 0 || j.observed.Source != nil || slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() || l.Missing() != 0 })
 	})
 }
 

@@ -59,7 +59,7 @@ func TestGroupProtocol_FailureOnlyWarns(t *testing.T) {
 	for _, err := range []*kerr.Error{kerr.UnsupportedVersion, kerr.CoordinatorLoadInProgress} {
 		simulateLoss(t, func(s *lossScene) {
 			s.useConsumerProtocol()
-			s.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: err, Count: -1})
+			s.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe}, Err: err, Count: -1})
 			if warns := strings.Contains(s.run(ui.ExitOK, "failover plan dr"), "cannot get the consumer protocol"); warns == err.Retriable {
 				s.Errorf("the plan warns of %v: %t", err, warns)
 			}

@@ -2,12 +2,14 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/parallel"
@@ -20,25 +22,25 @@ const (
 	// protocolTimeout bounds the joins of all groups. The leaves get leaveTimeout more.
 	protocolTimeout = 5 * time.Second
 	leaveTimeout    = 2 * time.Second
+	checkTimeout    = 2 * time.Second
 	retryPause      = 200 * time.Millisecond
 	groupsAtOnce    = 32
 	leaveEpoch      = -1
 )
 
-// CheckConsumerProtocol returns an error if the cluster is known to lack the consumer protocol. Brokers offer its request even
-// where it is turned off, so the group's coordinator gets an invalid one, which changes nothing.
+// CheckConsumerProtocol returns an error if the cluster is known to lack the consumer protocol. Brokers offer its requests even
+// where it is turned off, but then describe no group.
 func CheckConsumerProtocol(ctx context.Context, c *kafka.Cluster, group string) error {
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	if err := c.Require(ctx, kmsg.ConsumerGroupHeartbeat); err != nil {
 		return err
 	}
-	coordinators, _ := c.Coordinators(ctx, []string{group}) // the verdict names a group without one
-	if len(coordinators) == 0 {
-		return nil
-	}
-	if err := leave(ctx, kafka.BrokerOf(ctx, c.Admin(), coordinators[group]), "", ""); kafka.Unsupported(err) {
-		return err
+	req := kmsg.NewPtrConsumerGroupDescribeRequest()
+	req.Groups = []string{group}
+	resp, err := req.RequestWith(ctx, c.Admin())
+	if err == nil && len(resp.Groups) == 1 && resp.Groups[0].ErrorCode == kerr.UnsupportedVersion.Code {
+		return errors.New("the brokers have it turned off")
 	}
 	return nil
 }
@@ -98,15 +100,11 @@ func joinAndLeave(ctx context.Context, coordinator kmsg.Requestor, group, member
 	if err := heartbeat(ctx, coordinator, join); err != nil {
 		return err
 	}
-	return leave(ctx, coordinator, group, member)
-}
-
-func leave(ctx context.Context, coordinator kmsg.Requestor, group, member string) error {
-	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.Group = group
-	req.MemberID = member
-	req.MemberEpoch = leaveEpoch
-	return heartbeat(ctx, coordinator, req)
+	leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	leave.Group = group
+	leave.MemberID = member
+	leave.MemberEpoch = leaveEpoch
+	return heartbeat(ctx, coordinator, leave)
 }
 
 func heartbeat(ctx context.Context, coordinator kmsg.Requestor, req *kmsg.ConsumerGroupHeartbeatRequest) error {
