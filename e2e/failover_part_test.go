@@ -18,7 +18,7 @@ func TestFailover_SomeTopics(t *testing.T) {
 	src, dst := pair(t)
 	gone, stays, group := kafkatest.Topic(t, src), kafkatest.Topic(t, src), groupName("part")
 	for _, topic := range []string{gone, stays} {
-		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(40, 1))
+		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(40, 1), kafkatest.ProduceOptions{Plain: true}) // a producer id could be Lockstep's, and need another marker
 	}
 	stand(t, src, group, stands{laneKey(gone, 0): 10, laneKey(stays, 0): 10})
 	c := linkBetween(src, dst, []string{gone, stays})

@@ -181,7 +181,7 @@ func TestProducerIDs_OfBatchesThatWereCopiedEarlier(t *testing.T) {
 			}
 			return resp, nil, true
 		})
-		s.copyFromProducer(77, 0)
+		s.run(ui.ExitOK, "run --once")
 		s.run(ui.ExitOK, "failover plan dr", "producer ids past 5000")
 	})
 }

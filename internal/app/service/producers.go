@@ -42,7 +42,7 @@ func (e earlierProducers) addTo(ctx context.Context, l *link, lanes []model.Lane
 				e[id] = earlierProducer{}
 			}
 		}
-		if e[id].attemptsLeft > 0 && lanes[i].SrcEnd > 0 && len(due) < describeAtOnce {
+		if e[id].attemptsLeft > 0 && lanes[i].Cursor.Src > 0 && len(due) < describeAtOnce {
 			due[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = id
 		}
 	}

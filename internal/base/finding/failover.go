@@ -268,10 +268,10 @@ var (
 	StreamsRepeats = Failover.add(Kind{Name: "streams_repeats", Level: note,
 		Meaning: "A Kafka Streams application would process some input again, also with `exactly_once_v2`.",
 		Action:  "Use `--planned`, or expect [counts that are too high](runbooks/jobs.md#kafka-streams)."})
-	RestartConsumers = Failover.add(Kind{Name: "restart_consumers", Level: warning,
+	RestartConsumers = Failover.add(Kind{Name: "restart_consumers", Level: warning, Runbook: "failover#clients",
 		Meaning: "A group uses `group.protocol=consumer`, and cannot get that protocol on the target. Its [running members](#clients) would fail there.",
 		Action:  "Restart them. On a target before Kafka 4.0 they need `group.protocol=classic`."})
-	RestartProducers = Failover.add(Kind{Name: "restart_producers", Level: warning,
+	RestartProducers = Failover.add(Kind{Name: "restart_producers", Level: warning, Runbook: "failover#clients",
 		Meaning: "A [running producer](#clients) could share its id with another on the target, and lose records without an error.",
 		Action:  "Restart the idempotent producers when they move."})
 
