@@ -11,6 +11,7 @@ import (
 func TestFailback_AfterAProducerSharedLockstepsID(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
+	const epochsAhead = 5
 	cs := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
 	r, c := newRound(t, cs[0], cs[1], 1)
 	r.s = newService(t, c)
@@ -29,9 +30,10 @@ func TestFailback_AfterAProducerSharedLockstepsID(t *testing.T) {
 	if accepts(r.dst, last.Epoch) {
 		t.Error("the target takes a batch of the producer for a retry of Lockstep's")
 	}
-	if !accepts(r.dst, last.Epoch+5) {
+	if !accepts(r.dst, last.Epoch+epochsAhead) {
 		t.Fatal("the target rejects a higher epoch")
 	}
+	r.s.repeats = epochsAhead // the link takes and logs a term for each epoch
 	r.s.start()
 	r.turns("failback", "run", r.s.link(), "--quiet", "1s")
 	r.back().copied(r.dst, r.topic)
