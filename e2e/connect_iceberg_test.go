@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/api"
 	"lockstep/internal/test/kafkatest"
@@ -72,6 +74,10 @@ func TestConnect_IcebergDropsRecordsUntilTranslated(t *testing.T) {
 	c.wantCopies(1, 0)
 
 	c.translateTable("dr")
+	kafkatest.Eventually(t, 2*time.Minute, func() (bool, string) { // the sink's coordinator does not always leave its group
+		groups, err := c.dst.Kadm().ListGroups(t.Context())
+		return groups["connect-lake-coord"].State == "Empty", fmt.Sprint(groups, err)
+	})
 	c.mustShell(c.runbookLine("lockstep offsets import .*") + " --yes")
 	c.resumeOn(c.dst)
 	c.wantCopies(1, 1, 1)
