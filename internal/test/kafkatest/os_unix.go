@@ -5,6 +5,7 @@ package kafkatest
 import (
 	"errors"
 	"os"
+	"sync"
 	"syscall"
 )
 
@@ -45,9 +46,17 @@ func tryLockFile(path string) (unlock func(), ok bool) {
 	return func() { f.Close() }, true
 }
 
+// checkPidfd has package os run its one check for pidfd support, which starts a child without taking [syscall.ForkLock].
+var checkPidfd = sync.OnceFunc(func() {
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release() // which fails only on Windows
+	}
+})
+
 // canBind reports whether the loopback port is free. No process starts meanwhile: a child would have a copy of the socket until it
 // executes its program, and a server could not bind the port in that time.
 func canBind(port int) bool {
+	checkPidfd()
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
