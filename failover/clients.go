@@ -119,25 +119,31 @@ func (j *job) sharingLanes() []Lane {
 }
 
 // fenceSharedIDs writes a marker to the sharing lanes that have stopped cleanly, since the broker could take that producer's batches
-// for retries of the lane's. It returns a warning, or "".
+// for retries of the lane's. It returns the other sharing lanes, which need their seal even if they stop cleanly meanwhile.
 //
 // The marker is not announced in the state topic, so a lane without it can still end cleanly. With it, the mirror has grown, and
 // is sealed like any other.
-func (j *job) fenceSharedIDs(ctx context.Context, run *model.FailoverRun, t model.Term) string {
+func (j *job) fenceSharedIDs(ctx context.Context, run *model.FailoverRun, t model.Term) (mustSeal map[model.Lane]bool, warning string) {
+	if run.Plan.Kind != model.KindFailover { // a failback that restores topics moves no producer
+		return nil, ""
+	}
+	mustSeal = make(map[model.Lane]bool)
 	var targets []term.Target
 	for _, l := range j.sharingLanes() {
 		if st, found := j.View.Lane(l.Lane); found && st.Clean && !replicator.Ended(st) {
 			targets = append(targets, term.Target{Part: l.Part, From: st.Cursor.Dst, Ends: st.Opening.Term})
+		} else {
+			mustSeal[l.Lane] = true
 		}
 	}
-	if len(targets) == 0 || run.Plan.Kind != model.KindFailover { // a failback that restores topics moves no producer
-		return ""
+	if len(targets) == 0 {
+		return mustSeal, ""
 	}
 	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.observed.Way, Timeout: sharedSealTimeout})
 	outcomes, _ := sealer.Seal(ctx, t, targets)
 	targets = slices.DeleteFunc(targets, func(x term.Target) bool { return outcomes[x.Part].Sealed() })
 	if len(targets) == 0 {
-		return ""
+		return mustSeal, ""
 	}
-	return warn(ctx, run, sharedIDWarning(xslices.SortedKeys(targets, func(x term.Target) string { return x.Topic }), outcomes[targets[0].Part].Err))
+	return mustSeal, warn(ctx, run, sharedIDWarning(xslices.SortedKeys(targets, func(x term.Target) string { return x.Topic }), outcomes[targets[0].Part].Err))
 }

@@ -70,7 +70,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	}
 	plan := buildPlan(p, o, j.actions())
 	if !failedOver { // otherwise the run has them
-		plan.Transactions = j.recordsAtRisk(p.Lanes)
+		plan.Transactions = j.recordsAtRisk(ctx, p.Lanes)
 	}
 	plan.Clients = j.clientsText()
 	return j.asJob(plan, nil), nil

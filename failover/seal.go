@@ -48,11 +48,12 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 		return Result{}, err
 	}
 	j.awaitCleanEnds(ctx, began)
-	warning := j.fenceSharedIDs(ctx, run, t)
-	rest, err := replicator.EndClean(ctx, j.Dst, j.Store, j.View, t, all)
+	mustSeal, warning := j.fenceSharedIDs(ctx, run, t)
+	rest, err := replicator.EndClean(ctx, j.Dst, j.Store, j.View, t, xslices.Filter(all, func(s replicator.Shutting) bool { return !mustSeal[s.Lane] }))
 	if err != nil {
 		return Result{}, err
 	}
+	rest = append(rest, xslices.Filter(all, func(s replicator.Shutting) bool { return mustSeal[s.Lane] })...)
 	var res Result
 	if len(rest) == 0 {
 		run.Unsealed = nil
@@ -194,7 +195,7 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 	settled := j.observeAfterSettle(ctx, run)
 	run.Plan.RPO = risks(settled)
 	if run.Plan.Kind == model.KindFailover {
-		run.Plan.Transactions = j.recordsAtRisk(settled.Lanes)
+		run.Plan.Transactions = j.recordsAtRisk(ctx, settled.Lanes)
 	}
 	// The promote step appends fillers, but is not repeated for partitions that were sealed late. A restore has no such step.
 	if promote := run.Step(StepPromote); promote != nil && promote.State == model.RunDone {

@@ -1,18 +1,20 @@
 package failover
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 )
 
 // recordsAtRisk lists the lanes' records that may belong to a partial transaction. A planned failover copies everything first.
-func (j *job) recordsAtRisk(lanes []Lane) *model.Transactions {
+func (j *job) recordsAtRisk(ctx context.Context, lanes []Lane) *model.Transactions {
 	if j.opts.Planned || j.Src.IsArchive() {
 		return nil
 	}
@@ -35,7 +37,7 @@ func (j *job) recordsAtRisk(lanes []Lane) *model.Transactions {
 		}
 	}
 	out := &model.Transactions{Summary: riskSummary(ranges, observation), AtRisk: ranges}
-	if left := j.leftBehind(lanes, transactional); len(left) > 0 {
+	if left := j.leftBehind(ctx, lanes, transactional); len(left) > 0 {
 		text := "those that also wrote to " + phrase.ListUpTo(namedItems, left) + " may be partial and are not listed: the link no longer copies there, and records may be missing"
 		out.Incomplete = true
 		out.Summary = phrase.Clauses(out.Summary, text)
@@ -47,8 +49,9 @@ func (j *job) recordsAtRisk(lanes []Lane) *model.Transactions {
 }
 
 // leftBehind returns the transactional topics that observations no longer cover, unless their mirrors are known to be complete.
-func (j *job) leftBehind(lanes []Lane, transactional map[string]bool) []string {
+func (j *job) leftBehind(ctx context.Context, lanes []Lane, transactional map[string]bool) []string {
 	copies := j.stillCopied()
+	complete := j.completeLanes(ctx, xslices.Filter(lanes, func(l Lane) bool { return transactional[l.Topic] && !copies(l.Topic) }))
 	topicLanes := xslices.Group(lanes, func(l Lane) string { return l.Topic })
 	return xslices.Filter(xslices.SortedKeys(j.View.Lanes(), func(id model.Lane) string { return id.Topic }), func(topic string) bool {
 		own := topicLanes[topic]
@@ -58,8 +61,27 @@ func (j *job) leftBehind(lanes []Lane, transactional map[string]bool) []string {
 		case copies(topic) && !slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() }): // only its mirror can be lost
 			return len(own) == 0 && len(j.opts.Topics) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return l.Seen.Reason == model.ReasonTargetLost })
 		}
-		return len(own) == 0 || j.observed.Source != nil || slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() || l.Missing() != 0 })
+		return len(own) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return !complete[l.Lane] })
 	})
+}
+
+// completeLanes returns those of the lanes that are known to be copied up to the source's high watermark. The last stable offset is
+// not enough, because committed records can wait behind an open transaction.
+func (j *job) completeLanes(ctx context.Context, lanes []Lane) map[model.Lane]bool {
+	lanes = xslices.Filter(lanes, func(l Lane) bool { return !l.deleted() && l.Missing() == 0 })
+	if len(lanes) == 0 || j.observed.Source != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	parts := sourceParts(lanes)
+	ends := j.Src.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	complete := make(map[model.Lane]bool)
+	for i, l := range lanes {
+		end, listed := ends[parts[i]]
+		complete[l.Lane] = l.Extra || listed && end.Err == nil && end.Offset <= l.Readable
+	}
+	return complete
 }
 
 // stillCopied returns a predicate for the source's topics that the link selects, except those of completed waves.

@@ -193,6 +193,32 @@ func TestRecordsAtRisk_NameATopicThatLeftWhileBehind(t *testing.T) {
 	}
 }
 
+func TestRecordsAtRisk_NameAMovedTopicWithRecordsBehindAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.cutTransfer()
+		s.run(ui.ExitOK, "failover run dr --yes --force --topics two")
+		s.run(ui.ExitPartial, "run --once")
+		if got := s.transactionsIn("failover"); !got.Incomplete {
+			s.Errorf("got %+v", got)
+		}
+		s.run(ui.ExitOK, "failover run dr --yes --force")
+		s.run(ui.ExitOK, "failover status dr", "that also wrote to two")
+	})
+}
+
+func TestRecordsAtRisk_AreNoneAfterACompleteWave(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.transfer("first", "one", "two")(kgo.TryCommit)
+		s.run(ui.ExitOK, "run --once")
+		s.run(ui.ExitOK, plannedRun+" --force --topics two")
+		if got := s.transactionsIn("failover"); got.Incomplete || !strings.Contains(got.Summary, allWhole) {
+			s.Errorf("got %+v", got)
+		}
+	})
+}
+
 func TestPartialTransactions_OfAnEarlierWave(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
