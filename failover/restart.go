@@ -84,11 +84,22 @@ func (j *job) clientsText() string {
 	}
 	if _, known := j.highestProducerID(); !known {
 		seen = append(seen, "idempotent producers, since no producer id of the source is stored")
+	} else {
+		add("idempotent producers of %s, since the source has not listed them", j.unlistedTopics())
 	}
 	if len(seen) == 0 {
 		return restartClients
 	}
 	return restartClients + ". Restart in any case: " + strings.Join(seen, "; ")
+}
+
+// unlistedTopics returns the topics that may have producers of which no lane has fetched a batch.
+func (j *job) unlistedTopics() []string {
+	seen := j.Seen.All(j.Link.Name)
+	copies := j.stillCopied()
+	return topicsWhere(j.observed.Lanes, func(l Lane) bool {
+		return copies(l.Topic) && !l.Extra && !l.deleted() && !seen[l.Lane].Producers.Listed
+	})
 }
 
 // topicsWhere returns the source topics with a matching lane, except those of completed waves.

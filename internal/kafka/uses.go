@@ -37,7 +37,7 @@ func copyUses() []Use {
 			Without: "a truncated source log is found by comparing records, a source that was restored from a backup is taken " +
 				"for a truncated one, and committed offsets are not validated against leader epochs"},
 		{Key: kmsg.DescribeProducers, Sides: Source, Effect: Weaker,
-			Without: "a hanging transaction shows as lag, and is not reported with its producer"},
+			Without: "a hanging transaction shows as lag, and is not reported with its producer; idempotent producers must be restarted after a failover"},
 		{Key: kmsg.DescribeProducers, Sides: Target, Effect: Weaker,
 			Without: "a lane stops as plan_lost if the target deletes its newest records between a crash and the next start"},
 		{Key: kmsg.WriteTxnMarkers, Sides: Target, Effect: Weaker, Without: WithoutSeal},

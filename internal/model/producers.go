@@ -9,18 +9,15 @@ type SourceProducers struct {
 	NextID int64 `json:"n,omitempty"`
 	// SharedAt is the newest timestamp, in milliseconds, of a batch with the producer id that the lane has on the target.
 	SharedAt int64 `json:"s,omitempty"`
+	// Listed says that the producers of earlier batches are included, as the source has listed them.
+	Listed bool `json:"l,omitempty"`
 }
 
 // Note adds a batch with the given producer id and timestamp. own is the lane's producer id.
 func (p *SourceProducers) Note(id, timestamp, own int64) {
-	p.NoteID(id)
 	if id == own {
 		p.SharedAt = max(p.SharedAt, timestamp)
 	}
-}
-
-// NoteID adds a producer id.
-func (p *SourceProducers) NoteID(id int64) {
 	if id < randomProducerIDs {
 		p.NextID = max(p.NextID, id+1)
 	}
@@ -28,5 +25,5 @@ func (p *SourceProducers) NoteID(id int64) {
 
 // Union returns the producers of both.
 func (p SourceProducers) Union(o SourceProducers) SourceProducers {
-	return SourceProducers{NextID: max(p.NextID, o.NextID), SharedAt: max(p.SharedAt, o.SharedAt)}
+	return SourceProducers{NextID: max(p.NextID, o.NextID), SharedAt: max(p.SharedAt, o.SharedAt), Listed: p.Listed || o.Listed}
 }

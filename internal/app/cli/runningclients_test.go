@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -9,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/feature/clients"
 	"lockstep/internal/test/kafkatest"
@@ -82,11 +86,16 @@ func TestGroupProtocol_LeavesClassicMembersAlone(t *testing.T) {
 // copyFromProducer copies a batch of that producer id and age in topic one.
 func (s *lossScene) copyFromProducer(id int64, age time.Duration) {
 	s.Helper()
+	s.produceAs(id, "one", age)
+	s.run(ui.ExitOK, "run --once")
+}
+
+func (s *lossScene) produceAs(id int64, topic string, age time.Duration) {
+	s.Helper()
 	batch := kafkatest.NewBatch(id, 0, 0, 1).At(time.Now().Add(-age).UnixMilli())
-	if code := kafkatest.ProduceRaw(s.T, s.src, "one", 0, batch.Bytes()).ErrorCode; code != 0 {
+	if code := kafkatest.ProduceRaw(s.T, s.src, topic, 0, batch.Bytes()).ErrorCode; code != 0 {
 		s.Fatal(kerr.ErrorForCode(code))
 	}
-	s.run(ui.ExitOK, "run --once")
 }
 
 // countProducerIDs lets a cluster hand out ids from 0 on as Kafka does.
@@ -158,6 +167,50 @@ func TestSharedProducerID_IsFencedAfterACleanStop(t *testing.T) {
 	}
 }
 
+func storesCleanEnd(req *kmsg.ProduceRequest) bool {
+	for _, topic := range req.Topics {
+		for _, p := range topic.Partitions {
+			batches := &kmsg.FetchResponseTopicPartition{RecordBatches: p.Records}
+			read, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, batches, kgo.DefaultDecompressor(), nil)
+			if slices.ContainsFunc(read.Records, func(r *kgo.Record) bool { return strings.Contains(string(r.Value), `"clean":true`) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// The target holds back the clean end of topic two until the run fences topic one, which is idle.
+func TestSharedProducerID_IsFencedInALaneThatStopsLate(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		id := kafkatest.Headers(s.T, s.dst, "one", 0, 0)[0].PID
+		s.copyFromProducer(id, 0)
+		s.produceAs(id, "two", 0)
+		awaitService(s.T, s.start(), "failover plan dr -o json", "producers of one, two, where")
+		fencing := make(chan struct{})
+		release := sync.OnceFunc(func() { close(fencing) })
+		defer release()
+		s.dst.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			if storesCleanEnd(r.(*kmsg.ProduceRequest)) {
+				s.dst.SleepControl(func() { <-fencing })
+			}
+			return nil, nil, false
+		})
+		s.dst.ControlKey(kmsg.WriteTxnMarkers.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			release()
+			s.dst.SleepControl(func() { <-time.After(time.Second) })
+			return nil, nil, false
+		})
+		s.run(ui.ExitOK, "failover run dr --yes --force")
+		for _, topic := range []string{"one", "two"} {
+			if batches := kafkatest.Headers(s.T, s.dst, topic, 0, 0); !batches[len(batches)-1].Control() {
+				s.Errorf("%s does not end in a marker", topic)
+			}
+		}
+	})
+}
+
 func TestProducerIDs_OutliveTheirLane(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -168,20 +221,63 @@ func TestProducerIDs_OutliveTheirLane(t *testing.T) {
 	})
 }
 
-// After an upgrade or an adoption, no lane has fetched a batch of a producer that is quiet.
-func TestProducerIDs_OfBatchesThatWereCopiedEarlier(t *testing.T) {
+// addQuietProducer selects a new topic four. The source lists a producer there of which the lane fetches no batch, as after an
+// upgrade or an adoption. It returns an error instead while failing is true.
+func (s *lossScene) addQuietProducer(id int64) (failing *atomic.Bool) {
+	s.Helper()
+	kafkatest.Topic(s.T, s.src, kafkatest.TopicOptions{Name: "four", Partitions: 1})
+	s.produceAs(77, "four", 0)
+	s.editFile("three]", "three, four]")
+	failing = new(atomic.Bool)
+	s.src.ControlKey(kmsg.DescribeProducers.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		s.src.KeepControl()
+		partition := kmsg.DescribeProducersResponseTopicPartition{ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
+			{ProducerID: id, LastTimestamp: time.Now().UnixMilli(), CurrentTxnStartOffset: -1}}}
+		if failing.Load() {
+			partition = kmsg.DescribeProducersResponseTopicPartition{ErrorCode: kerr.UnknownServerError.Code}
+		}
+		resp := r.ResponseKind().(*kmsg.DescribeProducersResponse)
+		for _, topic := range r.(*kmsg.DescribeProducersRequest).Topics {
+			resp.Topics = append(resp.Topics, kmsg.DescribeProducersResponseTopic{Topic: topic.Topic, Partitions: []kmsg.DescribeProducersResponseTopicPartition{partition}})
+		}
+		return resp, nil, true
+	})
+	return failing
+}
+
+func TestProducerIDs_AreInDoubtUntilTheSourceListsThem(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
-		s.src.ControlKey(kmsg.DescribeProducers.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			s.src.KeepControl()
-			resp := r.ResponseKind().(*kmsg.DescribeProducersResponse)
-			for _, topic := range r.(*kmsg.DescribeProducersRequest).Topics {
-				resp.Topics = append(resp.Topics, kmsg.DescribeProducersResponseTopic{Topic: topic.Topic, Partitions: []kmsg.DescribeProducersResponseTopicPartition{{
-					ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{{ProducerID: 5000, CurrentTxnStartOffset: -1}}}}})
-			}
-			return resp, nil, true
-		})
+		failing := s.addQuietProducer(5000)
+		failing.Store(true)
 		s.run(ui.ExitOK, "run --once")
-		s.run(ui.ExitOK, "failover plan dr", "producer ids past 5000")
+		s.run(ui.ExitOK, "failover plan dr", "safe: yes", "producer ids past 77", "idempotent producers of four, since the source has not listed them")
+		for _, fails := range []bool{false, true} { // one list is enough
+			failing.Store(fails)
+			s.run(ui.ExitOK, "run --once")
+			if strings.Contains(s.run(ui.ExitOK, "failover plan dr", "producer ids past 5000"), "listed") {
+				s.Error("the plan still doubts the producer ids")
+			}
+		}
+	})
+}
+
+func TestProducerIDs_AreListedAfterALongFailure(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		failing := s.addQuietProducer(5000)
+		failing.Store(true)
+		time.AfterFunc(10*time.Second, func() { failing.Store(false) })
+		p := servicetest.StartBetween(s.T, s.src, s.dst, strings.ReplaceAll(lossLinks, "three]", "three, four]"))
+		awaitService(s.T, p, "failover plan dr -o json", "past 5000")
+	})
+}
+
+func TestSharedProducerID_OfAQuietProducer(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.addQuietProducer(kafkatest.Headers(s.T, s.dst, "one", 0, 0)[0].PID)
+		s.run(ui.ExitOK, "run --once")
+		s.run(ui.ExitOK, "failover plan dr", "producers of four, where one has Lockstep's producer id")
 	})
 }
