@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/feature/clients"
+	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/linktest"
 )
@@ -167,39 +168,38 @@ func TestSharedProducerID_IsFencedAfterACleanStop(t *testing.T) {
 	}
 }
 
-func storesCleanEnd(req *kmsg.ProduceRequest) bool {
-	for _, topic := range req.Topics {
-		for _, p := range topic.Partitions {
-			batches := &kmsg.FetchResponseTopicPartition{RecordBatches: p.Records}
-			read, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, batches, kgo.DefaultDecompressor(), nil)
-			if slices.ContainsFunc(read.Records, func(r *kgo.Record) bool { return strings.Contains(string(r.Value), `"clean":true`) }) {
-				return true
+// withdrawCleanEnd stores the topic's last cursor as that of a running lane, and returns a function that stores it as clean again.
+func (s *lossScene) withdrawCleanEnd(topic string) (restore func()) {
+	s.Helper()
+	state := statelog.Topic("dr")
+	for partition := range int32(statelog.Partitions) {
+		for _, r := range slices.Backward(kafkatest.Read(s.T, s.dst, state, partition, false)) {
+			if value := string(r.Value); strings.Contains(string(r.Key), topic) && strings.Contains(value, `"clean":true`) {
+				store := func(value string) {
+					kafkatest.Produce(s.T, s.dst, state, partition, []*kgo.Record{{Key: r.Key, Value: []byte(value), Headers: r.Headers}})
+				}
+				store(strings.Replace(value, `"clean":true`, `"clean":false`, 1))
+				return func() { store(value) }
 			}
 		}
 	}
-	return false
+	s.Fatalf("%s has no clean end", topic)
+	return nil
 }
 
-// The target holds back the clean end of topic two until the run fences topic one, which is idle.
+// The clean end of topic two arrives while the run fences topic one.
 func TestSharedProducerID_IsFencedInALaneThatStopsLate(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
 		id := kafkatest.Headers(s.T, s.dst, "one", 0, 0)[0].PID
-		s.copyFromProducer(id, 0)
 		s.produceAs(id, "two", 0)
-		awaitService(s.T, s.start(), "failover plan dr -o json", "producers of one, two, where")
-		fencing := make(chan struct{})
-		release := sync.OnceFunc(func() { close(fencing) })
-		defer release()
-		s.dst.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			if storesCleanEnd(r.(*kmsg.ProduceRequest)) {
-				s.dst.SleepControl(func() { <-fencing })
-			}
-			return nil, nil, false
-		})
+		s.copyFromProducer(id, 0)
+		restore := sync.OnceFunc(s.withdrawCleanEnd("two"))
 		s.dst.ControlKey(kmsg.WriteTxnMarkers.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-			release()
-			s.dst.SleepControl(func() { <-time.After(time.Second) })
+			s.dst.SleepControl(func() {
+				restore()
+				<-time.After(time.Second) // simulated, so the run has read the record by then
+			})
 			return nil, nil, false
 		})
 		s.run(ui.ExitOK, "failover run dr --yes --force")
