@@ -40,6 +40,28 @@ func TestTransactions_PartialOnesAreListedAndNamed(t *testing.T) {
 	}
 }
 
+// A wave moves one of the two topics, and the producers stay on the source.
+func TestTransactions_ThatAWaveCutsAreNamed(t *testing.T) {
+	kafkatest.Long(t)
+	producers := kafkatest.NewJavaTransfers(t)
+	cs := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
+	b := newBank(t, cs[0], cs[1], []int32{1})
+	kill := producers.StartTransfers(t, b.src, 10_000, b.topics[0], b.topics[1])
+	b.awaitTransfers(20, 2)
+	b.s.command("topics", "pause", b.s.at(b.topics[1]), "--yes").want(t, 0)
+	b.awaitTransfers(5, 1)
+	b.s.command("failover", "run", b.s.link(), "--topics", b.topics[1], "--yes", "--force").show(t).want(t, 0).says(t, "AT RISK")
+	b.awaitTransfers(30, 1)
+	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+		got := b.plan("failover")
+		return slices.Equal(got.IncompleteTopics, b.topics[1:]), fmt.Sprint(got)
+	})
+	b.src.Kill(t, 1)
+	kill()
+	b.s.command("failover", "run", b.s.link(), "--yes", "--force").show(t).want(t, 0)
+	b.checkNamed(b.halves())
+}
+
 // bank is a link with two topics of accounts.
 type bank struct {
 	t        *testing.T
@@ -137,17 +159,24 @@ func inTargetRange(r *kgo.Record, c model.CopiedRange) bool {
 	return inSourceRange(r, model.SourceRange{Topic: c.Topic, Partition: c.Partition, From: c.TargetFrom, To: c.TargetTo})
 }
 
-// checkAtRisk returns the target's records that are half a transfer.
+// halves returns the target's records that are half a transfer.
+func (b *bank) halves() (halves []*kgo.Record) {
+	b.t.Helper()
+	for _, rs := range b.transfers(b.dst) {
+		if len(rs) != 2 {
+			halves = append(halves, rs[0])
+		}
+	}
+	return halves
+}
+
 func (b *bank) checkAtRisk() (halves []*kgo.Record) {
 	b.t.Helper()
 	ranges := b.s.failoverRun().Plan.Transactions.AtRisk
-	for value, rs := range b.transfers(b.dst) {
-		if len(rs) == 2 {
-			continue
-		}
-		halves = append(halves, rs[0])
-		if !slices.ContainsFunc(ranges, func(r model.RecordsAtRisk) bool { return r.Transactional && inTargetRange(rs[0], r.CopiedRange) }) {
-			b.t.Errorf("half of %s is at offset %d of %s/%d, outside %+v", value, rs[0].Offset, rs[0].Topic, rs[0].Partition, ranges)
+	halves = b.halves()
+	for _, half := range halves {
+		if !slices.ContainsFunc(ranges, func(r model.RecordsAtRisk) bool { return r.Transactional && inTargetRange(half, r.CopiedRange) }) {
+			b.t.Errorf("half of %s is at offset %d of %s/%d, outside %+v", half.Value, half.Offset, half.Topic, half.Partition, ranges)
 		}
 	}
 	if ranges[0].TargetFrom <= 20 {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"lockstep/internal/base/finding"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -56,7 +58,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		return nil, err
 	}
 	if unknown := unknownTopics(p, o.Topics); len(unknown) > 0 {
-		return nil, fmt.Errorf("link %s copies no topic %s", s.Link.Name, phrase.List(unknown))
+		return nil, s.unknownTopicsError(unknown)
 	}
 	j := &job{Standby: s, opts: o, observed: p}
 	done, failedOver := s.linkFailover()
@@ -113,6 +115,14 @@ func unknownTopics(p Picture, topics []string) (unknown []string) {
 		}
 	}
 	return unknown
+}
+
+func (s *Standby) unknownTopicsError(unknown []string) error {
+	text := "link " + s.Link.Name + " copies no topic " + phrase.List(unknown)
+	if near := input.Nearest(unknown[0], slices.Sorted(maps.Keys(s.mirrorNames(nil)))); near != "" && near != unknown[0] {
+		text += "; did you mean " + near + "?"
+	}
+	return errors.New(text)
 }
 
 // Resume returns the job of the link's newest unfinished failover. Running it resumes the earlier ones too.

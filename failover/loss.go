@@ -202,6 +202,7 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
+		l.Seen.OpenTransaction = false                             // only one from before the stop counts
 		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, the partition was added on the target
 		switch {
 		case l.deleted():

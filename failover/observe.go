@@ -141,6 +141,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	var wg, source sync.WaitGroup
 	defer wg.Wait()
 	var ends map[kafka.Part]kafka.Offset
+	var open map[kafka.Part]bool
 	var listed listing
 	var schemaStatus model.SchemaStatus
 	var srcLacks, dstLacks []kafka.Lack
@@ -152,6 +153,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 		if p.Source == nil {
 			wg.Go(func() { srcAddresses = AddressFindings(ctx, s.Src) })
 			wg.Go(func() { srcQuotas = s.smallQuotas(ctx, s.Src) })
+			source.Go(func() { open = s.findOpenTransactions(ctx, ends) })
 			listed = s.listSource(ctx, src)
 			srcLacks = s.unsupportedRequests(ctx, s.Src, kafka.Source)
 		}
@@ -185,6 +187,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	}
 	p.markExtra()
 	s.applySourceEnds(ctx, &p, ends)
+	p.markOpenTransactions(open)
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
 	p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil)

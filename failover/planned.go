@@ -269,11 +269,14 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 	}
 }
 
-// drainedText returns the drain step's detail. It names the lost mirrors that a forced run has accepted.
+// drainedText returns the drain step's detail. It names the lost mirrors that a forced run has accepted, and those of earlier waves
+// that lack records.
 func (j *job) drainedText() string {
 	text := "everything is on " + j.Dst.Name()
-	recreated := xslices.Filter(j.observed.Lanes, func(l Lane) bool { return !l.Moved && l.Seen.Reason == model.ReasonTargetLost })
-	if lost := slices.Concat(j.observed.Hidden, xslices.SortedKeys(recreated, func(l Lane) string { return l.Topic })); len(lost) > 0 {
+	lacking := xslices.Filter(j.observed.Lanes, func(l Lane) bool {
+		return !l.Moved && l.Seen.Reason == model.ReasonTargetLost || l.Moved && (l.Missing() > 0 || l.Seen.OpenTransaction)
+	})
+	if lost := slices.Concat(j.observed.Hidden, xslices.SortedKeys(lacking, func(l Lane) string { return l.Topic })); len(lost) > 0 {
 		text += ", except perhaps " + phrase.List(lost)
 	}
 	return text

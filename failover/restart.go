@@ -77,7 +77,7 @@ func (j *job) clientsText() string {
 	add("renamed groups (%s)", renamed)
 	add("clients of renamed topics (%s)", topicsWhere(p.Lanes, func(l Lane) bool { return l.Part.Topic != l.Topic }))
 	transactional := j.Seen.TransactionalTopics()
-	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return transactional[l.Topic] }))
+	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return transactional[l.Topic] || l.Seen.OpenTransaction }))
 	add("producers of %s, where one has Lockstep's producer id and would see failed sends", topicsWhere(j.sharingLanes(), func(Lane) bool { return true }))
 	if slices.ContainsFunc(p.Lanes, func(l Lane) bool { return l.State.Turned != model.Cursor{} }) { // the mirrors remember older sequences
 		seen = append(seen, "idempotent producers of librdkafka that have run since they last wrote to "+j.Dst.Name())

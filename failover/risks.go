@@ -38,6 +38,7 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 			}
 			records += n + adjust(&l)
 			bytes = records * size
+			r.AtLeast = r.AtLeast || l.Seen.OpenTransaction && !l.deleted()
 			if n > 0 {
 				lag = max(lag, l.leastLag())
 				lagKnown = lagKnown && l.Lag >= 0

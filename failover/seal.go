@@ -196,6 +196,9 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 	run.Plan.RPO = risks(settled)
 	if run.Plan.Kind == model.KindFailover {
 		run.Plan.Transactions = j.recordsAtRisk(ctx, settled.Lanes)
+		if err := j.keepObservation(ctx); err != nil {
+			return res, err
+		}
 	}
 	// The promote step appends fillers, but is not repeated for partitions that were sealed late. A restore has no such step.
 	if promote := run.Step(StepPromote); promote != nil && promote.State == model.RunDone {
@@ -224,6 +227,7 @@ func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Pi
 		p.At = time.Now()
 		ends := j.listSourceEnds(ctx, &p, sourceParts(p.Lanes))
 		j.applySourceEnds(ctx, &p, ends)
+		p.markOpenTransactions(j.findOpenTransactions(ctx, ends))
 	}
 	return p
 }

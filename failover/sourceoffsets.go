@@ -44,6 +44,8 @@ type Sighting struct {
 	StartKnown bool  `json:"fk,omitempty"`
 	// Transactional says that the lane has ever copied transactional records.
 	Transactional bool `json:"x,omitempty"`
+	// OpenTransaction says that the source had records after End, in or behind an open transaction.
+	OpenTransaction bool `json:"o,omitempty"`
 	// Producers are those of all source batches that the lane has fetched.
 	Producers model.SourceProducers `json:"pr,omitzero"`
 	// State, Reason and Since are set only for a lane that was not copying.
@@ -213,6 +215,7 @@ func sightingsOf(lanes []model.LaneStatus, reachable bool, now time.Time, before
 func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time) Sighting {
 	s := Sighting{Topic: l.Topic, Partition: l.Partition, End: l.Readable, Lag: float64(int64(l.LagSeconds*10)) / 10,
 		Start: old.Start, StartKnown: old.StartKnown, Transactional: l.Transactional || old.Transactional, Producers: l.Producers.Union(old.Producers)}
+	s.OpenTransaction = l.Readable >= 0 && l.Readable < l.SrcEnd || l.Readable < 0 && old.OpenTransaction
 	if l.LagAtLeast {
 		s.AtLeast, s.ArrivedAfter = true, old.earliestArrival().UTC().Truncate(time.Second)
 	}

@@ -13,33 +13,35 @@ import (
 	"lockstep/replicator"
 )
 
-// recordsAtRisk lists the lanes' records that may belong to a partial transaction. A planned failover copies everything first.
-func (j *job) recordsAtRisk(ctx context.Context, lanes []Lane) *model.Transactions {
+// keptObservation is the name under which a wave stores the last observation that covers its topics.
+const keptObservation = "observation"
+
+// recordsAtRisk lists the records that may belong to a partial transaction. own are the run's lanes. A planned failover copies them
+// to their ends first.
+func (j *job) recordsAtRisk(ctx context.Context, own []Lane) *model.Transactions {
 	if j.opts.Planned || j.Src.IsArchive() {
 		return nil
 	}
-	transactional := j.Seen.TransactionalTopics()
-	if len(transactional) == 0 {
+	if len(j.Seen.TransactionalTopics()) == 0 {
 		return &model.Transactions{Summary: "none at risk: no transactional record has been seen"}
 	}
-	selects := selector(j.Link)
 	observation := j.copiedObservation()
-	var ranges []model.RecordsAtRisk
-	for _, l := range lanes {
-		if l.State.Map == nil || l.Moved || l.deleted() || !selects(l.Topic) {
-			continue
-		}
-		r := observation.Range(l.Lane, l.State)
-		r.Transactional = transactional[l.Topic]
-		r.AtLeast = l.Err != nil && !replicator.Ended(l.State)
-		if r.Records > 0 || r.AtLeast {
-			ranges = append(ranges, r)
+	copies := j.stillCopied()
+	others := j.lanesOutsideWave()
+	all := slices.Concat(own, others)
+	now := j.compareWithSource(ctx, xslices.Filter(all, func(l Lane) bool { return !copies(l.Topic) || slices.Contains(j.opts.Topics, l.Topic) }))
+	left := j.leftBehind(all, observation, now)
+	ranges := j.rangesOf(own, observation, func(l Lane) bool { return l.Err != nil })
+	// What a wave leaves uncopied can have its other part in any topic, and those that stay get more records.
+	if cut := xslices.Filter(j.opts.Topics, func(topic string) bool { return now[topic] != mirrorComplete }); len(cut) > 0 {
+		ranges = append(ranges, xslices.Filter(j.rangesOf(others, observation, func(Lane) bool { return true }), func(r model.RecordsAtRisk) bool { return r.Records > 0 })...)
+		if slices.ContainsFunc(others, func(l Lane) bool { return copies(l.Topic) }) {
+			left = slices.Compact(slices.Sorted(slices.Values(append(left, cut...))))
 		}
 	}
-	out := &model.Transactions{Summary: riskSummary(ranges, observation), AtRisk: ranges}
-	if left := j.leftBehind(ctx, lanes, transactional); len(left) > 0 {
-		text := "those that also wrote to " + phrase.ListUpTo(namedItems, left) + " may be partial and are not listed: the link no longer copies there, and records may be missing"
-		out.Incomplete = true
+	out := &model.Transactions{Summary: riskSummary(ranges, observation), AtRisk: ranges, Incomplete: len(left) > 0, IncompleteTopics: left}
+	if out.Incomplete {
+		text := "those that also wrote to " + phrase.ListUpTo(namedItems, left) + " may be partial without being listed: the copy ends earlier there, and records may be missing"
 		out.Summary = phrase.Clauses(out.Summary, text)
 		if !slices.ContainsFunc(ranges, func(r model.RecordsAtRisk) bool { return r.Transactional }) {
 			out.Summary = text + "; no others are at risk"
@@ -48,60 +50,63 @@ func (j *job) recordsAtRisk(ctx context.Context, lanes []Lane) *model.Transactio
 	return out
 }
 
-// leftBehind returns the transactional topics that observations no longer cover, unless their mirrors are known to be complete.
-func (j *job) leftBehind(ctx context.Context, lanes []Lane, transactional map[string]bool) []string {
+// rangesOf returns the lanes' records at risk. stale says that a lane may be past its cursor, unless it has ended.
+func (j *job) rangesOf(lanes []Lane, o atrisk.Observation, stale func(Lane) bool) (ranges []model.RecordsAtRisk) {
+	transactional := j.Seen.TransactionalTopics()
 	copies := j.stillCopied()
-	complete := j.completeLanes(ctx, xslices.Filter(lanes, func(l Lane) bool { return transactional[l.Topic] && !copies(l.Topic) }))
-	topicLanes := xslices.Group(lanes, func(l Lane) string { return l.Topic })
-	return xslices.Filter(xslices.SortedKeys(j.View.Lanes(), func(id model.Lane) string { return id.Topic }), func(topic string) bool {
-		own := topicLanes[topic]
-		switch {
-		case !transactional[topic]:
-			return false
-		case copies(topic) && !slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() }): // only its mirror can be lost
-			return len(own) == 0 && len(j.opts.Topics) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return l.Seen.Reason == model.ReasonTargetLost })
+	selects := selector(j.Link)
+	for _, l := range lanes {
+		outsideWave := len(j.opts.Topics) > 0 && !slices.Contains(j.opts.Topics, l.Topic)
+		dropped := l.deleted() || !selects(l.Topic) || outsideWave && !copies(l.Topic)
+		if l.State.Map == nil || dropped && !l.Moved {
+			continue
 		}
-		return len(own) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return !complete[l.Lane] })
-	})
+		r := o.Range(l.Lane, l.State)
+		r.Transactional = transactional[l.Topic]
+		r.AtLeast = stale(l) && !replicator.Ended(l.State)
+		if r.Records > 0 || r.AtLeast {
+			ranges = append(ranges, r)
+		}
+	}
+	return ranges
 }
 
-// completeLanes returns those of the lanes that are known to be copied up to the source's high watermark. The last stable offset is
-// not enough, because committed records can wait behind an open transaction.
-func (j *job) completeLanes(ctx context.Context, lanes []Lane) map[model.Lane]bool {
-	lanes = xslices.Filter(lanes, func(l Lane) bool { return !l.deleted() && l.Missing() == 0 })
-	if len(lanes) == 0 || j.observed.Source != nil {
-		return nil
+// lanesOutsideWave returns the link's other lanes, as the state topic has them. A failover of the whole link has none.
+func (j *job) lanesOutsideWave() []Lane {
+	parts := make(map[model.Lane]kafka.Part)
+	for _, id := range j.View.Lanes() {
+		if len(j.opts.Topics) > 0 && !slices.Contains(j.opts.Topics, id.Topic) {
+			parts[id] = kafka.Part{}
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
-	defer cancel()
-	parts := sourceParts(lanes)
-	ends := j.Src.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	complete := make(map[model.Lane]bool)
-	for i, l := range lanes {
-		end, listed := ends[parts[i]]
-		complete[l.Lane] = l.Extra || listed && end.Err == nil && end.Offset <= l.Readable
-	}
-	return complete
+	return j.buildLanes(parts, kafka.Meta{})
 }
 
-// stillCopied returns a predicate for the source's topics that the link selects, except those of completed waves.
-func (s *Standby) stillCopied() func(topic string) bool {
-	topics := s.Inventory.Stored().Topics
-	selects := selector(s.Link)
-	moved := s.HandedOver()
-	return func(topic string) bool {
-		_, exists := topics[topic]
-		return (exists || topics == nil) && selects(topic) && !moved[topic]
-	}
+func (s *Standby) storedCursors() atrisk.Cursors {
+	return atrisk.Cursors{Link: s.Link.Name, Lanes: s.View.Maps()}
 }
 
 // copiedObservation returns the stored observation if it still holds.
 func (s *Standby) copiedObservation() atrisk.Observation {
 	o := s.Stable.Stored()
-	if !o.Copied(atrisk.Cursors{Link: s.Link.Name, Lanes: s.View.Maps()}, s.stillCopied()) {
+	if !o.Copied(s.storedCursors(), s.stillCopied()) {
 		return atrisk.Observation{}
 	}
 	return o
+}
+
+// keepObservation stores the observation with a wave. Those that the link takes after the wave omit its topics.
+func (j *job) keepObservation(ctx context.Context) error {
+	if len(j.opts.Topics) == 0 || len(j.Seen.TransactionalTopics()) == 0 {
+		return nil
+	}
+	return KeepAll(ctx, j.hold, keptObservation, j.copiedObservation().Topics)
+}
+
+// ObservationBefore returns the observation that a wave has stored, or the zero one.
+func (j *Journal) ObservationBefore(wave string) atrisk.Observation {
+	topics, _ := KeptOf[atrisk.Topic](j, wave, keptObservation) // on an error, all records are at risk
+	return atrisk.Observation{Topics: topics}
 }
 
 func riskSummary(ranges []model.RecordsAtRisk, o atrisk.Observation) string {

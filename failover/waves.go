@@ -35,6 +35,28 @@ func (s *Standby) HandedOver() map[string]bool {
 	return topics
 }
 
+// WaveResults returns the topics whose waves may have left records uncopied, and those that planned waves have copied to the end.
+// A wave that the journal no longer has counts for neither.
+func (s *Standby) WaveResults() (lacking, drained map[string]bool) {
+	lacking = make(map[string]bool)
+	drained = make(map[string]bool)
+	for _, stop := range s.View.Stops() {
+		run, known := s.Journal.Run(stop.ID)
+		if !known || stop.Lifted || len(stop.Topics) == 0 || run.Plan.Kind != model.KindFailover {
+			continue
+		}
+		for _, r := range run.Plan.RPO {
+			counted := r.Records != nil && !r.AtLeast
+			if counted && run.Plan.Options.Planned {
+				drained[r.Topic] = true
+			} else if !counted || *r.Records > 0 || r.AsOf.Before(run.Plan.At) {
+				lacking[r.Topic] = true
+			}
+		}
+	}
+	return lacking, drained
+}
+
 // waveFindings says what a failover of only some topics entails.
 func (s *Standby) waveFindings(o model.FailoverOptions) []model.Finding {
 	if len(o.Topics) == 0 {

@@ -314,7 +314,7 @@ func (j *job) risks(ctx context.Context) []model.TopicRisk {
 // mayHaveLostMore reports whether more records may be lost than the lane's tail holds now. endAtFailover is the old source's
 // last known readable end offset at the failover. endSeen says that the failover read it from the source itself.
 func (l *lane) mayHaveLostMore(endAtFailover int64, copiesBack, endSeen bool) bool {
-	logGone := l.hasState && (!l.onOldSource || l.recreated)
+	logGone := l.hasState && l.logGone()
 	unknown := l.mirrorLost() || logGone && !endSeen
 	return l.tailDeleted(endAtFailover) || copiesBack && unknown
 }

@@ -18,66 +18,105 @@ import (
 const maxPartial = 10_000
 
 // partialTransactions names the transactions that have records both among those at risk and in the tail. It returns nil for a
-// link without transactions, and after planned failovers.
+// link without transactions, and if planned failovers have copied all of them.
 func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
-	ranges, unplanned, doubt := j.recordsAtRisk()
-	if !unplanned || j.observed.failoverID == "" || len(ranges)+len(j.Forth.Seen.TransactionalTopics()) == 0 {
+	stored := j.recordsAtRisk()
+	if j.observed.failoverID == "" || len(stored.ranges)+len(j.Forth.Seen.TransactionalTopics()) == 0 {
 		return nil
 	}
 	if _, returned := j.laterReverseFailover(); returned || j.reverseState != nil && j.reverseIsCopying() {
 		return nil // an earlier failback has changed the old source
 	}
-	if len(ranges) == 0 {
+	w := j.readWaves(ctx)
+	if !stored.unplanned && len(w.cutting) == 0 {
+		return nil
+	}
+	doubt := stored.doubt
+	if topics := j.unsearchableTopics(w, stored.incomplete); len(topics) > 0 {
+		doubt = fmt.Errorf("the copy of %s ended early, and what the target lacks there cannot be searched", phrase.List(topics))
+	}
+	if len(stored.ranges)+len(w.cutting) == 0 {
 		return summarize(nil, doubt)
 	}
-	var parts []atrisk.Partition
+	parts, gone := j.partitionsToSearch(stored.ranges, w)
+	found, err := atrisk.FindPartial(ctx, parts)
+	return summarize(found, cmp.Or(doubt, gone, err))
+}
+
+// partitionsToSearch returns the old source's ranges that can hold part of a partial transaction. The error says that some are gone.
+func (j *job) partitionsToSearch(ranges map[model.Lane]model.RecordsAtRisk, w waves) (parts []atrisk.Partition, gone error) {
 	atFailover := j.Forth.Inventory.Stored().Topics
 	for _, l := range j.observed.lanes {
 		_, existed := atFailover[l.Topic]
-		if selected, _ := j.Forth.Link.Selects(l.Topic); !selected || !l.onOldSource && !existed {
+		if selected, _ := j.Forth.Link.Selects(l.Topic); !w.moved[l.Topic] && (!selected || !l.onOldSource && !existed) {
 			continue
 		}
-		p := atrisk.Partition{Log: logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart}, State: l.state, From: l.From, Tail: max(l.From, l.oldStart), End: l.End}
-		if r, atRisk := ranges[l.Lane]; atRisk && l.hasState {
+		p := j.tailOf(l)
+		r, atRisk := ranges[l.Lane]
+		if atRisk && l.hasState {
 			p.From = r.From
 		}
-		gone := !l.onOldSource || l.recreated
-		if gone || l.Lost || l.hasState && l.oldStart > p.From {
-			doubt = cmp.Or(doubt, fmt.Errorf("records of %s/%d are gone", l.Topic, l.Partition))
+		p.SinceWave = p.From
+		if from, found := w.firstAtRisk(l); found {
+			p.SinceWave = min(p.From, from)
+			atRisk = true
 		}
-		if !gone {
+		if l.goneFrom(p.SinceWave) && (atRisk || !w.moved[l.Topic]) { // unsearchableTopics judges the tails of waves
+			gone = cmp.Or(gone, fmt.Errorf("records of %s/%d are gone", l.Topic, l.Partition))
+		}
+		if !l.logGone() {
 			p.From = max(p.From, l.oldStart)
+			p.SinceWave = max(p.SinceWave, l.oldStart)
 			parts = append(parts, p)
 		}
 	}
 	if !slices.ContainsFunc(parts, func(p atrisk.Partition) bool { return p.Tail < p.End }) {
-		parts = nil
+		return nil, gone
 	}
-	found, err := atrisk.FindPartial(ctx, parts)
-	return summarize(found, cmp.Or(doubt, err))
+	return parts, gone
 }
 
-// recordsAtRisk returns what the link's unplanned failovers have stored, including waves. The error says that one may have missed some.
-func (j *job) recordsAtRisk() (ranges map[model.Lane]model.RecordsAtRisk, unplanned bool, err error) {
-	ranges = make(map[model.Lane]model.RecordsAtRisk)
+// tailOf returns a lane's partition on the old source, without records at risk.
+func (j *job) tailOf(l *lane) atrisk.Partition {
+	return atrisk.Partition{Log: logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart}, State: l.state, SinceWave: l.From, From: l.From, Tail: max(l.From, l.oldStart), End: l.End}
+}
+
+// logGone reports whether the old source has no log to which the lane's offsets apply.
+func (l *lane) logGone() bool { return !l.onOldSource || l.recreated }
+
+// goneFrom reports whether the old source has lost any of the lane's records from an offset on.
+func (l *lane) goneFrom(offset int64) bool {
+	return l.logGone() || l.Lost || l.hasState && l.oldStart > offset
+}
+
+// storedRisk is what a link's unplanned failovers, including waves, have stored about transactions.
+type storedRisk struct {
+	unplanned  bool                               // there is such a failover
+	ranges     map[model.Lane]model.RecordsAtRisk // of the failover of the whole link, which lists those of moved topics too
+	incomplete []string                           // topics whose transactions may be partial outside the ranges
+	doubt      error                              // why the ranges are not known
+}
+
+func (j *job) recordsAtRisk() storedRisk {
+	stored := storedRisk{ranges: make(map[model.Lane]model.RecordsAtRisk)}
 	for _, stop := range j.Forth.View.Stops() {
 		run, ok := j.Forth.Journal.Run(stop.ID)
 		if !ok || stop.Lifted || run.Plan.Kind != model.KindFailover || run.Plan.Options.Planned {
 			continue
 		}
-		unplanned = true
-		if run.Plan.Transactions == nil {
-			err = errors.New("an earlier release ran the failover, and stored no records at risk")
-			continue
-		}
-		if run.Plan.Transactions.Incomplete {
-			err = errors.New("a topic with transactions had left the link before failover " + run.ID)
-		}
-		for _, r := range run.Plan.Transactions.AtRisk {
-			ranges[model.Lane{Link: j.Forth.Link.Name, Topic: r.Topic, Partition: r.Partition}] = r
+		stored.unplanned = true
+		switch t := run.Plan.Transactions; {
+		case len(stop.Topics) > 0: // readWaves finds what it has cut
+		case t == nil || t.Incomplete && len(t.IncompleteTopics) == 0:
+			stored.doubt = errors.New("an earlier release ran the failover, and did not store all records at risk")
+		default:
+			stored.incomplete = t.IncompleteTopics
+			for _, r := range t.AtRisk {
+				stored.ranges[model.Lane{Link: j.Forth.Link.Name, Topic: r.Topic, Partition: r.Partition}] = r
+			}
 		}
 	}
-	return ranges, unplanned, err
+	return stored
 }
 
 func summarize(found []model.PartialTransaction, doubt error) *model.Transactions {

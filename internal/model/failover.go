@@ -81,7 +81,8 @@ type TopicRisk struct {
 	SecondsAtLeast *float64 `json:"seconds_at_least,omitempty"`
 	// AsOf is when the source last reported its end offsets. Later writes are not counted.
 	AsOf time.Time `json:"as_of,omitzero"`
-	// AtLeast says that the target may lack more than a failback counts and exports: the tail or the mirror was deleted.
+	// AtLeast says that the target may lack more. In a failover, a transaction is open on the source. In a failback, the tail or the
+	// mirror was deleted.
 	AtLeast bool `json:"at_least,omitempty"`
 }
 

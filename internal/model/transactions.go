@@ -11,6 +11,8 @@ type Transactions struct {
 	Partial []PartialTransaction `json:"partial,omitempty"`
 	// Incomplete says that there may be more than those lists have.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// IncompleteTopics are the cause of that in a failover: their copy ends earlier than that of other topics, and may lack records.
+	IncompleteTopics []string `json:"incomplete_topics,omitempty"`
 }
 
 // SourceRange is the offsets [From, To) of a source partition.

@@ -55,6 +55,11 @@ func (s *lossScene) cutTransfer() (endOpen func(kgo.TransactionEndTry)) {
 	s.transfer("first", "one", "two")(kgo.TryCommit)
 	s.run(ui.ExitOK, "run --once")
 	s.run(ui.ExitOK, "failover plan dr", allWhole, "transactional producers of one, two")
+	return s.copyHalf()
+}
+
+func (s *lossScene) copyHalf() (endOpen func(kgo.TransactionEndTry)) {
+	s.Helper()
 	endOpen = s.transfer("open", "two")
 	s.transfer("cut", "one", "two")(kgo.TryCommit)
 	s.transfer("aborted", "one", "two")(kgo.TryAbort)
@@ -128,9 +133,7 @@ func TestRecordsAtRisk_EndWhenTheServiceCatchesUp(t *testing.T) {
 		s.run(ui.ExitOK, plannedRun+" --topics three")
 		kafkatest.Produce(s.T, s.src, "three", 0, kafkatest.Records(1, 1))
 		s.awaitCopyOfTransfer(p, "one", allWhole)
-		if _, err := kadm.NewClient(s.src.Admin()).DeleteTopic(s.Context(), "two"); err != nil {
-			s.Fatal(err)
-		}
+		s.deleteOnSource("two")
 		s.awaitCopyOfTransfer(p, "one", "no others are at risk")
 	})
 }
@@ -165,11 +168,7 @@ func TestRecordsAtRisk_NameATopicThatLeftWhileBehind(t *testing.T) {
 	for name, leave := range map[string]func(*lossScene){
 		"wave":       func(s *lossScene) { s.run(ui.ExitOK, "failover run dr --yes --force --topics two") },
 		"deselected": func(s *lossScene) { s.editFile("one, two, three", "one, three") },
-		"deleted": func(s *lossScene) {
-			if _, err := kadm.NewClient(s.src.Admin()).DeleteTopic(s.Context(), "two"); err != nil {
-				s.Fatal(err)
-			}
-		},
+		"deleted":    func(s *lossScene) { s.deleteOnSource("two") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateLoss(t, func(s *lossScene) {
@@ -185,7 +184,9 @@ func TestRecordsAtRisk_NameATopicThatLeftWhileBehind(t *testing.T) {
 					s.Error("the run says that none is at risk")
 				}
 				s.sourceDown.Store(false)
-				if got := s.transactionsIn("failback"); !got.Incomplete {
+				if name == "wave" {
+					s.wantOnePartial()
+				} else if got := s.transactionsIn("failback"); !got.Incomplete {
 					s.Errorf("got %+v", got)
 				}
 			})

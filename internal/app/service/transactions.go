@@ -34,8 +34,8 @@ func (l *link) storeStableOffsets(ctx context.Context, tracker *atrisk.Tracker) 
 	claim, _ := l.View.Claim()
 	err := tracker.Step(ctx, claim.SourceCluster, func(topic string) bool {
 		selected, _ := link.Selects(topic)
-		return selected && !moved[topic]
-	})
+		return selected
+	}, moved)
 	if err != nil {
 		l.log.Debug("cannot store up to where transactions are whole", "error", err)
 	}

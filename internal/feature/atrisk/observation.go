@@ -19,10 +19,12 @@ type Topic struct {
 	ID     model.TopicID `json:"id,omitzero"`
 	Stable []int64       `json:"s,omitempty"` // last stable offsets; 0 for a partition that was not known yet
 	Ends   []int64       `json:"e,omitempty"` // high watermarks
+	// Moved says that a wave had ended the copy before the observation, so the transactions of all copied records had ended too.
+	Moved bool `json:"m,omitempty"`
 }
 
 func (t Topic) equal(o Topic) bool {
-	return t.Name == o.Name && t.ID == o.ID && slices.Equal(t.Stable, o.Stable) && slices.Equal(t.Ends, o.Ends)
+	return t.Name == o.Name && t.ID == o.ID && t.Moved == o.Moved && slices.Equal(t.Stable, o.Stable) && slices.Equal(t.Ends, o.Ends)
 }
 
 // topic returns the offsets of a topic, or the zero value.
@@ -53,24 +55,28 @@ func (c Cursors) of(t Topic, partition int) int64 {
 // Copied reports whether the cursors have reached the high watermarks of the topics that the link copies now. That can become false
 // again: a rebuilt partition, or a topic that was selected later, may have the other records of old transactions.
 func (o Observation) Copied(c Cursors, copies func(topic string) bool) bool {
-	for _, t := range o.Topics {
-		if len(t.Ends) == 0 && copies(t.Name) {
+	return !slices.ContainsFunc(o.Topics, func(t Topic) bool { return !c.reached(t) && copies(t.Name) })
+}
+
+// Covers reports whether the observation has a topic's high watermarks, and the cursors have reached them.
+func (o Observation) Covers(c Cursors, topic string) bool { return c.reached(o.topic(topic)) }
+
+func (c Cursors) reached(t Topic) bool {
+	for p, end := range t.Ends {
+		if c.of(t, p) < end {
 			return false
 		}
-		for p, end := range t.Ends {
-			if c.of(t, p) < end && copies(t.Name) {
-				return false
-			}
-		}
 	}
-	return true
+	return len(t.Ends) > 0
 }
 
 // Range returns the copied records of a lane that are at risk, given that the observation is copied.
 func (o Observation) Range(id model.Lane, st offsetsync.LaneState) model.RecordsAtRisk {
 	start, _ := st.Map.Start()
 	from := max(start, st.Turned.Src) // the records before a failback were written to the target itself
-	if t := o.topic(id.Topic); int(id.Partition) < len(t.Stable) && !t.ID.Differs(st.Opening.Identity.Src) {
+	if t := o.topic(id.Topic); t.Moved {
+		from = max(from, st.Cursor.Src)
+	} else if int(id.Partition) < len(t.Stable) && !t.ID.Differs(st.Opening.Identity.Src) {
 		from = max(from, t.Stable[id.Partition])
 	}
 	r := model.RecordsAtRisk{CopiedRange: copiedRange(id.Topic, id.Partition, &st, from, max(from, st.Cursor.Src))}

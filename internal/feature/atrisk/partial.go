@@ -18,6 +18,8 @@ import (
 const (
 	// scanTimeout bounds reading the records at risk, and again reading the tails.
 	scanTimeout = 10 * time.Second
+	// waveTimeout bounds each of the two further reads that waves need.
+	waveTimeout = 5 * time.Second
 	logsAtOnce  = 16
 	// maxRanges bounds the memory of a search to some 100 MB.
 	maxRanges = 500_000
@@ -28,6 +30,8 @@ type Partition struct {
 	Log             logscan.Log
 	State           offsetsync.LaneState // may be zero if nothing is at risk
 	From, Tail, End int64
+	// SinceWave starts the offsets before From whose transactions may have records in the tail of an earlier wave.
+	SinceWave int64
 }
 
 // producer identifies a transaction of version 2 (KIP-890), and all transactions of an older producer until it restarts.
@@ -45,10 +49,11 @@ type search struct {
 // FindPartial returns the transactions that have both copied and uncopied records. With an error there may be more.
 func FindPartial(ctx context.Context, parts []Partition) ([]model.PartialTransaction, error) {
 	s := search{found: make(map[producer]*model.PartialTransaction)}
-	err := scanAll(ctx, parts, s.scanAtRisk)
+	err := scanAll(ctx, scanTimeout, parts, s.scanAtRisk)
+	err = cmp.Or(err, scanAll(ctx, waveTimeout, parts, s.scanSinceWave)) // second, since it can be days of records
 	if len(s.found) > 0 {
 		s.ranges = 0
-		err = cmp.Or(scanAll(ctx, parts, s.scanTail), err)
+		err = cmp.Or(scanAll(ctx, scanTimeout, parts, s.scanTail), err)
 	}
 	var out []model.PartialTransaction
 	byID := func(a, b producer) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.epoch, b.epoch)) }
@@ -62,8 +67,26 @@ func FindPartial(ctx context.Context, parts []Partition) ([]model.PartialTransac
 	return out, err
 }
 
-func scanAll(ctx context.Context, parts []Partition, scan func(context.Context, Partition) error) error {
-	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
+// TransactionalTails returns the topics whose tails have a transactional batch, or could not be read to the end.
+func TransactionalTails(ctx context.Context, parts []Partition) map[string]bool {
+	var mu sync.Mutex
+	topics := make(map[string]bool)
+	_ = scanAll(ctx, waveTimeout, parts, func(ctx context.Context, p Partition) error { // no scan fails
+		for b, err := range p.Log.Batches(ctx, p.Tail, p.End) {
+			if err != nil || b.Transactional() && !b.Control() {
+				mu.Lock()
+				topics[p.Log.Part.Topic] = true
+				mu.Unlock()
+				break
+			}
+		}
+		return nil
+	})
+	return topics
+}
+
+func scanAll(ctx context.Context, timeout time.Duration, parts []Partition, scan func(context.Context, Partition) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	errs := make([]error, len(parts))
 	parallel.For(len(parts), logsAtOnce, func(i int) {
@@ -105,6 +128,12 @@ func (s *search) scanAtRisk(ctx context.Context, p Partition) error {
 	return nil
 }
 
+func (s *search) scanSinceWave(ctx context.Context, p Partition) error {
+	p.Tail = min(p.From, p.Tail)
+	p.From = p.SinceWave
+	return s.scanAtRisk(ctx, p)
+}
+
 // scanTail adds uncopied records to the transactions that were collected.
 func (s *search) scanTail(ctx context.Context, p Partition) error {
 	for b, err := range p.Log.Batches(ctx, p.Tail, p.End) {
@@ -133,8 +162,11 @@ func (s *search) addCopied(key producer, r model.CopiedRange) error {
 	}
 	t := s.found[key]
 	if i := slices.IndexFunc(t.Copied, func(c model.CopiedRange) bool { return c.Compare(r.SourceRange) == 0 }); i >= 0 {
-		t.Copied[i].To = r.To
-		t.Copied[i].TargetTo = r.TargetTo
+		c := &t.Copied[i]
+		c.From = min(c.From, r.From)
+		c.To = max(c.To, r.To)
+		c.TargetFrom = min(c.TargetFrom, r.TargetFrom)
+		c.TargetTo = max(c.TargetTo, r.TargetTo)
 		return nil
 	}
 	t.Copied = append(t.Copied, r)

@@ -30,8 +30,9 @@ type Tracker struct {
 }
 
 // Step takes an observation of the topics that the link copies, and stores the newest one that is copied. cluster is the id that
-// the source must have, or "".
-func (t *Tracker) Step(ctx context.Context, cluster string, copies func(topic string) bool) error {
+// the source must have, or "". moved are the topics of completed waves.
+func (t *Tracker) Step(ctx context.Context, cluster string, selects func(topic string) bool, moved map[string]bool) error {
+	copies := func(topic string) bool { return selects(topic) && !moved[topic] }
 	if err := t.storeCopied(ctx, copies); err != nil { // first, since a source that has just failed may not respond
 		return err
 	}
@@ -39,6 +40,10 @@ func (t *Tracker) Step(ctx context.Context, cluster string, copies func(topic st
 	if err != nil {
 		t.parts = nil
 		return err
+	}
+	o.Topics = slices.DeleteFunc(o.Topics, func(t Topic) bool { return moved[t.Name] })
+	for _, name := range slices.Sorted(maps.Keys(moved)) { // also those that the source no longer has
+		o.Topics = append(o.Topics, Topic{Name: name, Moved: true})
 	}
 	t.pending = append(t.pending[:min(len(t.pending), maxPending-1)], o)
 	return t.storeCopied(ctx, copies)

@@ -49,18 +49,18 @@ func TestTracker_FollowsALaneThatNeverCatchesUp(t *testing.T) {
 		for end := int64(1); end <= 4*lag; end++ {
 			kafkatest.Produce(t, src, "orders", 0, kafkatest.Records(1, 1))
 			cursor = max(0, end-lag)
-			if err := tracker.Step(t.Context(), "", everyTopic); err != nil {
+			if err := tracker.Step(t.Context(), "", everyTopic, nil); err != nil {
 				t.Fatal(err)
 			}
 			if stable := append(tracker.Log.Stored().topic("orders").Stable, 0)[0]; stable > cursor || stable < cursor-lag {
 				t.Fatalf("offset %d is stored at cursor %d", stable, cursor)
 			}
 		}
-		if tracker.Step(t.Context(), "another", everyTopic) == nil {
+		if tracker.Step(t.Context(), "another", everyTopic, nil) == nil {
 			t.Error("another cluster is observed")
 		}
 		cursor = 5 * lag
-		if tracker.Step(t.Context(), "", everyTopic) == nil {
+		if tracker.Step(t.Context(), "", everyTopic, nil) == nil {
 			t.Error("a truncated log is observed")
 		}
 		cursor = 1

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -29,9 +30,10 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	return nil
 }
 
-// writeRisks prints the records that each topic would lose, and only counts the complete topics. at is the time of the check.
-// If the source was unreachable then, its end offsets are older, and it may have accepted more records since.
-func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
+// writeRisks prints the records that each topic would lose, and only counts the complete topics.
+// If the source was unreachable at the check, its end offsets are older, and it may have accepted more records since.
+func writeRisks(w io.Writer, p model.FailoverPlan) {
+	rs, at := p.RPO, p.At
 	if len(rs) == 0 {
 		return
 	}
@@ -56,6 +58,9 @@ func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 	if len(t.Rows) > 0 {
 		noun = "other topic"
 		_ = t.Write(w) // a closed terminal needs no output
+	}
+	if open := xslices.Filter(rs, func(r model.TopicRisk) bool { return r.AtLeast }); len(open) > 0 && p.Kind == model.KindFailover {
+		ui.WriteHanging(w, "", "not counted: records in or behind an open transaction in "+phrase.List(xslices.Map(open, func(r model.TopicRisk) string { return r.Topic })))
 	}
 	switch {
 	case whole > 0 && last.Before(at):

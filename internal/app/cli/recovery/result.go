@@ -63,11 +63,14 @@ func missing(p model.FailoverPlan) (records int64, known bool) {
 	for _, r := range p.RPO {
 		records += *cmp.Or(r.Records, new(int64))
 	}
-	return records, len(p.RPO) > 0 && !slices.ContainsFunc(p.RPO, func(r model.TopicRisk) bool { return r.Records == nil || !r.AsOf.IsZero() && r.AsOf.Before(p.At) })
+	return records, len(p.RPO) > 0 && !slices.ContainsFunc(p.RPO, func(r model.TopicRisk) bool {
+		return r.Records == nil || r.AtLeast || !r.AsOf.IsZero() && r.AsOf.Before(p.At)
+	})
 }
 
+// undercounted returns the topics that may lack more than a failback exports.
 func undercounted(p model.FailoverPlan) []string {
-	risks := xslices.Filter(p.RPO, func(r model.TopicRisk) bool { return r.AtLeast })
+	risks := xslices.Filter(p.RPO, func(r model.TopicRisk) bool { return r.AtLeast && p.Kind != model.KindFailover })
 	return xslices.Map(risks, func(r model.TopicRisk) string { return r.Topic })
 }
 

@@ -41,7 +41,7 @@ func (v *runView) writeOutcome(w io.Writer, run model.FailoverRun) {
 
 func (v *runView) writeEffects(w io.Writer, p model.FailoverPlan) {
 	for _, write := range []func(io.Writer){
-		func(w io.Writer) { writeRisks(w, p.RPO, p.At) },
+		func(w io.Writer) { writeRisks(w, p) },
 		func(w io.Writer) { writeTransactions(w, p.Transactions) },
 		func(w io.Writer) { writeGroups(w, p.Groups) },
 		func(w io.Writer) { writeClients(w, p.Clients) },

@@ -76,7 +76,7 @@ function lossPanel(plan, executed) {
       h('p', {}, `A planned failover first copies what is waiting${records > 0 ? `, now ${count(records, 'record')}` : ''}.`),
       plan.causes?.some((c) => c.kind === 'paused') && h('p', {}, h('strong', {}, 'Resume what is paused first, or it cannot copy that.')));
   }
-  const unknown = risks.filter((r) => r.records == null).length;
+  const unknown = risks.filter((r) => r.records == null || r.at_least).length;
   const asOf = risks.flatMap((r) => r.as_of ?? []).reduce((a, b) => (Date.parse(b) < Date.parse(a) ? b : a), plan.at);
   const old = asOf !== plan.at;
   const incomplete = old || (executed && !plan.options?.planned); // an unplanned run does not wait for the source's producers
