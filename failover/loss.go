@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -89,7 +88,11 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.Risks = run.Plan.RPO // a planned run read the end offsets after the producers had stopped
 		counted = true
-		maps.DeleteFunc(a.uncertain, func(topic string, _ uncertainty) bool { return estimates[topic] != nil })
+		for _, r := range a.Risks {
+			if r.Records != nil && !r.AtLeast { // the run did not wait for a transaction in an earlier wave's topic
+				delete(a.uncertain, r.Topic)
+			}
+		}
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
@@ -166,7 +169,9 @@ func countsByTopic(risks []model.TopicRisk) map[string]*int64 {
 
 // unknown returns the topics without an exact count.
 func (a Aftermath) unknown() []string {
-	risks := xslices.Filter(a.Risks, func(r model.TopicRisk) bool { return r.Records == nil || a.uncertain[r.Topic] == tailExpired })
+	risks := xslices.Filter(a.Risks, func(r model.TopicRisk) bool {
+		return r.Records == nil || r.AtLeast || a.uncertain[r.Topic] == tailExpired
+	})
 	return xslices.Map(risks, func(r model.TopicRisk) string { return r.Topic })
 }
 

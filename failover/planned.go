@@ -273,8 +273,12 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 // that lack records.
 func (j *job) drainedText() string {
 	text := "everything is on " + j.Dst.Name()
+	afterWave, _ := j.WaveResults()
 	lacking := xslices.Filter(j.observed.Lanes, func(l Lane) bool {
-		return !l.Moved && l.Seen.Reason == model.ReasonTargetLost || l.Moved && (l.Missing() > 0 || l.Seen.OpenTransaction)
+		if l.Moved {
+			return l.Missing() > 0 || l.Seen.OpenTransaction || l.deleted() && afterWave[l.Topic]
+		}
+		return l.Seen.Reason == model.ReasonTargetLost
 	})
 	if lost := slices.Concat(j.observed.Hidden, xslices.SortedKeys(lacking, func(l Lane) string { return l.Topic })); len(lost) > 0 {
 		text += ", except perhaps " + phrase.List(lost)

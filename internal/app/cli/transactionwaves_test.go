@@ -156,7 +156,7 @@ func TestWave_WhoseUncopiedRecordsAreGone(t *testing.T) {
 		s.cutTransfer()
 		s.run(ui.ExitOK, forcedRun+" --topics two")
 		s.deleteOnSource("two")
-		s.run(ui.ExitOK, plannedRun+" --force")
+		s.run(ui.ExitOK, plannedRun+" --force", "except perhaps two")
 		if got := s.transactionsIn("failback"); !got.Incomplete || !strings.Contains(got.Summary, "two") {
 			s.Errorf("got %+v", got)
 		}
@@ -211,6 +211,18 @@ func TestLoss_IsNotKnownBehindAnOpenTransaction(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLoss_OfAWaveStaysUnknownAfterAPlannedRest(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		endOpen := s.cutTransfer()
+		s.run(ui.ExitOK, forcedRun+" --topics two")
+		s.run(ui.ExitOK, plannedRun+" --force", "except perhaps two", "what it lacks is not known yet")
+		s.run(ui.ExitOK, "failover status dr", "the loss in two is not known until a transaction")
+		endOpen(kgo.TryAbort)
+		s.run(ui.ExitOK, "failover status dr", "the failover lost 1 record")
+	})
 }
 
 func TestWave_SuggestsAMistypedTopic(t *testing.T) {
