@@ -27,7 +27,7 @@ func (j *job) leftBehind(lanes []Lane, o atrisk.Observation, now map[string]comp
 	transactional := j.Seen.TransactionalTopics()
 	copies := j.stillCopied()
 	moved := j.HandedOver()
-	lacking, drained := j.WaveResults()
+	waves := j.observed.waves
 	cursors := j.storedCursors()
 	topicLanes := xslices.Group(lanes, func(l Lane) string { return l.Topic })
 	topics := append(xslices.SortedKeys(j.View.Lanes(), func(id model.Lane) string { return id.Topic }), j.WaveTopics()...)
@@ -37,22 +37,22 @@ func (j *job) leftBehind(lanes []Lane, o atrisk.Observation, now map[string]comp
 		switch {
 		case copies(topic) && !slices.ContainsFunc(own, func(l Lane) bool { return l.deleted() }): // only its mirror can be lost
 			return transactional[topic] && (len(own) == 0 || slices.ContainsFunc(own, func(l Lane) bool { return l.Seen.Reason == model.ReasonTargetLost }))
-		case now[topic] == mirrorComplete, moved[topic] && o.Covers(cursors, topic), drained[topic] && now[topic] != mirrorBehind:
+		case now[topic] == mirrorComplete, moved[topic] && o.Covers(cursors, topic), waves[topic].drained && now[topic] != mirrorBehind:
 			return false
 		}
-		return transactional[topic] || moved[topic] && lacking[topic] // its first transaction may be among the uncopied records
+		return transactional[topic] || moved[topic] && waves[topic].lacking // its first transaction may be among the uncopied records
 	})
 }
 
 // compareWithSource returns the completeness of the lanes' topics. It uses the high watermarks, because committed records can wait
-// behind an open transaction.
+// behind an open transaction. Without them, a node's last report can still show that a mirror is behind.
 func (j *job) compareWithSource(ctx context.Context, lanes []Lane) map[string]completeness {
-	if len(lanes) == 0 || j.observed.Source != nil {
-		return nil
+	var ends map[kafka.Part]kafka.Offset
+	if len(lanes) > 0 && j.observed.Source == nil {
+		ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+		defer cancel()
+		ends = j.Src.ListOffsets(ctx, sourceParts(lanes), kafka.AtEnd, false)
 	}
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
-	defer cancel()
-	ends := j.Src.ListOffsets(ctx, sourceParts(lanes), kafka.AtEnd, false)
 	out := make(map[string]completeness)
 	for topic, own := range xslices.Group(lanes, func(l Lane) string { return l.Topic }) {
 		complete := len(own) >= j.observed.Inventory.Topics[topic].Partitions
@@ -61,7 +61,7 @@ func (j *job) compareWithSource(ctx context.Context, lanes []Lane) map[string]co
 			end, listed := ends[kafka.Part{Topic: topic, Partition: l.Partition}]
 			known := listed && end.Err == nil && !l.deleted() && !l.Seen.Reason.HidesLag()
 			complete = complete && (l.Extra && !l.Found || known && end.Offset == l.State.Cursor.Src)
-			behind = behind || known && end.Offset > l.State.Cursor.Src
+			behind = behind || known && end.Offset > l.State.Cursor.Src || !known && l.Missing() > 0
 		}
 		if behind {
 			out[topic] = mirrorBehind

@@ -33,8 +33,9 @@ type Aftermath struct {
 	Records  int64 // the sum of Risks; a topic without a count adds the failover's estimate (Plan.RPO), unless it is Unreadable
 	Known    bool  // false if the source may have held more than Records
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
-	Unreadable []string
-	uncertain  map[string]uncertainty // by topic
+	Unreadable  []string
+	uncertain   map[string]uncertainty // by topic
+	neverCopied []string               // topics that were deleted on the source before their first copy
 }
 
 // uncertainty is why a topic's loss is not known although the old source responds. A topic has the highest value of its partitions.
@@ -61,7 +62,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if err := s.View.Barrier(ctx); err != nil { // read the state topic to its end
 		return Aftermath{}, err
 	}
-	p := Picture{At: run.Stopped()} // lag is measured up to the stop, not up to now
+	p := Picture{At: run.Stopped(), waves: s.waveLosses()} // lag is measured up to the stop, not up to now
 	parts, meta, err := s.mirrorPartitions(ctx, run.Plan.Options.Topics)
 	if err != nil {
 		return Aftermath{}, err
@@ -89,11 +90,12 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		a.Risks = run.Plan.RPO // a planned run read the end offsets after the producers had stopped
 		counted = true
 		for _, r := range a.Risks {
-			if r.Records != nil && !r.AtLeast { // the run did not wait for a transaction in an earlier wave's topic
+			if r.Records != nil && !r.AtLeast && !p.waves[r.Topic].lacking { // the run did not wait for the topics of earlier waves
 				delete(a.uncertain, r.Topic)
 			}
 		}
 	}
+	a.neverCopied = topicsWhere(p.Lanes, func(l Lane) bool { return l.deletedUncopied() })
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
 	a.sumRecords(estimates)
@@ -209,7 +211,14 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
 		l.Seen.OpenTransaction = false                             // only one from before the stop counts
 		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, the partition was added on the target
+		wave, moved := p.waves[l.Topic]
+		if l.Extra && l.Found && wave.drained { // the source's topic was retired after its wave
+			l.Seen.Reason = model.ReasonSourceDeleted
+			l.Readable = max(l.Readable, l.State.Cursor.Src)
+		}
 		switch {
+		case l.deleted() && moved && (wave.lacking || l.Missing() > 0):
+			uncertain[l.Lane] = tailExpired
 		case l.deleted():
 		case recreated[key] || end.Err != nil || end.Offset < l.State.Cursor.Src:
 			uncertain[l.Lane] = logDiffers
@@ -291,6 +300,8 @@ func capEnds(ends map[kafka.Part]kafka.Offset, since map[kafka.Part]int64) map[k
 // Text says in one line what was lost, or why that is not known.
 func (a Aftermath) Text() string {
 	switch {
+	case a.Known && len(a.neverCopied) > 0:
+		return "the failover lost " + phrase.GroupedCount(a.Records, "record") + ", not counting " + phrase.List(a.neverCopied) + ", deleted on the source before copying had started"
 	case a.Known && a.Records == 0:
 		return "nothing was lost: the copy had reached the end of the old source's partitions"
 	case a.Known:

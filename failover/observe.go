@@ -64,6 +64,8 @@ type Picture struct {
 	Schemas model.SchemaStatus
 	// Problems are findings from outside [Judge], which adds them to the verdict.
 	Problems []model.Finding
+
+	waves map[string]waveLoss
 }
 
 // Lane is the observed state of one lane.
@@ -130,6 +132,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 		return Picture{}, err
 	}
 	p := s.storedState(o.Topics)
+	p.waves = s.waveLosses()
 	beat, _ := s.View.LastBeat()
 	parts, meta, err := s.mirrorPartitions(ctx, o.Topics)
 	if err != nil {

@@ -273,10 +273,9 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 // that lack records.
 func (j *job) drainedText() string {
 	text := "everything is on " + j.Dst.Name()
-	afterWave, _ := j.WaveResults()
 	lacking := xslices.Filter(j.observed.Lanes, func(l Lane) bool {
 		if l.Moved {
-			return l.Missing() > 0 || l.Seen.OpenTransaction || l.deleted() && afterWave[l.Topic]
+			return l.Missing() > 0 || l.Seen.OpenTransaction || l.deleted() && j.observed.waves[l.Topic].lacking
 		}
 		return l.Seen.Reason == model.ReasonTargetLost
 	})

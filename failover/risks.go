@@ -61,6 +61,9 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 				r.SecondsAtLeast = &lag
 			}
 		}
+		if lanes[0].Moved {
+			r = p.waves[r.Topic].floor(r, lanes[0].deleted())
+		}
 		out = append(out, r)
 	}
 	return withAbsent(out, p)

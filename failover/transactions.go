@@ -16,13 +16,19 @@ import (
 // keptObservation is the name under which a wave stores the last observation that covers its topics.
 const keptObservation = "observation"
 
-// recordsAtRisk lists the records that may belong to a partial transaction. own are the run's lanes. A planned failover copies them
-// to their ends first.
+// recordsAtRisk lists the records that may belong to a partial transaction. own are the run's lanes.
 func (j *job) recordsAtRisk(ctx context.Context, own []Lane) *model.Transactions {
-	if j.opts.Planned || j.Src.IsArchive() {
+	seen := len(j.Seen.TransactionalTopics()) > 0
+	switch {
+	case j.Src.IsArchive(), j.opts.Planned && !seen:
 		return nil
-	}
-	if len(j.Seen.TransactionalTopics()) == 0 {
+	case j.opts.Planned:
+		return j.riskFromEarlierWaves(ctx, own)
+	case !seen: // a wave can still cut the first one
+		open := topicsWhere(own, func(l Lane) bool { return l.Seen.OpenTransaction })
+		if len(open) > 0 && len(j.lanesOutsideWave()) > 0 {
+			return withIncomplete(model.Transactions{}, open)
+		}
 		return &model.Transactions{Summary: "none at risk: no transactional record has been seen"}
 	}
 	observation := j.copiedObservation()
@@ -39,15 +45,34 @@ func (j *job) recordsAtRisk(ctx context.Context, own []Lane) *model.Transactions
 			left = slices.Compact(slices.Sorted(slices.Values(append(left, cut...))))
 		}
 	}
-	out := &model.Transactions{Summary: riskSummary(ranges, observation), AtRisk: ranges, Incomplete: len(left) > 0, IncompleteTopics: left}
-	if out.Incomplete {
-		text := "those that also wrote to " + phrase.ListUpTo(namedItems, left) + " may be partial without being listed: the copy ends earlier there, and records may be missing"
-		out.Summary = phrase.Clauses(out.Summary, text)
-		if !slices.ContainsFunc(ranges, func(r model.RecordsAtRisk) bool { return r.Transactional }) {
-			out.Summary = text + "; no others are at risk"
-		}
+	return withIncomplete(model.Transactions{Summary: riskSummary(ranges, observation), AtRisk: ranges}, left)
+}
+
+// riskFromEarlierWaves is for a planned failover, which cuts no transaction itself. It returns nil if no earlier wave may have.
+func (j *job) riskFromEarlierWaves(ctx context.Context, own []Lane) *model.Transactions {
+	moved := j.HandedOver()
+	lanes := xslices.Filter(slices.Concat(own, j.lanesOutsideWave()), func(l Lane) bool { return l.Moved })
+	left := xslices.Filter(j.leftBehind(lanes, atrisk.Observation{}, j.compareWithSource(ctx, lanes)), func(topic string) bool { return moved[topic] })
+	if len(left) == 0 {
+		return nil
 	}
-	return out
+	return withIncomplete(model.Transactions{}, left)
+}
+
+// withIncomplete adds the topics whose transactions may be partial outside the ranges.
+func withIncomplete(t model.Transactions, topics []string) *model.Transactions {
+	if len(topics) == 0 {
+		return &t
+	}
+	t.Incomplete = true
+	t.IncompleteTopics = topics
+	text := "the target may lack records of " + phrase.ListUpTo(namedItems, topics) + ", so any transaction that wrote there may be partial"
+	if slices.ContainsFunc(t.AtRisk, func(r model.RecordsAtRisk) bool { return r.Transactional }) {
+		t.Summary += "; " + text + ", listed or not"
+	} else {
+		t.Summary = text + "; no others are at risk"
+	}
+	return &t
 }
 
 // rangesOf returns the lanes' records at risk. stale says that a lane may be past its cursor, unless it has ended.

@@ -35,11 +35,16 @@ func (s *Standby) HandedOver() map[string]bool {
 	return topics
 }
 
-// WaveResults returns the topics whose waves may have left records uncopied, and those that planned waves have copied to the end.
-// A wave that the journal no longer has counts for neither.
-func (s *Standby) WaveResults() (lacking, drained map[string]bool) {
-	lacking = make(map[string]bool)
-	drained = make(map[string]bool)
+// waveLoss is what a wave counted in one of its topics.
+type waveLoss struct {
+	model.TopicRisk
+	lacking bool // records may be uncopied
+	drained bool // a planned wave has copied all
+}
+
+// waveLosses returns the results of the waves in effect, by topic. The journal may no longer have the oldest.
+func (s *Standby) waveLosses() map[string]waveLoss {
+	losses := make(map[string]waveLoss)
 	for _, stop := range s.View.Stops() {
 		run, known := s.Journal.Run(stop.ID)
 		if !known || stop.Lifted || len(stop.Topics) == 0 || run.Plan.Kind != model.KindFailover {
@@ -47,14 +52,27 @@ func (s *Standby) WaveResults() (lacking, drained map[string]bool) {
 		}
 		for _, r := range run.Plan.RPO {
 			counted := r.Records != nil && !r.AtLeast
-			if counted && run.Plan.Options.Planned {
-				drained[r.Topic] = true
-			} else if !counted || *r.Records > 0 || r.AsOf.Before(run.Plan.At) {
-				lacking[r.Topic] = true
-			}
+			drained := counted && run.Plan.Options.Planned
+			losses[r.Topic] = waveLoss{TopicRisk: r, drained: drained, lacking: !drained && (!counted || *r.Records > 0 || r.AsOf.Before(run.Plan.At))}
 		}
 	}
-	return lacking, drained
+	return losses
+}
+
+// LackingWaveTopics returns the topics whose waves may have left records uncopied.
+func (s *Standby) LackingWaveTopics() []string {
+	losses := s.waveLosses()
+	return slices.DeleteFunc(s.WaveTopics(), func(topic string) bool { return !losses[topic].lacking })
+}
+
+// floor returns a later count of the topic, or the wave's own if that knows of more. A later count can lack the source's end
+// offsets, or have older ones.
+func (w waveLoss) floor(later model.TopicRisk, deleted bool) model.TopicRisk {
+	readSince := !deleted && later.AsOf.After(w.AsOf)
+	if !w.lacking || readSince || later.Records == nil || w.Records != nil && *later.Records > *w.Records {
+		return later
+	}
+	return w.TopicRisk
 }
 
 // waveFindings says what a failover of only some topics entails.

@@ -16,7 +16,7 @@ const (
 
 // cursorsAtFailover returns each lane's cursor and source end offset as its failover recorded them, just before the stop.
 // Applications may have written to the mirror from that cursor on, so the earliest failover that is still in effect counts.
-// The end offset shows whether the old source has lost uncopied records since.
+// The highest end offset shows whether the old source has lost uncopied records since.
 func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	out := make(map[model.Lane]failover.Frozen)
 	for _, s := range j.Forth.View.Stops() {
@@ -24,9 +24,14 @@ func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 			continue
 		}
 		for id, f := range j.Forth.Journal.Frozen(j.Forth.Link.Name, s.ID) {
-			if was, ok := out[id]; !ok || f.Dst < was.Dst { // a wave may have failed the topic over earlier
-				out[id] = f
+			if was, ok := out[id]; ok { // a wave has failed the topic over earlier
+				end := max(was.Readable, f.Readable)
+				if was.Dst <= f.Dst {
+					f = was
+				}
+				f.Readable = end
 			}
+			out[id] = f
 		}
 	}
 	return out

@@ -28,12 +28,12 @@ func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
 		return nil // an earlier failback has changed the old source
 	}
 	w := j.readWaves(ctx)
-	if !stored.unplanned && len(w.cutting) == 0 {
+	if !stored.possible && len(w.cutting) == 0 {
 		return nil
 	}
 	doubt := stored.doubt
 	if topics := j.unsearchableTopics(w, stored.incomplete); len(topics) > 0 {
-		doubt = fmt.Errorf("the copy of %s ended early, and what the target lacks there cannot be searched", phrase.List(topics))
+		doubt = fmt.Errorf("the copy of %s ended early, and what the target lacks there is gone or no longer selected", phrase.List(topics))
 	}
 	if len(stored.ranges)+len(w.cutting) == 0 {
 		return summarize(nil, doubt)
@@ -89,9 +89,9 @@ func (l *lane) goneFrom(offset int64) bool {
 	return l.logGone() || l.Lost || l.hasState && l.oldStart > offset
 }
 
-// storedRisk is what a link's unplanned failovers, including waves, have stored about transactions.
+// storedRisk is what a link's failovers, including waves, have stored about transactions.
 type storedRisk struct {
-	unplanned  bool                               // there is such a failover
+	possible   bool                               // one was unplanned, or names incomplete topics
 	ranges     map[model.Lane]model.RecordsAtRisk // of the failover of the whole link, which lists those of moved topics too
 	incomplete []string                           // topics whose transactions may be partial outside the ranges
 	doubt      error                              // why the ranges are not known
@@ -101,10 +101,10 @@ func (j *job) recordsAtRisk() storedRisk {
 	stored := storedRisk{ranges: make(map[model.Lane]model.RecordsAtRisk)}
 	for _, stop := range j.Forth.View.Stops() {
 		run, ok := j.Forth.Journal.Run(stop.ID)
-		if !ok || stop.Lifted || run.Plan.Kind != model.KindFailover || run.Plan.Options.Planned {
+		if !ok || stop.Lifted || run.Plan.Kind != model.KindFailover || run.Plan.Options.Planned && run.Plan.Transactions == nil {
 			continue
 		}
-		stored.unplanned = true
+		stored.possible = true
 		switch t := run.Plan.Transactions; {
 		case len(stop.Topics) > 0: // readWaves finds what it has cut
 		case t == nil || t.Incomplete && len(t.IncompleteTopics) == 0:

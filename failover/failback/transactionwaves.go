@@ -46,8 +46,7 @@ func (w waves) firstAtRisk(l *lane) (from int64, found bool) {
 // unsearchableTopics returns the topics whose mirrors may lack part of a transaction that the search cannot find. named are those that
 // the failovers were unsure of.
 func (j *job) unsearchableTopics(w waves, named []string) []string {
-	unsure, _ := j.Forth.WaveResults()
-	maps.Copy(unsure, xslices.SetOf(named))
+	unsure := xslices.SetOf(slices.Concat(j.Forth.LackingWaveTopics(), named))
 	for topic, lanes := range xslices.Group(j.observed.lanes, func(l *lane) string { return l.Topic }) {
 		if w.moved[topic] && !slices.ContainsFunc(lanes, func(l *lane) bool { return l.goneFrom(l.From) }) {
 			delete(unsure, topic)

@@ -19,7 +19,10 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-const allWhole = "the failover cuts through no transaction"
+const (
+	allWhole = "the failover cuts through no transaction"
+	lacksTwo = "may lack records of two, so any transaction"
+)
 
 // transfer writes one record to each topic in a transaction.
 func (s *lossScene) transfer(id string, topics ...string) (end func(kgo.TransactionEndTry)) {
@@ -180,7 +183,7 @@ func TestRecordsAtRisk_NameATopicThatLeftWhileBehind(t *testing.T) {
 				}
 				s.run(code, "run --once")
 				s.sourceDown.Store(true)
-				if out := s.run(ui.ExitOK, "failover run dr --yes --force", "that also wrote to two"); strings.Contains(out, "none at risk") {
+				if out := s.run(ui.ExitOK, "failover run dr --yes --force", lacksTwo); strings.Contains(out, "none at risk") {
 					s.Error("the run says that none is at risk")
 				}
 				s.sourceDown.Store(false)
@@ -204,7 +207,7 @@ func TestRecordsAtRisk_NameAMovedTopicWithRecordsBehindAnOpenTransaction(t *test
 			s.Errorf("got %+v", got)
 		}
 		s.run(ui.ExitOK, "failover run dr --yes --force")
-		s.run(ui.ExitOK, "failover status dr", "that also wrote to two")
+		s.run(ui.ExitOK, "failover status dr", lacksTwo)
 	})
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -42,11 +43,12 @@ func TestWave_ListsTheOtherHalfInATopicThatStays(t *testing.T) {
 	simulateLoss(t, func(s *lossScene) {
 		endOpen := s.cutTransfer()
 		for _, line := range []string{"failover plan dr --topics two", forcedRun + " --topics two", "failover status dr"} {
-			s.run(ui.ExitOK, line, "one/0 at least 2 from 102 from 101", "that also wrote to two")
+			s.run(ui.ExitOK, line, "one/0 at least 2 from 102 from 101", lacksTwo)
 		}
 		endOpen(kgo.TryAbort)
 		s.run(ui.ExitPartial, "run --once")
-		s.run(ui.ExitOK, plannedRun+" --force", "except perhaps two")
+		s.run(ui.ExitOK, plannedRun+" --force", "except perhaps two", lacksTwo)
+		s.run(ui.ExitOK, "failover status dr", lacksTwo)
 		s.wantOnePartial()
 	})
 }
@@ -61,12 +63,12 @@ func TestWave_OfATopicWhoseFirstTransactionWasNotCopied(t *testing.T) {
 				s.transfer("open", "two")
 			}
 			s.transfer("cut", "one", "two")(kgo.TryCommit)
-			if out := s.run(ui.ExitOK, forcedRun+" --topics two", "that also wrote to two"); open && !strings.Contains(out, "transactional producers of two") {
+			if out := s.run(ui.ExitOK, forcedRun+" --topics two", lacksTwo); open && !strings.Contains(out, "transactional producers of two") {
 				s.Error("the producers are not named")
 			}
 			s.run(ui.ExitPartial, "run --once")
 			s.sourceDown.Store(true)
-			s.run(ui.ExitOK, forcedRun, "that also wrote to two")
+			s.run(ui.ExitOK, forcedRun, lacksTwo)
 			s.wantOnePartial()
 		})
 	}
@@ -106,11 +108,11 @@ func TestWave_ThatWasPlannedRaisesNoDoubt(t *testing.T) {
 				s.run(ui.ExitOK, "run --once")
 				s.copyHalf()
 				s.run(ui.ExitOK, plannedRun+" --force --topics three")
-				s.run(ui.ExitOK, forcedRun+" --topics two", "that also wrote to two may")
+				s.run(ui.ExitOK, forcedRun+" --topics two", lacksTwo)
 				s.run(ui.ExitPartial, "run --once")
 				then(s)
-				s.run(ui.ExitOK, forcedRun+" --topics one", "that also wrote to two may")
-				s.run(ui.ExitOK, forcedRun, "that also wrote to two may")
+				s.run(ui.ExitOK, forcedRun+" --topics one", lacksTwo)
+				s.run(ui.ExitOK, forcedRun, lacksTwo)
 				s.wantOnePartial()
 			})
 		})
@@ -144,7 +146,7 @@ func TestWave_WhoseProducerStaysOnTheSource(t *testing.T) {
 		s.run(ui.ExitOK, plannedRun+" --force --topics two")
 		s.transfer("late", "one", "two")(kgo.TryCommit)
 		s.run(ui.ExitPartial, "run --once")
-		s.run(ui.ExitOK, "failover plan dr", "that also wrote to two")
+		s.run(ui.ExitOK, "failover plan dr", lacksTwo)
 		s.run(ui.ExitOK, plannedRun+" --force")
 		s.wantOnePartial()
 	})
@@ -223,6 +225,75 @@ func TestLoss_OfAWaveStaysUnknownAfterAPlannedRest(t *testing.T) {
 		endOpen(kgo.TryAbort)
 		s.run(ui.ExitOK, "failover status dr", "the failover lost 1 record")
 	})
+}
+
+func TestWave_DuringTheFirstTransactionOfALink(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		end := s.transfer("first", "one", "two")
+		s.run(ui.ExitOK, "failover plan dr --topics three", "none at risk")
+		s.run(ui.ExitOK, forcedRun+" --topics two", lacksTwo)
+		end(kgo.TryCommit)
+		s.run(ui.ExitPartial, "run --once")
+		s.run(ui.ExitOK, forcedRun, lacksTwo)
+		s.wantOnePartial()
+	})
+}
+
+func TestWave_WhoseLateWritesOnlyANodeHasSeen(t *testing.T) {
+	t.Parallel()
+	for _, deleted := range []bool{false, true} {
+		simulateLoss(t, func(s *lossScene) {
+			p := s.start()
+			s.awaitCopyOfTransfer(p, "two", allWhole)
+			s.run(ui.ExitOK, plannedRun+" --topics two")
+			s.transfer("late", "one", "two")(kgo.TryCommit)
+			awaitService(s.T, p, "status", "split")
+			s.awaitCopyOfTransfer(p, "one", "no others")
+			s.sourceDown.Store(!deleted)
+			if !deleted {
+				s.run(ui.ExitOK, forcedRun, lacksTwo)
+				return
+			}
+			s.deleteOnSource("two")
+			s.run(ui.ExitOK, forcedRun, lacksTwo)
+			s.run(ui.ExitOK, "failback plan dr", "it is not known whether any is partial", "two not known")
+		})
+	}
+}
+
+func TestLoss_OfAWaveOutlastsItsSourceTopic(t *testing.T) {
+	t.Parallel()
+	for _, rest := range []string{forcedRun, plannedRun + " --force"} {
+		for _, lost := range []int{0, 7} {
+			for _, deselect := range []bool{false, true} {
+				t.Run(fmt.Sprint(rest, lost, deselect), func(t *testing.T) {
+					simulateLoss(t, func(s *lossScene) { s.checkLossAfterTidying(rest, lost, deselect) })
+				})
+			}
+		}
+	}
+}
+
+func (s *lossScene) checkLossAfterTidying(rest string, lost int, deselect bool) {
+	wave := plannedRun + " --force"
+	table := "3 topics complete"
+	if lost > 0 {
+		kafkatest.Produce(s.T, s.src, "two", 0, kafkatest.Records(lost, 1))
+		wave = forcedRun
+		table = fmt.Sprint("two ", lost)
+	}
+	s.run(ui.ExitOK, wave+" --topics two")
+	s.deleteOnSource("two")
+	if deselect {
+		s.editFile("one, two, three", "one, three")
+	}
+	lockstep(s.T, "run", "--once", "-c", s.file)
+	s.run(ui.ExitOK, rest, table)
+	out := s.run(ui.ExitOK, "failover status dr")
+	if strings.Contains(out, "nothing was lost") != (lost == 0) || strings.Contains(out, "0001-") {
+		s.Errorf("the status is wrong for %d lost records", lost)
+	}
 }
 
 func TestWave_SuggestsAMistypedTopic(t *testing.T) {

@@ -42,7 +42,7 @@ func writeRisks(w io.Writer, p model.FailoverPlan) {
 	for _, r := range rs {
 		if r.Records != nil && *r.Records == 0 && !r.AtLeast {
 			whole++
-			if r.AsOf.Before(last) {
+			if !r.AsOf.IsZero() && r.AsOf.Before(last) {
 				last = r.AsOf
 			}
 			continue
