@@ -1,7 +1,7 @@
 package keep
 
 import (
-	"hash/maphash"
+	"hash/crc32"
 
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
@@ -93,7 +93,8 @@ const (
 	maxReused = 1000
 )
 
-var recentSeed = maphash.MakeSeed()
+// recentHash has no seed, so the same values share a slot in every process. That costs only decoding them again.
+var recentHash = crc32.MakeTable(crc32.Castagnoli)
 
 // Decode returns Input.Key or Input.Value, as root says. It is valid until the next call.
 func (d *JSONDecoder) Decode(f *Filter, root string, data []byte, x *format.JSONIndex) (any, error) {
@@ -165,7 +166,7 @@ func (d *JSONDecoder) list(x *format.JSONIndex, v *format.JSONValue, s *selectio
 
 func (d *JSONDecoder) single(x *format.JSONIndex, v *format.JSONValue) ref.Val {
 	text := x.Text(v)
-	recent := &d.recent[maphash.Bytes(recentSeed, text)%uint64(len(d.recent))]
+	recent := &d.recent[crc32.Checksum(text, recentHash)%uint32(len(d.recent))]
 	if string(recent.text) != string(text) {
 		decoded, _ := x.Decode(v, nil)
 		*recent = single{append(recent.text[:0], text...), types.DefaultTypeAdapter.NativeToValue(decoded)}
