@@ -33,9 +33,8 @@ type Aftermath struct {
 	Records  int64 // the sum of Risks; a topic without a count adds the failover's estimate (Plan.RPO), unless it is Unreadable
 	Known    bool  // false if the source may have held more than Records
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
-	Unreadable  []string
-	uncertain   map[string]uncertainty // by topic
-	neverCopied []string               // topics that were deleted on the source before their first copy
+	Unreadable []string
+	uncertain  map[string]uncertainty // by topic
 }
 
 // uncertainty is why a topic's loss is not known although the old source responds. A topic has the highest value of its partitions.
@@ -95,7 +94,6 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 			}
 		}
 	}
-	a.neverCopied = topicsWhere(p.Lanes, func(l Lane) bool { return l.deletedUncopied() })
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
 	a.sumRecords(estimates)
@@ -113,10 +111,14 @@ func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[mod
 		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && estimates[l.Topic] != nil {
 			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
 		}
+		l.Extra = l.Extra && (l.Found || frozen[l.Lane].Readable <= 0) // otherwise the source did have the partition
 		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 		}
 		why := uncertain[l.Lane]
+		if l.deletedUncopied() && frozen[l.Lane].Readable != 0 {
+			why = tailExpired
+		}
 		if l.Err != nil || l.Seen.Reason == model.ReasonTargetLost {
 			why = mirrorUnreadable
 		}
@@ -300,8 +302,6 @@ func capEnds(ends map[kafka.Part]kafka.Offset, since map[kafka.Part]int64) map[k
 // Text says in one line what was lost, or why that is not known.
 func (a Aftermath) Text() string {
 	switch {
-	case a.Known && len(a.neverCopied) > 0:
-		return "the failover lost " + phrase.GroupedCount(a.Records, "record") + ", not counting " + phrase.List(a.neverCopied) + ", deleted on the source before copying had started"
 	case a.Known && a.Records == 0:
 		return "nothing was lost: the copy had reached the end of the old source's partitions"
 	case a.Known:

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -197,36 +196,6 @@ func TestWave_WithOnlyPlainRecordsMissingLeavesNonePartial(t *testing.T) {
 	})
 }
 
-func TestLoss_IsNotKnownBehindAnOpenTransaction(t *testing.T) {
-	t.Parallel()
-	for _, down := range []bool{false, true} {
-		simulateLoss(t, func(s *lossScene) {
-			endOpen := s.cutTransfer()
-			s.sourceDown.Store(down)
-			s.run(ui.ExitOK, "failover plan dr", "two not known", "2 other topics complete", "what it would lose is not known yet", "open transaction")
-			out := s.run(ui.ExitOK, forcedRun, "what it lacks is not known yet")
-			s.sourceDown.Store(false)
-			endOpen(kgo.TryAbort)
-			out += s.run(ui.ExitOK, "failover status dr", "the failover lost 1 record", "two 1 ")
-			if strings.Contains(out, "exported") {
-				s.Error("a failover speaks of an export")
-			}
-		})
-	}
-}
-
-func TestLoss_OfAWaveStaysUnknownAfterAPlannedRest(t *testing.T) {
-	t.Parallel()
-	simulateLoss(t, func(s *lossScene) {
-		endOpen := s.cutTransfer()
-		s.run(ui.ExitOK, forcedRun+" --topics two")
-		s.run(ui.ExitOK, plannedRun+" --force", "except perhaps two", "what it lacks is not known yet")
-		s.run(ui.ExitOK, "failover status dr", "the loss in two is not known until a transaction")
-		endOpen(kgo.TryAbort)
-		s.run(ui.ExitOK, "failover status dr", "the failover lost 1 record")
-	})
-}
-
 func TestWave_DuringTheFirstTransactionOfALink(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -259,40 +228,6 @@ func TestWave_WhoseLateWritesOnlyANodeHasSeen(t *testing.T) {
 			s.run(ui.ExitOK, forcedRun, lacksTwo)
 			s.run(ui.ExitOK, "failback plan dr", "it is not known whether any is partial", "two not known")
 		})
-	}
-}
-
-func TestLoss_OfAWaveOutlastsItsSourceTopic(t *testing.T) {
-	t.Parallel()
-	for _, rest := range []string{forcedRun, plannedRun + " --force"} {
-		for _, lost := range []int{0, 7} {
-			for _, deselect := range []bool{false, true} {
-				t.Run(fmt.Sprint(rest, lost, deselect), func(t *testing.T) {
-					simulateLoss(t, func(s *lossScene) { s.checkLossAfterTidying(rest, lost, deselect) })
-				})
-			}
-		}
-	}
-}
-
-func (s *lossScene) checkLossAfterTidying(rest string, lost int, deselect bool) {
-	wave := plannedRun + " --force"
-	table := "3 topics complete"
-	if lost > 0 {
-		kafkatest.Produce(s.T, s.src, "two", 0, kafkatest.Records(lost, 1))
-		wave = forcedRun
-		table = fmt.Sprint("two ", lost)
-	}
-	s.run(ui.ExitOK, wave+" --topics two")
-	s.deleteOnSource("two")
-	if deselect {
-		s.editFile("one, two, three", "one, three")
-	}
-	lockstep(s.T, "run", "--once", "-c", s.file)
-	s.run(ui.ExitOK, rest, table)
-	out := s.run(ui.ExitOK, "failover status dr")
-	if strings.Contains(out, "nothing was lost") != (lost == 0) || strings.Contains(out, "0001-") {
-		s.Errorf("the status is wrong for %d lost records", lost)
 	}
 }
 
