@@ -214,7 +214,8 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 		l.Seen.OpenTransaction = false                             // only one from before the stop counts
 		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, the partition was added on the target
 		wave, moved := p.waves[l.Topic]
-		if l.Extra && l.Found && wave.drained { // the source's topic was retired after its wave
+		gone := l.Extra || recreated[key] && end.Err == nil && end.Offset == 0 // an idle client can have created it again
+		if gone && l.Found && (wave.drained || wave.lacking) {
 			l.Seen.Reason = model.ReasonSourceDeleted
 			l.Readable = max(l.Readable, l.State.Cursor.Src)
 		}

@@ -58,7 +58,9 @@ func TestLoss_OfAWaveOutlastsItsSourceTopic(t *testing.T) {
 func (s *lossScene) checkLossAfterTidying(rest string, lost int, deselect bool) {
 	wave := plannedRun + " --force"
 	table := "3 topics complete"
+	loss := "nothing was lost"
 	if lost > 0 {
+		loss = "the loss in two is not known exactly"
 		kafkatest.Produce(s.T, s.src, "two", 0, kafkatest.Records(lost, 1))
 		wave = forcedRun
 		table = fmt.Sprint("two ", lost)
@@ -70,10 +72,26 @@ func (s *lossScene) checkLossAfterTidying(rest string, lost int, deselect bool) 
 	}
 	lockstep(s.T, "run", "--once", "-c", s.file)
 	s.run(ui.ExitOK, rest, table)
-	out := s.run(ui.ExitOK, "failover status dr")
+	out := s.run(ui.ExitOK, "failover status dr", loss)
 	if strings.Contains(out, "nothing was lost") != (lost == 0) || strings.Contains(out, "0001-") {
 		s.Errorf("the status is wrong for %d lost records", lost)
 	}
+}
+
+func TestLoss_IsNoneForATopicRetiredAfterItsPlannedWave(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.run(ui.ExitOK, plannedRun+" --force --topics two")
+		s.deleteOnSource("two")
+		s.editFile("one, two, three", "one, three")
+		s.run(ui.ExitOK, "run --once")
+		s.sourceDown.Store(true)
+		s.run(ui.ExitOK, forcedRun)
+		s.sourceDown.Store(false)
+		s.run(ui.ExitOK, "failover status dr", "nothing was lost")
+		kafkatest.Topic(s.T, s.src, kafkatest.TopicOptions{Name: "two", Partitions: 1}) // as an idle producer's metadata request does
+		s.run(ui.ExitOK, "failover status dr", "nothing was lost")
+	})
 }
 
 func TestLoss_NamesATopicDeletedBeforeItsFirstCopy(t *testing.T) {
