@@ -275,7 +275,7 @@ func (j *job) drainedText() string {
 	text := "everything is on " + j.Dst.Name()
 	lacking := xslices.Filter(j.observed.Lanes, func(l Lane) bool {
 		if l.Moved {
-			return l.Missing() > 0 || l.Seen.OpenTransaction || l.deleted() && j.observed.waves[l.Topic].lacking
+			return l.Missing() > 0 || l.Seen.OpenTransaction || (l.deleted() || l.Seen.Reason.HidesLag()) && j.observed.waves[l.Topic].lacking
 		}
 		return l.Seen.Reason == model.ReasonTargetLost
 	})

@@ -23,6 +23,9 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 	out := []model.TopicRisk{}
 	for _, lanes := range byTopic(p.Lanes) {
 		if slices.ContainsFunc(lanes, func(l Lane) bool { return l.Moved && l.Seen.Reason.HidesLag() }) {
+			if wave := p.waves[lanes[0].Topic]; wave.lacking {
+				out = append(out, wave.TopicRisk)
+			}
 			continue // the topic's own wave has counted its loss, and a new topic of that name is not copied
 		}
 		r := model.TopicRisk{Topic: lanes[0].Topic}

@@ -78,6 +78,19 @@ func (s *lossScene) checkLossAfterTidying(rest string, lost int, deselect bool) 
 	}
 }
 
+func TestLoss_OfAWaveOutlastsARecreatedSourceTopic(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		kafkatest.Produce(s.T, s.src, "two", 0, kafkatest.Records(7, 1))
+		s.run(ui.ExitOK, forcedRun+" --topics two")
+		s.deleteOnSource("two")
+		kafkatest.Topic(s.T, s.src, kafkatest.TopicOptions{Name: "two", Partitions: 1})
+		s.run(ui.ExitOK, "failover plan dr", "two 7")
+		s.run(ui.ExitOK, plannedRun+" --force", "two 7", "except perhaps two")
+		s.run(ui.ExitOK, "failover status dr", "the loss in two is not known exactly")
+	})
+}
+
 func TestLoss_IsNoneForATopicRetiredAfterItsPlannedWave(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
