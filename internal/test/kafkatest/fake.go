@@ -1,7 +1,9 @@
 package kafkatest
 
 import (
+	"context"
 	"net"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -15,6 +17,11 @@ import (
 type Fake struct {
 	*kfake.Cluster
 	admin *kgo.Client
+
+	mu         sync.Mutex // keeps a control function from falling asleep after beginClose
+	closing    context.Context
+	beginClose context.CancelFunc
+	sleeping   sync.WaitGroup
 }
 
 // NewFake starts a fake cluster (three brokers unless opts say otherwise), closed by t.Cleanup.
@@ -25,13 +32,51 @@ func NewFake(t testing.TB, opts ...kfake.Opt) *Fake {
 	if err != nil {
 		t.Fatalf("start fake Kafka: %v", err)
 	}
-	t.Cleanup(c.Close)
-	admin, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(simnet.Dial), kgo.DisableClientMetrics())
+	f := &Fake{Cluster: c}
+	f.closing, f.beginClose = context.WithCancel(context.Background())
+	t.Cleanup(f.Close)
+	f.admin, err = kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(simnet.Dial), kgo.DisableClientMetrics())
 	if err != nil {
 		t.Fatalf("start admin client: %v", err)
 	}
-	t.Cleanup(admin.Close)
-	return &Fake{Cluster: c, admin: admin}
+	t.Cleanup(f.admin.Close)
+	return f
+}
+
+// Close wakes the control functions that sleep, and then closes the cluster. One that kfake's own Close wakes takes a lock and
+// keeps it. The cluster's loop may then wait for that lock, which stops simulated time for good.
+func (f *Fake) Close() {
+	f.mu.Lock()
+	f.beginClose()
+	f.mu.Unlock()
+	f.sleeping.Wait()
+	f.Cluster.Close()
+}
+
+// SleepControl lets the cluster serve other connections until wait returns or Close is called.
+func (f *Fake) SleepControl(wait func()) {
+	if !f.addSleeper() {
+		return
+	}
+	defer f.sleeping.Done()
+	f.Cluster.SleepControl(func() {
+		asleep, wake := context.WithCancel(f.closing)
+		go func() {
+			defer wake()
+			wait()
+		}()
+		<-asleep.Done()
+	})
+}
+
+func (f *Fake) addSleeper() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.closing.Err() != nil {
+		return false
+	}
+	f.sleeping.Add(1)
+	return true
 }
 
 // FakePair starts two fake clusters, source and target, with ids of their own.
