@@ -102,11 +102,13 @@ func (e *events) end(id testID) string {
 	return strings.Join(e.logs[id], "")
 }
 
-// endQuietly is end for a test that has not failed. go test may have put the report of another test's race into its log, which
+var runtimeReport = regexp.MustCompile(`WARNING: DATA RACE|panic: |fatal error: |SIG[A-Z]+: `)
+
+// endQuietly is end for a test that has not failed. go test may have put another test's race, crash or timeout into its log, which
 // then goes to the package's.
 func (e *events) endQuietly(id testID) string {
 	log := e.end(id)
-	if pkg := (testID{dir: id.dir}); id != pkg && strings.Contains(log, "WARNING: DATA RACE") {
+	if pkg := (testID{dir: id.dir}); id != pkg && runtimeReport.MatchString(log) {
 		e.logs[pkg] = append(e.logs[pkg], log)
 	}
 	return log

@@ -220,16 +220,17 @@ func TestCIRun_PrintsAFailureAtOnceAndAtTheEnd(t *testing.T) {
 	must(t, os.WriteFile(m.dir+"/.ci/tools", []byte("#!/bin/sh\n"), 0o755))
 	m.results(t, "test", [4]string{"pass", "serial", "TestGood", "of no interest"}, [4]string{"fail", "serial", "TestBad", "got 1, want 2"},
 		[4]string{"pass", "serial", "TestBeside", "WARNING: DATA RACE"}, [4]string{"fail", "serial", ""},
+		[4]string{"pass", "threaded", "TestLast", "panic: test timed out after 10m0s"},
 		[4]string{"", "threaded", "TestHung", "test timed out"}, [4]string{"fail", "threaded", ""})
 	out, ok := m.run(t, ".ci/run")
 	if ok || strings.Contains(out, "of no interest") {
 		t.Error("want a failure, without the log of the test that passed")
 	}
 	failures := []string{"serial TestBad\n    a_test.go:1: got 1, want 2\n", "TestHung did not end\n    a_test.go:1: test timed out\n",
-		"WARNING: DATA RACE"}
+		"WARNING: DATA RACE", "panic: test timed out after 10m0s"}
 	running, summary, _ := strings.Cut(out, "Slowest packages:")
 	wantAll(t, running, failures...)
-	wantAll(t, summary, append(failures, "2 passed, 2 failed")...)
+	wantAll(t, summary, append(failures, "3 passed, 2 failed")...)
 }
 
 func TestMake_HelpListsTheTargets(t *testing.T) {
