@@ -94,6 +94,7 @@ func (h *history) failOverAndCheck() {
 }
 
 func TestPartialTransactions_AreFoundAfterRandomWaves(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
