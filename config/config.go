@@ -74,6 +74,7 @@ type Link struct {
 	StopAt            string       `yaml:"stop_at" json:"stop_at"`                       // a time or a relative time; "" is none
 	Isolation         string       `yaml:"isolation" json:"isolation"`                   // read_committed, read_uncommitted
 	OnGap             string       `yaml:"on_gap" json:"on_gap"`                         // continue, pause
+	Offsets           string       `yaml:"offsets" json:"offsets"`                       // map, preserve
 	ReplicationFactor int          `yaml:"replication_factor" json:"replication_factor"` // 0 is the source's, -1 the target's default
 	Configs           Configs      `yaml:"configs" json:"configs"`
 	ACLs              ACLs         `yaml:"acls" json:"acls"`

@@ -46,8 +46,17 @@ type Opening struct {
 	// TurnedStart is the target's log start offset when the lane first started after a failback; nil before that, and after a
 	// failback by an earlier release. Store.Open carries it over.
 	TurnedStart *int64
-	// Provisional marks an opening of Store.Adopt or Store.Retire. While it is the newest, the lane has no state.
+	// Provisional marks an opening of Store.Adopt or Store.Retire, or one for padding. While it is the newest, the lane has no state.
 	Provisional bool
+	// PadTo is the target offset up to which a provisional opening pads the mirror, from Origin.Dst on; 0 in any other opening.
+	PadTo int64
+	// Dense means that the opening starts with equal offsets and gets no plan entry. Every writer then gives a sequence to the same
+	// source offset, so a successor may stay in the term without a seal.
+	Dense bool
+	// Continued means that a writer of an earlier opening may still write in this term. The opening never gets a clean end.
+	Continued bool
+	// ShiftCause is why the opening is not dense, on a link that preserves offsets.
+	ShiftCause model.ShiftCause
 }
 
 // Closed is an opening's final state, as its successor found it. Later writes by the closed opening's worker are ignored.

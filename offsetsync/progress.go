@@ -135,7 +135,7 @@ func (s *Store) prepareSave(w *laneWriter, p Progress) ([]statelog.Entry, error)
 		return nil, fmt.Errorf("store target offsets of lane start %d: %w", p.Opening, err)
 	}
 	w.cursor = p.Cursor
-	c := cursorValue{V: recordVersion, Cursor: p.Cursor, PlanN: w.plan.durable, LandN: w.land.total, Clean: p.Clean, Epochs: p.Epochs,
+	c := cursorValue{V: recordVersion, Cursor: p.Cursor, PlanN: w.plan.durable, LandN: w.land.total, Clean: p.Clean && !w.continued, Epochs: p.Epochs,
 		CaughtUp: millis(p.CaughtUp)}
 	out := s.unsavedEntries(p.Lane, kindLand, w, &w.land)
 	return append(out, s.laneEntry(p.Lane, openingKey(p.Lane, kindCursor, w.id), statelog.Marshal(c))), nil

@@ -154,6 +154,7 @@ func (s *Store) prepareOpening(o *Opening) error {
 			c.LandN = st.landN
 		}
 		o.inherit(st.Opening)
+		o.inheritShiftCause(st.Opening)
 	}
 	o.Closed = &c
 	return nil
@@ -164,7 +165,7 @@ func (s *Store) addWriter(o Opening) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lanes[o.Lane] = &laneWriter{
-		id: openingID{o.N, o.Nonce}, cursor: o.Origin,
+		id: openingID{o.N, o.Nonce}, cursor: o.Origin, continued: o.Continued,
 		plan: newSegmentWriter(point{o.Origin.Count, o.Origin.Src}, s.segmentSize), land: newSegmentWriter(point{o.Origin.Count, o.Origin.Dst}, s.segmentSize),
 	}
 }

@@ -10,10 +10,11 @@ import (
 
 // laneWriter is a Store's state for a lane that it has opened.
 type laneWriter struct {
-	id     openingID
-	plan   segmentWriter
-	land   segmentWriter
-	cursor model.Cursor // the last cursor that Save accepted
+	id        openingID
+	plan      segmentWriter
+	land      segmentWriter
+	cursor    model.Cursor // the last cursor that Save accepted
+	continued bool         // see Opening.Continued
 	// planning and saving are the gates: each is set while a call writes the plan, or the landing and cursor.
 	planning, saving bool
 }

@@ -45,16 +45,13 @@ func Shut(ctx context.Context, store *offsetsync.Store, view *offsetsync.View, s
 	return out, confirmSeals(ctx, store, t, plans, out, way, now)
 }
 
-// failoverOwnerPrefix starts the owner of a term that a failover took.
-const failoverOwnerPrefix = "failover/"
-
 // EndOwner returns the owner of a term that a failover takes to end lanes in.
-func EndOwner(run string) string { return failoverOwnerPrefix + run }
+func EndOwner(run string) string { return offsetsync.FailoverOwner + run }
 
 // Ended reports whether a failover has ended a lane. No node copies it any more, and target records from its opening's origin
 // on were not written by the link.
 func Ended(st offsetsync.LaneState) bool {
-	return strings.HasPrefix(st.Opening.Term.Owner, failoverOwnerPrefix)
+	return strings.HasPrefix(st.Opening.Term.Owner, offsetsync.FailoverOwner)
 }
 
 // Ending is a lane that [Shut] has sealed. End is the target offset after the marker, or -1 if the target allows no marker, so

@@ -57,6 +57,7 @@ type Options struct {
 	Shared   bool // other workers of this owner have lanes of the link too
 	Staging  bool // other producers are expected to write to the mirrors, and are not reported
 
+	PreserveOffsets bool // records keep their source offsets where possible: see pad.go and dense.go
 	ReadUncommitted bool
 	Tuning          Tuning // the initial value; see Tune
 	Rack            string

@@ -58,6 +58,7 @@ const (
 	ReasonUnreadable        Reason = "unreadable"          // the topic's rule cannot read a record, and says on_error: stop
 	ReasonRules             Reason = "rules"               // the link's rules do not allow copying the topic
 	ReasonRegistry          Reason = "schema_registry"     // a schema that a record needs cannot be fetched
+	ReasonPadding           Reason = "padding"             // no fault: the mirror is being padded up to the source's start
 	ReasonInternal          Reason = "internal"            // a broken invariant of lockstep's own; please report it
 )
 

@@ -26,7 +26,7 @@ import (
 )
 
 // ownerPrefix begins the owner of the term in which a discard reopens lanes.
-const ownerPrefix = "discard/"
+const ownerPrefix = offsetsync.DiscardOwner
 
 // quiet repeats the plan's checks for the whole period, and keeps what it has measured.
 func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {

@@ -1,0 +1,29 @@
+package model
+
+// Shift says how a lane's target offsets compare with its source offsets. The zero value means that all are equal.
+type Shift struct {
+	// By is the target offset minus the source offset, at the end of the copy. Above zero, an offset that is stored outside Kafka
+	// repeats records on the target. Below zero, it skips them.
+	By int64
+	// EqualFrom is the offset from which on offsets are equal, if By is 0 and older records are shifted. Otherwise it is 0.
+	EqualFrom int64
+	// Cause is why the offsets began to differ; empty if By is 0.
+	Cause ShiftCause
+}
+
+// ShiftCause is why a lane's offsets began to differ. The words are stored in the state topic.
+type ShiftCause string
+
+// The causes of a shift.
+const (
+	ShiftMapped    ShiftCause = "mapped"           // the lane was copied with offsets: map
+	ShiftNotPadded ShiftCause = "not_padded"       // the mirror's records cannot be deleted, so it got no padding
+	ShiftAhead     ShiftCause = "ahead"            // the mirror's end was above the source's start, as after a rebuild
+	ShiftAdopted   ShiftCause = "adopted"          // another program began the copy
+	ShiftHoles     ShiftCause = "holes"            // transactions or compaction left source offsets with nothing to copy
+	ShiftGap       ShiftCause = "gap"              // source records were skipped, or deleted before they were copied
+	ShiftTruncated ShiftCause = "source_truncated" // the source lost records that were copied
+	ShiftSeal      ShiftCause = "seal"             // a seal took an offset
+	ShiftForeign   ShiftCause = "other_producer"   // another producer wrote to the mirror
+	ShiftFailback  ShiftCause = "failback"         // the two logs had different ends at a failback
+)
