@@ -81,7 +81,7 @@ func (j *job) awaitCleanEnds(ctx context.Context, since time.Time) {
 	for lanes := j.observed.Lanes; len(lanes) > 0 && ctx.Err() == nil; {
 		changed := j.View.Changed()
 		l := &lanes[0]
-		if st, found := j.View.Lane(l.Lane); !found || st.Clean || replicator.Ended(st) || l.Seen.State == model.StateStopped {
+		if st, found := j.View.Lane(l.Lane); !found || st.Clean || st.Opening.Continued || replicator.Ended(st) || l.Seen.State == model.StateStopped {
 			lanes = lanes[1:]
 			continue
 		}
@@ -191,6 +191,9 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 	res, err := j.endLanes(ctx, run)
 	if err != nil {
 		return res, err
+	}
+	if err := replicator.DropPadding(ctx, j.Dst, j.View, j.unsettled()); err != nil {
+		res.Left = phrase.Clauses(res.Left, "consumers may read empty records: "+err.Error())
 	}
 	settled := j.observeAfterSettle(ctx, run)
 	run.Plan.RPO = risks(settled)

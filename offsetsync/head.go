@@ -33,8 +33,9 @@ func (s LaneState) Head(dstStart int64, startsEarliest bool) (Head, bool) {
 	h.From, _ = retained.Start()
 	h.Chosen = slices.ContainsFunc(s.Gaps, func(g model.Gap) bool { return g.Reason == model.GapAdopted && g.To == h.From })
 	// A log start offset above 0 does not prove that copies were deleted: a lane that need not start at the source's log start may
-	// have started at From. Assume so if the log starts before the map, or if the lane's only opening starts at From.
-	untouched := dstStart < firstDst || s.Opening.N == 1 && s.Opening.Origin.Src == h.From
+	// have started at From. Assume so if the log starts before the map or where its padding ended,
+	// or if the lane's only opening starts at From.
+	untouched := dstStart < firstDst || dstStart == s.Opening.PadTo || s.Opening.N == 1 && s.Opening.Origin.Src == h.From
 	h.Deleted = dstStart > 0 && (startsEarliest || !untouched) && !h.Chosen
 	h.AsSource = h.Deleted && dstStart <= *cmp.Or(s.Opening.TurnedStart, &s.Turned.Dst)
 	return h, true

@@ -48,7 +48,8 @@ type Opening struct {
 	TurnedStart *int64
 	// Provisional marks an opening of Store.Adopt or Store.Retire, or one for padding. While it is the newest, the lane has no state.
 	Provisional bool
-	// PadTo is the target offset up to which a provisional opening pads the mirror, from Origin.Dst on; 0 in any other opening.
+	// PadTo is the target offset up to which a provisional opening pads the mirror, from Origin.Dst on. In later openings it is
+	// where the padding ended, or 0; Store.Open carries it over.
 	PadTo int64
 	// Dense means that the opening starts with equal offsets and gets no plan entry. Every writer then gives a sequence to the same
 	// source offset, so a successor may stay in the term without a seal.

@@ -82,6 +82,8 @@ func (m *Map) equalFrom() int64 {
 
 // Padding returns the provisional opening under which a lane's mirror is being padded, if that is its newest.
 func (v *View) Padding(l model.Lane) (Opening, bool) {
-	st, ok := v.storedLane(l)
-	return st.Opening, ok && st.Opening.PadTo > 0
+	if st, _ := v.storedLane(l); st.Opening.Provisional && st.Opening.PadTo > 0 {
+		return st.Opening, true
+	}
+	return Opening{}, false
 }

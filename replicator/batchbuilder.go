@@ -21,6 +21,7 @@ type batchBuilder struct {
 	singlyTo int64
 	prior    []int64  // see openingState.prior
 	run      *ruleRun // nil: records are copied unchanged
+	dense    bool     // the chunk ends at a hole
 
 	at            prepareCursor
 	out           []*outgoing
@@ -35,6 +36,9 @@ type batchBuilder struct {
 // build adds the chunk's batches to w.out, except markers, aborted batches and those that are copied already. It ends early at
 // stop_at, at a record that cannot be sent (w.refusal), or at one that waits for a schema.
 func (w *batchBuilder) build() {
+	if w.stopsAtHole(max(w.at.src, w.chunk.from)) {
+		return
+	}
 	aborted := batch.NewAborted(w.chunk.aborted)
 	w.at.src = max(w.at.src, w.chunk.from)
 	var fault error
@@ -51,7 +55,7 @@ func (w *batchBuilder) build() {
 		if keep && !w.alreadyOnTarget(h) {
 			w.addUpToStop(h, b)
 		}
-		if w.stop.found || w.halted() {
+		if w.stop.found || w.halted() || w.stopsAtHole(h.Next()) {
 			return
 		}
 		w.advance(h, h.Next())
@@ -144,6 +148,9 @@ func (w *batchBuilder) emitBuilt(h batch.Header, part batch.Built) {
 
 // emit stamps a batch with the producer id and its sequence, and notes where its records' source offsets jump.
 func (w *batchBuilder) emit(raw []byte, runs []model.Run, h batch.Header, maxTS int64, f form) {
+	if w.stopsAtHole(runs[len(runs)-1].Src) {
+		return
+	}
 	batch.Stamp(raw, w.term.PID, w.term.Epoch, model.Seq(w.at.count))
 	if err := batch.Check(raw, w.limits); err != nil {
 		w.refuse(refusalReason(err), 0, fmt.Sprintf("source offset %d: %v", runs[0].Src, err))

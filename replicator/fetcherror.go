@@ -108,6 +108,10 @@ func (fs *fetchers) checkOffset(ctx context.Context, l *lane, w sessionEntry, op
 
 // handleGap records the lost range and continues after it, or stops the lane, as the link's on_gap says.
 func (fs *fetchers) handleGap(ctx context.Context, l *lane, opening uint64, from, to int64) {
+	if l.sealsBeforeGap(opening) {
+		fs.endOffsetCheck(l, opening, -1)
+		return
+	}
 	known := fs.isRecorded(l.id, from, to)
 	if fs.tuning().PauseOnGap && !known {
 		l.stop(model.ReasonGap, fmt.Sprintf("source offsets %d to %d were deleted before they were read", from, to-1))

@@ -24,6 +24,7 @@ type lane struct {
 	slot        atomic.Int32                   // the route.slot of its connection to the target leader; all lanes start on 0
 	lastRequest atomic.Uint64                  // the number of the last produce request that took one of its batches
 	restamps    atomic.Bool                    // the target replaces the records' timestamps; see checkAppendTime
+	padding     atomic.Bool                    // a task pads the mirror
 
 	mu       sync.Mutex     // guards everything below, in all parts; never held across I/O
 	ident    model.Identity // the topic ids in use, and the mirror's name
@@ -99,7 +100,10 @@ func (l *lane) dropBuffersLocked() {
 func (l *lane) resetLocked(o offsetsync.Opening) {
 	l.dropBuffersLocked()
 	l.control.match = nil
-	l.opening.resetLocked(o)
+	if o.Continued && o.Origin.Count > l.landing.cursor.Count { // another writer was faster, which explains the errors
+		l.send.sequenceErrors = 0
+	}
+	l.opening.resetLocked(o, l.m.now())
 	l.fetch.resetLocked(o.Origin, l.m.now())
 	l.prepare.resetLocked(o.Origin, o.Epochs)
 	l.plan.resetLocked(len(o.Epochs))

@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"sync"
+	"time"
 
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -18,6 +19,10 @@ type openingState struct {
 	dstEpoch int32   // the target's leader epoch up to which its log has been verified
 	prior    []int64 // producer ids whose source batches are skipped after a failback; see offsetsync.Prior
 
+	at               time.Time        // when the lane began to copy in it
+	dense, continued bool             // as in offsetsync.Opening
+	hole             model.ShiftCause // the dense opening has ended at a hole of this kind, so the next one is ordinary
+
 	groups       int    // how many calls of opener.open are working on the lane
 	termAbove    uint64 // the next opening needs a term above this one; 0: any
 	rejectedSize int32  // a batch of this size was rejected, so read the topic's limits first; 0: none was
@@ -27,9 +32,13 @@ type openingState struct {
 }
 
 // resetLocked makes o the current opening, and clears the conditions that it has met.
-func (s *openingState) resetLocked(o offsetsync.Opening) {
+func (s *openingState) resetLocked(o offsetsync.Opening, now time.Time) {
 	s.n = o.N
 	s.term = o.Term
+	s.at = now
+	s.dense = o.Dense
+	s.continued = o.Continued
+	s.hole = ""
 	s.local = true
 	s.termAbove = 0
 	s.checkOwner = false

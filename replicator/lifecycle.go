@@ -27,7 +27,7 @@ const (
 	phaseCopying                // the only phase that sends
 	phaseRepairDue              // a batch failed, and can be sent again in the same term
 	phaseRepairing              // the target's headers are read to see which batches were written
-	phaseReopenDue              // it needs an opening in a new term
+	phaseReopenDue              // it needs another opening: in a new term, unless it is dense
 	phaseFenced                 // as phaseReopenDue, but the link may have a newer owner
 	phaseStopDue
 	phaseStopped // until an operator acts, or the cause is gone
@@ -199,6 +199,12 @@ func (lc *lifecycle) needRepairLocked() { lc.phase = phaseRepairDue }
 func (lc *lifecycle) needReopenLocked() { lc.phase = phaseReopenDue }
 func (lc *lifecycle) markFencedLocked() { lc.phase = phaseFenced }
 
+// needSealLocked is needReopenLocked, in a new term even if the lane is dense.
+func (l *lane) needSealLocked() {
+	l.opening.termAbove = l.opening.term.N
+	l.needReopenLocked()
+}
+
 // finishRepairLocked lets the lane copy again, with one batch in flight until the next acknowledgement. A broker that does not
 // know the producer id accepts any first sequence, so a second batch could take the place of a rejected one.
 func (l *lane) finishRepairLocked() {
@@ -206,7 +212,7 @@ func (l *lane) finishRepairLocked() {
 	l.send.acknowledged = false
 }
 
-// reopenLocked has an open lane opened in a new term, as soon as it has nothing in flight.
+// reopenLocked has an open lane opened again, as soon as it has nothing in flight.
 func (l *lane) reopenLocked() {
 	l.needReopenLocked()
 	l.proceedLocked()
@@ -233,9 +239,11 @@ func (l *lane) proceedLocked() {
 			l.queueLocked(l.m.opener.repairQ)
 		}
 	case phaseReopenDue, phaseFenced:
-		l.opening.unsealed = true
-		l.opening.termAbove = l.opening.term.N
-		l.opening.checkOwner = l.phase == phaseFenced
+		if !l.opening.dense || l.phase == phaseFenced {
+			l.opening.unsealed = true
+			l.opening.termAbove = l.opening.term.N
+		}
+		l.opening.checkOwner = l.phase == phaseFenced || l.opening.dense
 		l.dropBuffersLocked()
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
 		l.queueLocked(l.m.opener.openQ)

@@ -200,7 +200,8 @@ type sealer interface {
 // (world_test.go) replaces it with a simulation, and chooses at each call what happens meanwhile.
 type environment struct {
 	src, dst cluster
-	sealer   sealer // set once this instance owns the link, because the way to seal is stored
+	sealer   sealer                                                                      // set once this instance owns the link, because the way to seal is stored
+	produce  func(ctx context.Context, p kafka.Part, raw []byte) (base int64, err error) // for padding
 	// run starts a short task, pause is [pause.For].
 	run    func(task func(context.Context))
 	pause  func(context.Context, time.Duration) bool

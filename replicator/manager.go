@@ -108,6 +108,7 @@ func New(opt Options) (*Manager, error) {
 	}
 	m.src = opt.Source
 	m.dst = opt.Target
+	m.produce = m.produceAside
 	m.atOnce = lanesPerRound
 	m.mergers.cores = runtime.GOMAXPROCS(0)
 	m.pause = pause.For
@@ -133,7 +134,8 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m.drainer = &drainer{link: lk, recorder: m.recorder}
 	m.owner = &ownership{link: lk, source: m.source, senders: m.senders, owned: make(chan struct{})}
 	m.opener = &opener{link: lk, source: m.source, matcher: m.matcher, mirrors: m.mirrors, slicer: m.slicer, drainer: m.drainer,
-		openQ: newQueue(), repairQ: newQueue()}
+		padder: newPadder(lk),
+		openQ:  newQueue(), repairQ: newQueue()}
 	m.commands = &commands{link: lk, source: m.source, matcher: m.matcher, recorder: m.recorder, slicer: m.slicer, drainer: m.drainer,
 		inProgress: make(map[string]bool)}
 	m.Tune(opt.Tuning)
@@ -234,6 +236,9 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	repeat(trimEvery, m.recorder.trim)
 	repeat(mirrorsEvery, m.mirrors.watchMirrors)
 	repeat(compactionEvery, m.drainer.watchCompaction)
+	if m.opt.PreserveOffsets {
+		repeat(denseAfter/10, m.drainer.makeDense)
+	}
 	if !m.opt.ReadUncommitted {
 		repeat(txnEvery, m.fetchers.watchTransactions)
 	}

@@ -150,7 +150,11 @@ func (m *Manager) noticeOtherWorker(l *lane, v *offsetsync.View) {
 	if !ok || st.Opening.N <= l.opening.n || st.Opening.Term.Owner != m.opt.Owner {
 		return
 	}
-	if l.phase == phaseCopying && l.departure == nil {
+	switch {
+	case l.phase != phaseCopying || l.departure != nil:
+	case l.opening.dense: // the other worker may have stayed in the term
+		l.reopenLocked()
+	default:
 		l.markFencedLocked()
 		l.proceedLocked()
 	}

@@ -31,6 +31,7 @@ type opener struct {
 	*link
 	source  *sourceGuard
 	matcher *matcher
+	padder  *padder
 	mirrors *mirrorChecks
 	slicer  *slicer
 	drainer *drainer
@@ -96,6 +97,13 @@ type entry struct {
 	matched      *batch.Header // of a source without ids: a batch whose record the mirror has
 	rules        laneRules
 	newSource    bool // an operator accepted a recreated source topic without an id
+
+	// For links that preserve offsets.
+	lastPadding  offsetsync.Opening  // the lane's newest opening if that is for padding, of whichever mirror
+	padding      *offsetsync.Opening // lastPadding, if the mirror holds nothing else. It is complete, unless sealsPadding is set.
+	sealsPadding bool
+	hole         model.ShiftCause // see openingState.hole
+	foreign      bool             // the recovery found another producer's records
 }
 
 // stage is one step of opening a group of lanes. It returns the entries that continue, and has stopped or queued the other lanes.
@@ -129,12 +137,22 @@ func (op *opener) open(ctx context.Context, lanes []*lane) {
 		op.checkSourceRestored,
 		op.listIntentOffsets,
 		op.emptyTargets,
+		op.resumePadding,
 	))
 	runStages(ctx, by[stepStop], op.stopOrMatch)
 	// Lanes that need no seal do not wait for those that do.
 	ready := append(runStages(ctx, by[stepFresh], op.firstOpenings), runStages(ctx, by[stepClean], op.continueTerms)...)
-	runStages(ctx, ready, op.storeOpenings, op.emptyTargets, op.begin)
-	runStages(ctx, by[stepRecover], op.endTerms, op.readTails, op.storeOpenings, op.emptyTargets, op.begin)
+	runStages(ctx, ready, op.planPadding, op.storeOpenings, op.awaitPadding, op.emptyTargets, op.begin)
+	unsealed := append(runStages(ctx, by[stepContinue], op.continueDense), by[stepRecover]...)
+	runStages(ctx, unsealed, op.endTerms, op.readTails, op.planPadding, op.matchSeals, op.storeOpenings, op.awaitPadding, op.emptyTargets, op.begin)
+}
+
+// readState reads the state topic to its end, and checks the link's owner.
+func (op *opener) readState(ctx context.Context, es []*entry) []*entry {
+	if err := op.confirmOwnership(ctx); err != nil {
+		return op.retryOrStopAll(es, "read the state topic", err)
+	}
+	return es
 }
 
 func (op *opener) storeSliceTimes(ctx context.Context, es []*entry) []*entry {
@@ -150,12 +168,17 @@ func (op *opener) byStep(es []*entry) map[step][]*entry {
 	by := make(map[step][]*entry)
 	for _, e := range es {
 		s, reason, detail := decide(e, op.opt.Owner)
+		if s == stepRecover && op.mayContinue(e) {
+			s = stepContinue
+		}
 		switch s {
 		case stepFresh:
-			if op.mustCheckEmpty(e) {
+			if e.padding == nil && op.mustCheckEmpty(e) {
 				s = stepStop
 			}
 		case stepClean:
+		case stepContinue:
+			e.lane.opening.setUnsealed(false)
 		case stepRecover, stepReposition:
 			e.lane.opening.setUnsealed(true)
 			e.repositioned = s == stepReposition
@@ -180,7 +203,7 @@ func (op *opener) stopOrMatch(ctx context.Context, es []*entry) []*entry {
 	}
 	var jobs []*matchJob
 	for _, e := range es {
-		if _, found := op.view.Lane(e.lane.id); found {
+		if _, found := op.view.Lane(e.lane.id); found || op.paddedMeanwhile(e) {
 			op.retryLater(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
@@ -207,7 +230,7 @@ func (op *opener) entries(lanes []*lane) (es []*entry) {
 		l.mu.Lock()
 		if l.mayOpenLocked() {
 			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), termAbove: max(l.opening.termAbove, above), newTopic: l.newTopic,
-				intent: l.control.intent, fenced: l.opening.checkOwner, marker: -1})
+				intent: l.control.intent, fenced: l.opening.checkOwner, hole: l.opening.hole, marker: -1})
 			l.opening.groups++
 		}
 		l.mu.Unlock()
@@ -228,6 +251,9 @@ func (op *opener) listTargetOffsets(ctx context.Context, es []*entry) []*entry {
 		parts[i] = e.part
 		// The state is read first. Otherwise records that another worker appends and stores meanwhile would seem lost.
 		e.state, e.found = op.view.Lane(e.lane.id)
+		if !e.found {
+			e.lastPadding, _ = op.view.Padding(e.lane.id)
+		}
 		if leader, ok := op.dstLeaders.Lookup(e.part); ok {
 			e.dstEpoch = leader.Epoch
 		}
@@ -270,6 +296,7 @@ const (
 	stepClean                  // drained, and the target is unchanged since: same term
 	stepRecover                // seal, then read how far the older term got
 	stepReposition             // seal, then resume where an operator's command says
+	stepContinue               // read how far a dense opening got, and stay in its term
 	stepStop
 )
 
@@ -277,6 +304,9 @@ const (
 func decide(e *entry, owner string) (step, model.Reason, string) {
 	if e.intent.repositions(e, owner) {
 		return stepReposition, "", ""
+	}
+	if e.sealsPadding {
+		return stepRecover, "", ""
 	}
 	if !e.found {
 		if e.start != e.end {
@@ -323,9 +353,12 @@ func OtherSource(name string, c offsetsync.Claim, id string) string {
 	return otherSourceText(name, c, id)
 }
 
-// clean reports whether the lane ended cleanly and nothing happened to its target log since.
+// unchanged reports whether the lane ended cleanly and nothing happened to its target log since.
+func (e *entry) unchanged() bool { return e.state.Clean && e.end == e.state.Cursor.Dst }
+
+// clean reports whether the lane is unchanged, and owner may stay in its term.
 func (e *entry) clean(owner string) bool {
-	return e.state.Clean && e.end == e.state.Cursor.Dst && e.state.Opening.Term.N > e.termAbove && e.state.Opening.Term.Owner == owner
+	return e.unchanged() && e.state.Opening.Term.N > e.termAbove && e.state.Opening.Term.Owner == owner
 }
 
 // continueTerms gives lanes that ended cleanly their next opening in the same term.
@@ -340,7 +373,11 @@ func (op *opener) continueTerms(ctx context.Context, es []*entry) []*entry {
 
 // firstOpenings sets the openings of lanes that were never copied.
 func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
-	t, err := op.terms.forOpening(ctx, 0)
+	above := uint64(0)
+	for _, e := range es {
+		above = max(above, e.lastPadding.Term.N)
+	}
+	t, err := op.terms.forOpening(ctx, above)
 	if err != nil {
 		return op.retryOrStopAll(es, "start a term", err)
 	}
@@ -348,6 +385,9 @@ func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
 	for i, e := range es {
 		parts[i] = e.srcPart()
 		ats[i] = op.slicer.startOffset(e.lane.id.Topic, e.newTopic && !e.intent.refreshes())
+		if e.paddedForSource() { // the start was chosen, but the source may have deleted it meanwhile
+			ats[i] = kafka.AtStart
+		}
 	}
 	froms := op.slicer.listOffsets(ctx, parts, ats)
 	var ready []*entry
@@ -359,6 +399,14 @@ func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
 		}
 		e.next = op.view.First(offsetsync.Opening{Lane: e.lane.id, Term: t, Identity: e.ident,
 			Origin: model.Cursor{Src: from.Offset, Dst: e.end, Count: firstCount(), SrcEpoch: -1}})
+		if op.paddedMeanwhile(e) {
+			op.retryLater(e.lane, model.ReasonSuperseded, errOpenedFirst.Error())
+			continue
+		}
+		if e.paddedForSource() {
+			e.next.Origin.Src = max(from.Offset, e.padding.Origin.Src)
+			e.next.PadTo = e.end
+		}
 		op.adoptEmpty(e)
 		ready = append(ready, e)
 	}
@@ -389,7 +437,8 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 		e.next.Assigned = e.lane.control.assignment()
 		e.next.Prior = e.prior()
 		e.next.Rules = e.rules.topic.Fingerprint()
-		e.next.EpochsFirst = true
+		e.next.EpochsFirst = !e.next.Continued // an earlier writer stores its epochs under its own opening
+		op.noteShift(e)
 		if strings.HasPrefix(e.state.Opening.Term.Owner, offsetsync.FailbackOwner) {
 			e.next.TurnedStart = new(e.start)
 		}

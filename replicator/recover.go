@@ -36,12 +36,11 @@ func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 // recoverCursor reads the old term's batch headers up to the marker, and joins them with the stored plan. That gives the exact
 // source offset at which the next opening starts.
 func (op *opener) recoverCursor(ctx context.Context, e *entry) bool {
-	st, ok := op.view.Lane(e.lane.id)
-	if !ok || st.Opening.N != e.state.Opening.N || st.Opening.Nonce != e.state.Opening.Nonce {
+	if !op.refreshState(e) {
 		op.retryLater(e.lane, model.ReasonSuperseded, "another start of the lane was stored while this one was in progress")
 		return false
 	}
-	e.state = st
+	st := e.state
 	end, err := sealedEnd(ctx, e)
 	if err != nil {
 		op.retryOrStop(e.lane, "query the target leader for the end offset", err)
@@ -70,10 +69,21 @@ func (op *opener) recoverCursor(ctx context.Context, e *entry) bool {
 		return false
 	}
 	op.mirrors.noteForeign(e.lane, tail.ForeignAt) // not in the metric, where the previous process may have counted them
+	e.foreign = tail.Foreign > 0
 	prev := st.Opening
 	e.next = offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: e.term, Identity: e.ident,
 		Origin: model.Cursor{Src: on.From.Src, Dst: end, Count: 0, SrcEpoch: on.From.SrcEpoch}, Epochs: on.Epochs,
 		Closed: &offsetsync.Closed{Cursor: on.Closed, Landings: tail.Landings}}
+	return true
+}
+
+// refreshState updates the entry's state from the view. It returns false if the lane has another opening by now.
+func (op *opener) refreshState(e *entry) bool {
+	st, ok := op.view.Lane(e.lane.id)
+	if !ok || st.Opening.N != e.state.Opening.N || st.Opening.Nonce != e.state.Opening.Nonce {
+		return false
+	}
+	e.state = st
 	return true
 }
 
@@ -100,15 +110,24 @@ func (op *opener) recoveryFailed(e *entry, err error) {
 	case errors.Is(err, errReplaced): // the whole link has been stopped
 	case errors.Is(err, errRecreated):
 		e.stopRecreated(err)
-	case errors.Is(err, recovery.ErrForked):
-		e.lane.stop(model.ReasonSourceTruncated, err.Error())
-	case errors.Is(err, logread.ErrLost):
-		e.lane.stop(model.ReasonPlanLost, err.Error())
-	case errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, recovery.ErrMismatch), errors.Is(err, errTailLost):
-		e.lane.stop(model.ReasonDiverged, err.Error())
+	case contradiction(err) != model.ReasonNone:
+		e.lane.stop(contradiction(err), err.Error())
 	default:
 		op.retryOrStop(e.lane, "read what was written to the target", err)
 	}
+}
+
+// contradiction returns why a lane stops if err says that the logs contradict its stored state.
+func contradiction(err error) model.Reason {
+	switch {
+	case errors.Is(err, recovery.ErrForked):
+		return model.ReasonSourceTruncated
+	case errors.Is(err, logread.ErrLost):
+		return model.ReasonPlanLost
+	case errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, recovery.ErrMismatch), errors.Is(err, errTailLost):
+		return model.ReasonDiverged
+	}
+	return model.ReasonNone
 }
 
 // check returns the comparison of a recovered tail with the source.

@@ -89,6 +89,9 @@ func (l *lane) settleByHeader(h batch.Header, t model.Term) error {
 	if h.Next() <= l.landing.cursor.Dst {
 		return nil // a repair at another broker has settled it meanwhile
 	}
+	if l.opening.continued {
+		return errOtherWriter
+	}
 	switch skipped := l.send.sentBeforeLocked(h); {
 	case skipped < 0, h.BaseOffset-l.landing.cursor.Dst < skipped:
 		return fmt.Errorf("%w: at target offset %d, sequence %d", errUnexpectedBatch, h.BaseOffset, h.BaseSeq)
@@ -113,7 +116,7 @@ func (op *opener) endRepair(l *lane, err error) {
 	switch {
 	case errors.Is(err, errNewerEpoch):
 		l.markFencedLocked()
-	case errors.Is(err, errCompacted): // only a recovery can find the offsets of its records
+	case errors.Is(err, errCompacted), errors.Is(err, errOtherWriter): // only a recovery can account for those records
 		l.needReopenLocked()
 	case err != nil:
 		op.log.Warn("target log disagrees", "lane", l.id.String(), "error", err)

@@ -137,7 +137,7 @@ func (it *intent) repositions(e *entry, owner string) bool {
 		return e.found && e.otherSource() && recovery.SameTarget(was, e.ident)
 	case model.OrderSkip:
 		back := it.to < e.state.Cursor.Src
-		return e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && (back || !e.clean(owner))
+		return e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && (back || !e.clean(owner) || e.state.Opening.Dense) // a seal takes a skipped offset
 	case model.OrderRetry:
 		return it.afterGap && e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && !e.clean(owner)
 	case model.OrderPause, model.OrderResume:
@@ -263,13 +263,17 @@ func (op *opener) recordGap(ctx context.Context, e *entry, g model.Gap) bool {
 
 // openingAfterSeal sets the next opening of a sealed lane: at its recovered cursor, or where an operator's command says.
 func (op *opener) openingAfterSeal(ctx context.Context, e *entry) bool {
-	if !e.repositioned {
+	if !e.repositioned && !e.sealsPadding {
 		return op.recoverCursor(ctx, e)
 	}
 	end, err := sealedEnd(ctx, e)
 	if err != nil {
 		op.retryOrStop(e.lane, "query the target leader for the end offset", err)
 		return false
+	}
+	if !e.repositioned {
+		e.next = op.paddingAfterSeal(e, end)
+		return true
 	}
 	if e.intent.adoption != nil {
 		return op.openAdopted(ctx, e, end)

@@ -16,7 +16,7 @@ import (
 )
 
 // endTerms gives lanes a new term and seals their older ones. It returns the entries that are sealed, and those that continue
-// without a marker (see withoutSeal).
+// without a marker (see withoutSeal and sparesSeal).
 func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 	above := uint64(0)
 	for _, e := range es {
@@ -26,7 +26,7 @@ func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 	if err != nil {
 		return op.retryOrStopAll(es, "start a term", err)
 	}
-	sealed, err := op.seal(ctx, t, es)
+	sealed, err := op.seal(ctx, t, slices.DeleteFunc(slices.Clone(es), op.sparesSeal))
 	if err != nil {
 		return op.retryOrStopAll(es, "store seals", err)
 	}
@@ -39,6 +39,9 @@ func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 
 // seal fences the lanes' older terms with markers of t, and stores the outcomes. A lane counts as sealed only if its marker was seen.
 func (op *opener) seal(ctx context.Context, t model.Term, es []*entry) (map[kafka.Part]term.Outcome, error) {
+	if len(es) == 0 {
+		return map[kafka.Part]term.Outcome{}, nil
+	}
 	plans := make([]sealPlan, len(es))
 	for i, e := range es {
 		plans[i] = planSeal(e.lane.id, e.part, e.state, t, nil)
@@ -185,7 +188,7 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		e.lane.opening.requireTermAbove(t.N)
 		op.retryLater(e.lane, model.ReasonSuperseded, out.Err.Error())
 		return false
-	case op.withoutSeal(out):
+	case op.withoutSeal(out), op.sparesSeal(e):
 		e.term, e.marker = t, -1
 		if errors.Is(out.Err, term.ErrOldID) {
 			e.term = termOnOldProducerID(t, e.state.Opening.Term, op.view.Terms())
@@ -254,7 +257,7 @@ func (bq *brokerQueues) lookUpUnsealed(l *lane) {
 	if known {
 		return
 	}
-	if st, ok := bq.view.Lane(l.id); ok && (!st.Clean || st.Opening.Term.Owner != bq.opt.Owner) {
+	if st, ok := bq.view.Lane(l.id); ok && !st.Opening.Dense && (!st.Clean || st.Opening.Term.Owner != bq.opt.Owner) {
 		l.opening.setUnsealed(true)
 	}
 }

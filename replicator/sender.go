@@ -3,6 +3,7 @@ package replicator
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -179,14 +180,23 @@ func (s *sender) adjustFlow(f flow.Flight, crowded, responded bool) {
 	}
 }
 
-// encode builds a produce request with acks=all. If a topic has no id, the request is limited to versions that use topic names.
 func (s *sender) encode(r *produceRequest) kmsg.Request {
+	return encodeProduce(func(yield func(kafka.Part, []byte) bool) {
+		for _, o := range r.batches {
+			if !yield(o.lane.dstPart(), o.raw) {
+				return
+			}
+		}
+	})
+}
+
+// encodeProduce builds a produce request with acks=all. If a topic has no id, the request is limited to versions that use topic names.
+func encodeProduce(batches iter.Seq2[kafka.Part, []byte]) kmsg.Request {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks = -1
 	req.TimeoutMillis = int32(produceTimeout.Milliseconds())
 	index, byName := make(map[kafka.Part]int), false
-	for _, o := range r.batches {
-		p := o.lane.dstPart()
+	for p, raw := range batches {
 		i, ok := index[p.TopicKey()]
 		if !ok {
 			i = len(req.Topics)
@@ -197,7 +207,7 @@ func (s *sender) encode(r *produceRequest) kmsg.Request {
 			byName = byName || p.ID.IsZero()
 		}
 		part := kmsg.NewProduceRequestTopicPartition()
-		part.Partition, part.Records = p.Partition, o.raw
+		part.Partition, part.Records = p.Partition, raw
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, part)
 	}
 	if byName {
@@ -232,16 +242,22 @@ func (s *sender) handleResponse(r *produceRequest, resp kmsg.Response, err error
 		if err == nil {
 			a = responseFor(responses, o.lane.dstPart(), i)
 		}
-		if a.err == nil {
-			s.pool.checkAppendTime(o.lane, o, a.appendTime)
-		}
-		o.lane.settle(o, a.base, a.err)
+		s.pool.deliver(o, a)
 		if o.lane.sendable() {
 			lanes = append(lanes, o.lane)
 		}
 	}
 	// All at once, so that the next request is filled with all of them.
 	s.pool.wake(lanes...)
+}
+
+// deliver passes a batch's response to its lane.
+func (ss *senders) deliver(o *outgoing, a partitionResponse) {
+	if a.err == nil {
+		ss.checkAppendTime(o.lane, o, a.appendTime)
+		a.err = o.lane.checkFirstWriter(a.appendTime)
+	}
+	o.lane.settle(o, a.base, a.err)
 }
 
 func partitionResponses(pr *kmsg.ProduceResponse, expected int) []partitionResponse {

@@ -84,8 +84,10 @@ func (l *lane) handleFailureLocked(o *outgoing, base int64, err error) {
 	}
 	switch {
 	case err == nil: // the base offset is below the cursor: the broker took the batch for a duplicate of another
-		l.needReopenLocked()
+		l.needSealLocked()
 		l.m.log.Warn("target acknowledged a batch at an older offset", "lane", l.id.String(), "dst", base, "dst_next", l.landing.cursor.Dst)
+	case errors.Is(err, errOtherWriter):
+		l.needReopenLocked()
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber), errors.Is(err, kerr.UnknownProducerID):
 		l.handleSequenceErrorLocked(fmt.Sprintf("%s (sequence %d, target offset %d)", detail, model.Seq(o.count), l.landing.cursor.Dst))
 	case errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.ProducerFenced):
@@ -151,14 +153,19 @@ func (l *lane) countServerErrorLocked(o *outgoing) bool {
 	return l.send.serverErrors >= corruptTries && o.srcTo > l.prepare.singlyTo
 }
 
+// sequenceTries is after how many sequence errors in a row even a dense lane is sealed.
+const sequenceTries = 3
+
 // handleSequenceErrorLocked handles a sequence error: first by reading the target's headers, then by a new term, then by stopping.
 func (l *lane) handleSequenceErrorLocked(detail string) {
 	l.send.sequenceErrors++
 	switch {
 	case l.send.sequenceErrors == 1:
 		l.needRepairLocked()
-	case l.send.sequenceErrors <= 3:
+	case l.send.sequenceErrors < sequenceTries:
 		l.needReopenLocked()
+	case l.send.sequenceErrors == sequenceTries:
+		l.needSealLocked()
 	default:
 		l.needStopLocked(model.ReasonDiverged, 0, detail)
 	}
@@ -224,6 +231,10 @@ func (l *lane) stopAtRefusalLocked() {
 		return
 	}
 	r := *l.prepare.refusal
+	if r.hole != "" {
+		l.sealAtHoleLocked(r.hole)
+		return
+	}
 	if r.reason == model.ReasonUnreadable && l.departure != nil {
 		return // the next opening may have other rules
 	}

@@ -173,7 +173,8 @@ func (mc *mirrorChecks) finishCheck(l *lane, was expectedTail, epoch int32, err 
 		mc.after(checkEvery, func() { mc.checkQ.push(l) })
 	case l.phase.keepsBuffers():
 		mc.log.Warn("the target's log changed with its leader; restarting the lane", "lane", l.id.String(), "error", err)
-		l.reopenLocked()
+		l.needSealLocked()
+		l.proceedLocked()
 	}
 }
 

@@ -57,13 +57,19 @@ func (e *entry) known(at model.Cursor) recovery.Known {
 // errReplaced says that the link was stopped because its source was restored from an older backup.
 var errReplaced = errors.New("the source was replaced")
 
-// resumeAt returns where a recovered lane resumes. A truncation of the source is recorded as a gap first.
-func (op *opener) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed) (recovery.Onward, error) {
+// resumePoint returns where a recovered lane resumes, or stops the link if its source was restored.
+func (op *opener) resumePoint(ctx context.Context, e *entry, tail offsetsync.Tailed) (recovery.Onward, error) {
 	on, err := op.check(e, tail).OnSource(ctx, e.known(tail.Cursor))
 	if r, ok := errors.AsType[*recovery.RewoundError](err); ok {
 		op.source.stopForRestored(rewoundText(e.lane, r.Fork, tail.Cursor.Src))
 		return on, errReplaced
 	}
+	return on, err
+}
+
+// resumeAt is resumePoint, and records a truncation of the source as a gap.
+func (op *opener) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed) (recovery.Onward, error) {
+	on, err := op.resumePoint(ctx, e, tail)
 	if err != nil || on.Cut == nil {
 		return on, err
 	}

@@ -76,6 +76,13 @@ const (
 	faultEndHoldsForAnyStop  fault = "a stored end also holds for a later stop_at"
 	faultFetchNotConfirmed   fault = "a fetch by name trusted without a check"
 	faultMatchNotRechecked   fault = "a match trusted although the other program wrote afterwards"
+
+	// Terms with several writers.
+	faultDuplicateTrusted   fault = "a duplicate taken for the lane's own batch"
+	faultOwnEpochsTrusted   fault = "a writer's leader epochs taken for those of the whole term"
+	faultHolePassed         fault = "a dense lane passes a hole"
+	faultContinuedEndsClean fault = "a clean end in a continued term"
+	faultReplicasNotAwaited fault = "a term continued at the high watermark, below the leader's end"
 )
 
 // mutate changes a process's lanes.
@@ -86,6 +93,8 @@ func (w *world) mutate(p *proc) {
 			if l.phase.open() && !l.send.acknowledged {
 				l.send.acknowledged, l.send.lastTS = true, w.now.UnixMilli()
 			}
+		case faultHolePassed:
+			l.opening.dense = false
 		case faultPlanNotDurable:
 			l.plan.durable = 1 << 30
 		case faultOldSentAgain:
@@ -138,6 +147,10 @@ func (w *world) written(p *proc, e statelog.Entry) (statelog.Entry, bool) {
 		return e, false
 	case w.fault == faultEndHoldsForAnyStop && parts[0] == "slice":
 		e.Value = bytes.Replace(e.Value, []byte(`"stop":`), []byte(`"stop":9`), 1)
+	case w.fault == faultOwnEpochsTrusted && kind == "opening":
+		e.Value = bytes.Replace(e.Value, []byte(`"continued":true`), []byte(`"continued":true,"epochs_first":true`), 1)
+	case w.fault == faultContinuedEndsClean && kind == "cursor" && w.running != nil && w.running.name == "finish":
+		e.Value = bytes.Replace(e.Value, []byte(`"clean":false`), []byte(`"clean":true`), 1)
 	case w.fault == faultMapNotCut && kind == "opening":
 		e.Value = stays(e.Value)
 	case w.fault == faultNoOwnHistory && (kind == "opening" || kind == "cursor"):

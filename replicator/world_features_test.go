@@ -61,10 +61,15 @@ type storedOpening struct {
 	Rules    uint64               `json:"rules,string"`
 	Anew     bool                 `json:"anew"`
 	Adoption *offsetsync.Adoption `json:"adoption"`
+
+	Provisional bool             `json:"provisional"`
+	PadTo       int64            `json:"pad_to"`
+	Continued   bool             `json:"continued"`
+	ShiftCause  model.ShiftCause `json:"shift_cause"`
 }
 
 // uses says which features a run has.
-type uses struct{ commands, rules, stopAt, noIDs, adoption bool }
+type uses struct{ commands, rules, stopAt, noIDs, adoption, sameOffsets, plain bool }
 
 func (w *world) addFeatures() {
 	add := func(used bool, build func(*world) feature) {
@@ -78,6 +83,7 @@ func (w *world) addFeatures() {
 	add(u.stopAt, newStopTimes)
 	add(u.noIDs, newTopicNames)
 	add(u.adoption, newOtherProgram)
+	add(u.sameOffsets, newSameOffsets)
 }
 
 // reach notes that the run has come to a situation which a test wants some runs to have.
@@ -190,7 +196,7 @@ type featureCase struct {
 }
 
 func featureCases() []featureCase {
-	return []featureCase{commandsCase(), rulesCase(), stopAtCase(), noIDsCase(), adoptionCase()}
+	return []featureCase{commandsCase(), rulesCase(), stopAtCase(), noIDsCase(), adoptionCase(), sameOffsetsCase(), plainOffsetsCase()}
 }
 
 // world returns the run of a seed. Every other run has further features.
@@ -202,6 +208,7 @@ func (c featureCase) world(sh *shared, seed uint64, f fault) *world {
 		t.uses = uses{commands: yes(), rules: yes(), stopAt: yes(), noIDs: yes(), adoption: yes()}
 	}
 	c.use(&t.uses)
+	t.settleOffsets(seed)
 	if t.uses.stopAt { // records that arrive long after their timestamps are not promised to be copied
 		t.aged = false
 	}

@@ -122,6 +122,9 @@ func (w *world) failOverForGood() {
 		if w.failure == "" && w.fault == noFault && !w.targets[i].shut {
 			w.failf("%s: a failover on a healthy target left the lane unsealed", w.targets[i].lane)
 		}
+		if w.targets[i].holdsPadding() && !w.traits.strangers {
+			w.failf("%s: a failover left padding", w.targets[i].lane)
+		}
 	}
 }
 
@@ -579,7 +582,7 @@ func (w *world) observeGap(t *target, from string, value []byte) {
 	for _, c := range t.living() {
 		switch {
 		case !t.within(g, c):
-		case !c.lost && !w.traits.lateEpochs && !w.traits.noEpochEnds && !w.lost:
+		case !c.lost && !w.traits.lateEpochs && !t.continued && !w.traits.noEpochEnds && !w.lost:
 			w.failf("%s: the copy of source record %d at %d is in a gap of a truncation, and no leader ever lacked the record", t.lane, c.off, c.at)
 		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}), c.unseen, w.rulesChanged: // the entry may land after the next election
 			t.alone[c] = true

@@ -148,7 +148,7 @@ func (w *world) newProc(owner string) *proc {
 	p.m = newManager(opt, w.codecs, offsetsync.NewStore(p.state, p.view, p.name))
 	p.m.opt.Source, p.m.opt.Target = nil, nil // all requests must use the simulated environment
 	p.m.environment = environment{
-		src: sourceSide{p}, dst: targetSide{p}, sealer: &worldSealer{p}, atOnce: 1,
+		src: sourceSide{p}, dst: targetSide{p}, sealer: &worldSealer{p}, produce: p.producePadding, atOnce: 1,
 		run: func(f func(context.Context)) { p.start("spawned", f) },
 		pause: func(ctx context.Context, _ time.Duration) bool {
 			p.step("pause")
@@ -369,8 +369,20 @@ func (s sourceSide) EpochEnds(_ context.Context, asks map[kafka.Part]int32) map[
 	return out
 }
 
-func (s targetSide) EpochEnds(context.Context, map[kafka.Part]int32) map[kafka.Part]kafka.EpochEnd {
-	return nil
+func (s targetSide) EpochEnds(_ context.Context, asks map[kafka.Part]int32) map[kafka.Part]kafka.EpochEnd {
+	s.p.step("target log ends")
+	out := make(map[kafka.Part]kafka.EpochEnd, len(asks))
+	for part := range asks {
+		switch t := s.p.w.targetOf(part); {
+		case t.leaderless:
+			out[part] = kafka.EpochEnd{Err: kerr.NotLeaderForPartition}
+		case s.p.w.fault == faultReplicasNotAwaited:
+			out[part] = kafka.EpochEnd{End: t.hw}
+		default:
+			out[part] = kafka.EpochEnd{End: t.end}
+		}
+	}
+	return out
 }
 
 func (s sourceSide) DescribeProducers(context.Context, []kafka.Part) map[kafka.Part]kafka.Producers {

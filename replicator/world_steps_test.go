@@ -25,9 +25,9 @@ func worldSteps() []worldStep {
 		{name: "copy", weight: 14, do: (*world).stepCopy},
 		{name: "run a task", weight: 22, do: (*world).stepTask},
 		{name: "records", weight: 8, do: (*world).stepRecords},
-		{name: "transaction", weight: 4, do: (*world).stepTransaction},
-		{name: "compact source", weight: 3, do: (*world).stepCompactSource},
-		{name: "retain source", weight: 1, do: (*world).stepRetainSource},
+		{name: "transaction", weight: 4, do: (*world).stepTransaction, when: hasHoles},
+		{name: "compact source", weight: 3, do: (*world).stepCompactSource, when: hasHoles},
+		{name: "retain source", weight: 1, do: (*world).stepRetainSource, when: hasHoles},
 		{name: "source leader", weight: 2, do: func(w *world) { w.sources[w.pickLane()].elect() }},
 		{name: "truncate source", weight: 2, do: (*world).stepTruncate, when: func(t traits) bool { return t.truncations }},
 		{name: "fetch", weight: 3, do: (*world).stepFetch},
@@ -466,7 +466,7 @@ func (w *world) stepRestart() {
 		p.end("killed")
 	}
 	w.settleLater()
-	if s := w.sources[i]; w.choose.pick(2) == 0 && len(s.log) > 0 {
+	if s := w.sources[i]; w.choose.pick(2) == 0 && len(s.log) > 0 && hasHoles(w.traits) {
 		keep := w.choose.pick(2)
 		for at := len(s.log) - 1; at >= 0; at-- {
 			s.compact(at, func(r rec) bool { return int(r.off)%2 != keep })
@@ -650,7 +650,9 @@ func (w *world) stepSweep() {
 		p.handleAll()
 		p.cut(errCut)
 	}
-	w.targets[i].forget()
+	if !w.hasDelayedBatch(i) {
+		w.targets[i].forget()
+	}
 }
 
 func (w *world) stepCoordinator() {
@@ -741,7 +743,7 @@ func (p *proc) failOver(ctx context.Context) error {
 	for _, t := range p.w.targets[:exist] {
 		t.shut = t.shut || !listed[t.lane] // as far as the failover knows, all is sealed
 	}
-	return nil
+	return DropPadding(ctx, p.m.dst, p.view, rest)
 }
 
 // failoverList is every lane of the target's metadata, and so of the state, too.

@@ -57,6 +57,11 @@ type target struct {
 	stored   model.Cursor // the newest cursor in the state topic
 	knew     bool         // at the newest seal the leader knew how far the ended term came
 
+	maxPadding int32 // a batch of padding with more records is too large
+	padded     bool  // the newest opening is for padding
+	continued  bool  // a term had several writers
+	delayedTo  int64 // the end of the last batch that came over an abandoned connection
+
 	hiddenFrom, hiddenTo int64 // what a log that looked empty held when the state topic was wiped
 }
 
@@ -140,7 +145,7 @@ func (t *target) produce(raw []byte) (int64, error) {
 		t.w.failf("%s: a broker would refuse the batch %+v: %v", t.lane, h, err)
 		return -1, refused(kerr.InvalidRecord)
 	}
-	if t.w.traits.uses.commands && slices.ContainsFunc(t.w.decoded(raw).recs, func(r rec) bool { return t.w.truths[r.id].rejected }) {
+	if t.w.traits.uses.commands && !isPadding(h) && slices.ContainsFunc(t.w.decoded(raw).recs, func(r rec) bool { return t.w.truths[r.id].rejected }) {
 		return -1, refused(kerr.InvalidRecord)
 	}
 	first, last := h.BaseSeq, model.Seq(int64(h.BaseSeq)+int64(h.LastOffsetDelta))
@@ -156,6 +161,9 @@ func (t *target) produce(raw []byte) (int64, error) {
 		case h.Epoch > p.epoch && first != 0, h.Epoch == p.epoch && first != following(p.seq):
 			return -1, refused(kerr.OutOfOrderSequenceNumber)
 		}
+	}
+	if isPadding(h) {
+		return t.appendPadding(h, raw, first, last), nil
 	}
 	return t.append(h, raw, first, last), nil
 }
@@ -259,7 +267,7 @@ func (t *target) deleteTo(off int64) {
 func (t *target) compact(i int, drop func(rec) bool) {
 	b := &t.log[i]
 	newest := !slices.ContainsFunc(t.log[i+1:], func(o stored) bool { return o.PID == b.PID && !o.Control() })
-	if b.Control() || b.Next() > t.hw || t.w.sourceOf(t.part).recreated {
+	if b.Control() || isPadding(b.Header) || b.Next() > t.hw || t.w.sourceOf(t.part).recreated {
 		return
 	}
 	if left := b.thin(drop); !left && !newest {

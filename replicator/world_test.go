@@ -186,6 +186,8 @@ type request struct {
 	raw  []byte
 	base int64
 	err  error
+	// appendTime is set in the response to a duplicate.
+	appendTime int64
 }
 
 func (w *world) dial(p *proc, slot int32) *conn {
@@ -277,7 +279,18 @@ func (p *proc) shuffled() []*conn {
 func (c *conn) handle() {
 	r := c.queue[0]
 	c.queue = c.queue[1:]
+	w, end := c.p.w, r.t.end
 	r.base, r.err = r.t.produce(r.raw)
+	switch {
+	case r.err != nil || r.lane == nil:
+	case r.t.end == end && w.fault != faultDuplicateTrusted:
+		r.appendTime = r.o.maxTS
+		if r.lane.opening.continued {
+			w.reach("duplicate of another writer")
+		}
+	case !slices.Contains(c.p.conns, c):
+		r.t.delayedTo = r.t.end
+	}
 	c.handled = append(c.handled, r)
 }
 
@@ -296,7 +309,7 @@ func (c *conn) answer() bool {
 }
 
 func (p *proc) settle(r *request, base int64, err error) {
-	r.lane.settle(r.o, base, err)
+	p.m.senders.deliver(r.o, partitionResponse{base: base, appendTime: r.appendTime, err: err})
 	p.pump()
 }
 

@@ -36,6 +36,8 @@ func copyUses() []Use {
 		{Key: kmsg.OffsetForLeaderEpoch, Sides: Source, Effect: Weaker,
 			Without: "a truncated source log is found by comparing records, a source that was restored from a backup is taken " +
 				"for a truncated one, and committed offsets are not validated against leader epochs"},
+		{Key: kmsg.OffsetForLeaderEpoch, Sides: Target, Effect: Weaker, If: config.Link.PreservesOffsets,
+			Without: "a lane that continues after a crash does not wait for the replicas, so it can write a batch of old records twice and stop as diverged"},
 		{Key: kmsg.DescribeProducers, Sides: Source, Effect: Weaker,
 			Without: "a hanging transaction shows as lag, and is not reported with its producer; idempotent producers must be restarted after a failover"},
 		{Key: kmsg.DescribeProducers, Sides: Target, Effect: Weaker,
@@ -76,6 +78,8 @@ func adminUses() []Use {
 		{Key: kmsg.AlterConfigs, Sides: Target, Without: "topic configs are changed by IncrementalAlterConfigs alone"},
 		{Key: kmsg.DeleteRecords, Sides: Target, Effect: Weaker, If: trims,
 			Without: "mirrors get the source's retention configs instead of being trimmed to its log start offset"},
+		{Key: kmsg.DeleteRecords, Sides: Target, Effect: Weaker, If: config.Link.PreservesOffsets,
+			Without: "mirrors get no padding, so only topics that start at offset 0 keep their offsets"},
 		{Key: kmsg.DeleteTopics, Sides: Target, Without: "a drill does not test writes, and a probe leaves its scratch topic behind"},
 		{Key: kmsg.DescribeACLs, Sides: Source | Target, Effect: Weaker, If: syncsACLs, Without: acls},
 		{Key: kmsg.CreateACLs, Sides: Target, Effect: Weaker, If: syncsACLs, Without: acls},

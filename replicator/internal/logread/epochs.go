@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -196,4 +198,30 @@ func NewestEpoch(history []model.EpochStart) int32 {
 		return history[n-1].Epoch
 	}
 	return -1
+}
+
+// LogEnds returns the leaders' log end offsets, which include what is not replicated yet: the ends of their current epochs. An End
+// is -1 if the leader keeps no epochs.
+func LogEnds(ctx context.Context, c Cluster, parts []kafka.Part) map[kafka.Part]kafka.EpochEnd {
+	epochs := make(map[kafka.Part]int32, len(parts))
+	for _, p := range parts {
+		epochs[p] = 0
+	}
+	ends := c.EpochEnds(ctx, epochs)
+	clear(epochs)
+	for p, end := range ends {
+		if end.Err == nil && end.Leader > 0 {
+			epochs[p] = end.Leader
+		}
+	}
+	if len(epochs) == 0 {
+		return ends
+	}
+	for p, end := range c.EpochEnds(ctx, epochs) {
+		if end.Err == nil && end.Leader != epochs[p] {
+			end.Err = kerr.FencedLeaderEpoch
+		}
+		ends[p] = end
+	}
+	return ends
 }

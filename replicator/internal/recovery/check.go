@@ -157,6 +157,9 @@ func (c Check) resumeByRecords(ctx context.Context, f logread.Fork, resume Onwar
 	f.Split = common < c.Tail.Cursor.Src
 	if f.Split {
 		f.Common = common
+		if c.State.Opening.Continued && f.Leader > 0 {
+			f.Last = -1 // an earlier writer's records may be of an older epoch than those before them, so this proves no restore
+		}
 		return c.resumeAtFork(ctx, f, resume)
 	}
 	resume.From.Src, resume.From.SrcEpoch = common, logread.NewestEpoch(resume.Epochs)
@@ -168,6 +171,12 @@ func (c Check) resumeByRecords(ctx context.Context, f logread.Fork, resume Onwar
 // the last batch that both have, where compaction or retention has removed records from one log. Unless the epochs rule that
 // out, those offsets are copied again rather than missed.
 func (c Check) commonOffset(ctx context.Context, log logread.Epochs, from, to int64) (int64, error) {
+	// The writers of a continued term may have read different branches, so its last record proves nothing about the others.
+	if end := min(to, log.End); c.State.Opening.Continued && log.Leader != 0 {
+		if matchEnd, mismatch, err := c.compareRange(ctx, min(from, end), end); err != nil || mismatch < end {
+			return matchEnd, err
+		}
+	}
 	if log.End >= to {
 		compared, err := c.Matched(ctx)
 		switch elected := log.Leader < 0 || log.Leader > max(log.Known, 0); {
