@@ -579,12 +579,14 @@ func (w *world) observeGap(t *target, from string, value []byte) {
 	g.From, g.To, g.DstFrom, g.DstTo = off, v.To, v.DstFrom, v.DstTo
 	w.logf("ledger of %d: source offsets %d to %d stand on the target only, at %d to %d", t.lane.Partition, g.From, g.To, g.DstFrom, g.DstTo)
 	t.pending = append(t.pending, g)
+	mixed := false // two writers of a term have read different branches, and the lost one's record came first
 	for _, c := range t.living() {
+		mixed = mixed || t.continued && t.within(g, c) && c.lost
 		switch {
 		case !t.within(g, c):
 		case !c.lost && !w.traits.lateEpochs && !t.continued && !w.traits.noEpochEnds && !w.lost:
 			w.failf("%s: the copy of source record %d at %d is in a gap of a truncation, and no leader ever lacked the record", t.lane, c.off, c.at)
-		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}), c.unseen, w.rulesChanged: // the entry may land after the next election
+		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}), c.unseen, w.rulesChanged, mixed: // the entry may land after the next election
 			t.alone[c] = true
 		case !c.lost && t.holds(c):
 			w.failf("%s: the ledger says that the copy of source record %d at %d stands on the target only, and the source has it", t.lane, c.off, c.at)

@@ -49,14 +49,14 @@ func newSameOffsets(w *world) feature {
 	return &sameOffsets{w: w, toggled: !w.traits.uses.plain && w.choose.pick(5) == 4}
 }
 
-// settleOffsets takes out of a plain run what shifts offsets, and gives some of those runs several workers.
+// settleOffsets takes out of a plain run what shifts offsets, and gives some runs without other features several workers.
 func (t *traits) settleOffsets(seed uint64) {
 	if t.uses.sameOffsets {
 		t.uses.rules = false
+		t.workers = seed%4 == 1 && !t.aged
 	}
 	if t.uses.plain {
 		t.strangers, t.truncations, t.wiped, t.compacted, t.trims = false, false, false, false, false
-		t.workers = seed%3 == 0 && !t.aged
 	}
 }
 
