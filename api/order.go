@@ -64,15 +64,16 @@ type orderForm struct {
 
 func orderForms() map[model.OrderKind]orderForm {
 	return map[model.OrderKind]orderForm{
-		model.OrderPause:   {wholeLink: true, topics: true},
-		model.OrderResume:  {wholeLink: true, topics: true},
-		model.OrderAccept:  {wholeLink: true, topics: true, groups: true},
-		model.OrderRetry:   {lanes: true, all: true},
-		model.OrderRebuild: {lanes: true, all: true},
-		model.OrderSkip:    {lanes: true, oneLane: true},
-		model.OrderAdopt:   {topics: true, from: true},
-		model.OrderRefresh: {wholeLink: true, topics: true},
-		model.OrderSync:    {wholeLink: true, topics: true, kinds: true},
+		model.OrderPause:       {wholeLink: true, topics: true},
+		model.OrderResume:      {wholeLink: true, topics: true},
+		model.OrderAccept:      {wholeLink: true, topics: true, groups: true},
+		model.OrderRetry:       {lanes: true, all: true},
+		model.OrderRebuild:     {lanes: true, all: true},
+		model.OrderSkip:        {lanes: true, oneLane: true},
+		model.OrderAdopt:       {topics: true, from: true},
+		model.OrderRefresh:     {wholeLink: true, topics: true},
+		model.OrderAcknowledge: {wholeLink: true, topics: true},
+		model.OrderSync:        {wholeLink: true, topics: true, kinds: true},
 	}
 }
 
@@ -84,7 +85,7 @@ func checkOrder(o model.Order) *Error {
 	}
 	switch {
 	case !ok:
-		return BadRequest("kinds are pause, resume, accept, retry, skip, rebuild, adopt, sync, refresh", "there is no operation of kind %q", o.Kind)
+		return BadRequest("kinds are pause, resume, accept, retry, skip, rebuild, adopt, sync, refresh, acknowledge", "there is no operation of kind %q", o.Kind)
 	case len(o.Lanes) > 0 && !f.lanes:
 		return BadRequest("omit lanes", "%s takes no lanes", o.Kind)
 	case len(o.Topics) > 0 && !f.topics:

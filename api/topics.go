@@ -32,6 +32,8 @@ type Topic struct {
 	Differs Counts `json:"differs"`
 	// Replication is absent for a topic without lanes, and without a running service.
 	Replication *TopicReplication `json:"replication,omitempty"`
+	// Offsets is absent unless the link has offsets: preserve.
+	Offsets *model.TopicOffsets `json:"offsets,omitempty"`
 }
 
 // TopicReplication sums up the lanes of a topic. Its state and lag follow from them as those of a link do.

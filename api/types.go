@@ -99,6 +99,8 @@ type Link struct {
 	Drill *Drill `json:"drill,omitempty"`
 	// Verification is absent while the link has no verify.every and no stored result.
 	Verification *Verification `json:"verification,omitempty"`
+	// Offsets is absent unless the link has offsets: preserve.
+	Offsets *model.Offsets `json:"offsets,omitempty"`
 	// Schemas is absent unless the link has schemas.sync.
 	Schemas *Schemas `json:"schemas,omitempty"`
 	// Unmatched are patterns of topics.include that match no topic of the source.

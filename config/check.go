@@ -68,6 +68,7 @@ func (l *loader) check() {
 	for i := range l.config.Links {
 		l.checkRules(i)
 		l.checkRepartition(i)
+		l.checkOffsets(i)
 	}
 	for i := range l.config.Links {
 		l.checkRenames(i)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
 
@@ -69,6 +70,7 @@ func (f *Job) run(ctx context.Context, r Request, changed func(model.FailoverRun
 	if f.Unfinished != nil {
 		run = *f.Unfinished
 	} else {
+		run.Plan.Offsets = shifts.Counts(run.Plan.Offsets)
 		run.Plan.Findings = nil // their items can outgrow a record; Because and Notes keep the sentences
 		for i := range run.Plan.Steps {
 			run.Plan.Steps[i].State = model.RunWaiting

@@ -65,7 +65,8 @@ type Picture struct {
 	// Problems are findings from outside [Judge], which adds them to the verdict.
 	Problems []model.Finding
 
-	waves map[string]waveLoss
+	waves   map[string]waveLoss
+	offsets offsetFacts
 }
 
 // Lane is the observed state of one lane.
@@ -193,6 +194,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	p.markOpenTransactions(open)
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
+	p.offsets = s.observeOffsets(&p)
 	p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil)
 	if err != nil {
 		return p, err

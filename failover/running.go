@@ -62,6 +62,7 @@ func (s *Standby) FromNode(k Known) Picture {
 	}
 	p.markDropped()
 	p.addExtra(k.Topics)
+	p.offsets = s.observeOffsets(&p)
 	return p
 }
 

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -42,6 +43,8 @@ type Standby struct {
 	Sinks *connect.Sinks
 	// Verified has the mismatches that verifications found. Optional.
 	Verified *verify.Results
+	// Shifts compares the offsets of a link that preserves them. Optional.
+	Shifts *shifts.Log
 	// Registry syncs or checks the link's schemas; nil without two registries.
 	Registry *schemas.Syncer
 	// Expires reports whether the mirror of a source topic deletes records by a retention of its own. Optional.

@@ -28,6 +28,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	v.checkTopics()
 	v.checkLanes()
 	v.checkMismatches()
+	v.checkOffsets()
 	v.checkGroups()
 	v.checkPromotion()
 	v.checkSchemas()

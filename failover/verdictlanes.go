@@ -59,8 +59,10 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 	case l.Seen.State == model.StateStopped:
 		unsafe(finding.LaneStopped, string(reason), "stopped: "+string(reason)+sinceText(l), l.Advice())
 		return l.Found && !reason.HidesLag()
-	case !l.Found && (l.Extra || !behind && l.Readable >= 0 || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
-		// The lane never opened, but has nothing to copy or is not selected.
+	case v.offsets.padding[l.Lane] && v.selects(l.Topic):
+		unsafe(finding.Padding, "", "being padded up to the source's start offset: no record is copied yet", v.paddingAdvice(l))
+	case !l.Found && (l.Extra || !behind && l.Readable >= 0 && !v.Link.PreservesOffsets() || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
+		// The lane never opened, but has nothing to copy or pad, or is not selected.
 	case !l.Found && recent:
 		v.add(draft{kind: finding.TopicNew.Of("lane"), noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
 	case !l.Found:
@@ -95,7 +97,7 @@ const stalledAfter = 20 * time.Second
 func (v *verdict) checkStalled(l *Lane) {
 	s := l.Seen
 	stalled := s.State == model.StateWaiting || s.State == model.StateOpening || s.State == model.StateRetrying
-	if !stalled || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.linkRunning() || v.Source != nil && s.AtSource {
+	if !stalled || s.Reason == model.ReasonPadding || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.linkRunning() || v.Source != nil && s.AtSource {
 		return
 	}
 	e := draft{kind: finding.LaneStalled, key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Advice(),

@@ -33,6 +33,7 @@ var (
 	CmdAdoptMatch    = button("topics adopt LINK:TOPIC --match", "Adopt and match", Order{Kind: OrderAdopt, Match: true})
 	CmdResumeTopic   = button("topics resume LINK:TOPIC", "Resume topic", Order{Kind: OrderResume})
 	CmdSyncTopic     = button("topics sync LINK:TOPIC", "Sync topic", Order{Kind: OrderSync})
+	CmdAcceptShift   = button("topics acknowledge LINK:TOPIC", "Acknowledge shift", Order{Kind: OrderAcknowledge})
 	CmdResumeLink    = button("links resume LINK", "Resume link", Order{Kind: OrderResume})
 	CmdAcceptSource  = button("links accept LINK", "Accept new source", Order{Kind: OrderAccept})
 	CmdRun           = usage("run")

@@ -104,6 +104,8 @@ type FailoverPlan struct {
 	Causes []Cause `json:"causes,omitzero"`
 	// Clients says which applications must be restarted after a failover. It does not affect Safe.
 	Clients string `json:"clients,omitempty"`
+	// Offsets is set for a failover of a link with offsets: preserve.
+	Offsets *Offsets `json:"offsets,omitempty"`
 	// Transactions is set for an unplanned failover, after a wave that may have cut one, and for their failback if the link has copied any.
 	Transactions *Transactions `json:"transactions,omitempty"`
 }

@@ -53,6 +53,8 @@ const (
 	// OrderSync of the link or of topics: sync partition counts, topic configs, ACLs and quotas to the target now, overwriting
 	// changes that others made there.
 	OrderSync OrderKind = "sync"
+	// OrderAcknowledge of topics, or of all shifted topics of the link: their shifted offsets no longer speak against a failover.
+	OrderAcknowledge OrderKind = "acknowledge"
 )
 
 // OrderStep is one line of an order's plan: what happens to one lane, topic or link, and what that costs. A step that is

@@ -62,6 +62,8 @@ func LaneAdvice(r Reason, l Lane, skipTo int64) Advice {
 		return Say("fix the link's rules or its list of unmasked topics, and the lane resumes")
 	case ReasonRegistry:
 		return Say("check the cluster's schema_registry; the lane resumes automatically")
+	case ReasonPadding:
+		return CmdShowLane.On(l).In("wait: copying starts when the mirror has reached the source's start offset, and ", " shows the progress")
 	case ReasonNetwork:
 		return Say("check that the broker is running, and that this node can reach its advertised address; the lane resumes automatically")
 	case ReasonLeaderUnavailable:

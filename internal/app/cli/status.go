@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/finding"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
 
@@ -167,6 +168,10 @@ func writeLinks(w io.Writer, links []api.Link) error {
 	}
 	err, separator := t.Write(w), "\n"
 	for _, l := range links {
+		if l.Offsets != nil {
+			ui.Printf(w, "%s%s: offsets: %s\n", separator, l.Name, shifts.Summary(l.Offsets))
+			separator = ""
+		}
 		if verdict := verdictText(l); verdict != "" {
 			ui.Printf(w, "%s%s: %s\n", separator, l.Name, verdict)
 			separator = ""

@@ -9,6 +9,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
 
@@ -25,6 +26,9 @@ func writeDetails(w io.Writer, l api.Link) error {
 	}
 	if l.Verification != nil {
 		t.Add("verify", verificationText(l.Verification))
+	}
+	if l.Offsets != nil {
+		t.Add("offsets", shifts.Summary(l.Offsets)+" (lockstep topics list "+l.Name+")")
 	}
 	if l.Schemas != nil {
 		t.Add("schemas", schemasText(l.Schemas))

@@ -22,7 +22,7 @@ func (a *app) topicsCommand() *cobra.Command {
 	}
 	c.AddCommand(
 		a.topicsListCommand(), a.topicsDiffCommand(), a.topicsSyncCommand(), a.topicsRepairCommand(),
-		a.topicsAcceptCommand(), a.topicsAdoptCommand(),
+		a.topicsAcceptCommand(), a.topicsAdoptCommand(), a.topicsAcknowledgeCommand(),
 		a.topicsOrderCommand(model.OrderPause, "pause", "Stop copying topics until they are resumed",
 			"Stop copying topics until they are resumed; the link's other topics continue. Requests in flight are finished, "+
 				"and the pause survives restarts."),

@@ -88,6 +88,9 @@ func (a *app) topicsTable(topics []api.Topic) *ui.Table {
 		if r := x.Replication; r != nil && r.State != api.LinkStateCopying && x.Detail == "" && a.Output == "table" {
 			x.Detail = "lanes: " + strings.Join(lanesParts(r.Lanes), ", ")
 		}
+		if x.Offsets != nil {
+			x.Detail = phrase.Clauses(x.Detail, "offsets "+x.Offsets.Detail)
+		}
 		differs := a.Cell(strings.Join(lanesParts(x.Differs), ", "), new(float64(x.Differs.Total)))
 		t.Add(x.Link+":"+ui.Printable(x.Topic), targetName(x), x.State, a.Cell(partitionsText(x), new(float64(x.Partitions))), differs, x.Detail)
 		repeated := i+1 < len(topics) && x.State == api.TopicFailedOver && topics[i+1].Remedy == x.Remedy

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/takeover"
 	"lockstep/internal/model"
@@ -136,6 +137,8 @@ func (l *link) order(ctx context.Context, o model.Order) ([]model.OrderStep, err
 		return l.syncTopics(ctx, o)
 	case o.Match && l.selection.Load().HasRules():
 		return nil, takeover.ErrRules
+	case o.Kind == model.OrderAcknowledge:
+		return l.acknowledgeShifts(ctx, o)
 	case o.Kind == model.OrderRefresh:
 		return l.refresh(ctx, o)
 	case len(o.Groups) > 0:
@@ -231,7 +234,8 @@ func (b *nodeBackend) Topics(ctx context.Context, name string) ([]api.Topic, err
 		return nil, err
 	}
 	lanes, err := b.Lanes(ctx, name)
-	return apiview.Topics{Link: name, Topics: l.syncer.Topics(), Report: l.keeper.Report(), Lanes: lanes, Pauses: l.Pauses()}.All(), err
+	topics := apiview.Topics{Link: name, Topics: l.syncer.Topics(), Report: l.keeper.Report(), Lanes: lanes, Pauses: l.Pauses()}.All()
+	return standby.WithOffsets(topics, l.currentOffsets()), err
 }
 
 // Diff implements api.TopicReader.

@@ -10,6 +10,7 @@ import (
 	"weak"
 
 	"lockstep/api"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 	"lockstep/verify"
 )
@@ -84,6 +85,7 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 	}
 	o.Causes = r.causes(o.Link, b.shown, current)
 	o.Masks, o.RuleEntries = nil, nil
+	o.Offsets = shifts.Counts(o.Offsets)
 	o.Traffic = r.traffic.recent(now)
 	return o
 }
@@ -116,7 +118,7 @@ type cachedAssessment struct {
 // stateText changes with the inputs of the failover verdict that are cheap to read, but not with traffic. So an overview never
 // shows a stopped lane or a mismatch beside a verdict from before it.
 func (r *running) stateText(a api.Link) string {
-	text := fmt.Sprintln(a.State, a.Reason, a.Lanes, slices.Sorted(maps.Keys(a.Groups.ByState)), a.GroupsUnread, a.Problems, a.Pauses, a.Kept, a.Alarms)
+	text := fmt.Sprintln(a.State, a.Reason, a.Lanes, slices.Sorted(maps.Keys(a.Groups.ByState)), a.GroupsUnread, a.Problems, a.Pauses, a.Kept, a.Alarms, shifts.Counts(a.Offsets))
 	if s := a.Schemas; s != nil {
 		text += fmt.Sprintln(s.Error, s.Missing, s.Refused, s.OtherIDs)
 	}

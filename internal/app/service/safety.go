@@ -100,6 +100,7 @@ func (l *link) noteOnce(ctx context.Context) {
 	}
 	if l.View.Barrier(ctx) == nil { // for the report on the lanes, which says whether any is transactional
 		l.storeStableOffsets(ctx, l.newTracker())
+		l.expireShiftAcks(ctx)
 	}
 }
 
@@ -111,6 +112,7 @@ func (l *link) keepInventory(ctx context.Context) {
 		if err := l.storeInventory(ctx, l.groups.Last().Lasting()); err != nil && ctx.Err() == nil {
 			l.log.Debug("cannot store the source's topics and groups", "error", err)
 		}
+		l.expireShiftAcks(ctx)
 		if began.After(startsDue) {
 			lanes := l.View.Lanes()
 			l.readTargetStarts(ctx, lanes)

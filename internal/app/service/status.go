@@ -122,6 +122,7 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 		a.Kept, a.GroupsUnread, a.Drill = apiview.Kept(l.keeper.Report()), groupsUnread(l.groups.Last()), apiDrill(l.Drills.History(), time.Now())
 		a.Schemas = l.schemaStatus()
 		a.Losses = l.countedLosses()
+		a.Offsets = r.offsets(s.Lanes)
 	}
 	f := linkFacts{figures: s, lanes: lanes, details: a, intruder: r.splitBrain()}
 	if over := r.failedOver.Load(); over != nil {

@@ -112,6 +112,15 @@ var (
 	ForeignRecords = Failover.add(Kind{Name: "foreign_records", Level: unsafe, Runbook: "verify#after-a-mismatch",
 		Meaning: "Another producer wrote to a mirror. It is a warning while the source is down, since applications may have moved already.",
 		Action:  "Stop that producer, and run `lockstep verify` for [your choices](verify.md#after-a-mismatch)."})
+	Padding = Failover.add(Kind{Name: "padding", Level: unsafe, Runbook: "same-offsets#padding",
+		Meaning: "A mirror is being [padded](same-offsets.md#padding) up to the source's start offset, and has no copied record yet.",
+		Action:  "Wait. `lockstep status` shows the progress."})
+	OffsetsShifted = Failover.add(Kind{Name: "offsets_shifted", Level: unsafe, Runbook: "same-offsets#shifts",
+		Meaning: "With `offsets: preserve`, a topic has [other offsets](same-offsets.md#shifts) on the target. It is a note once acknowledged, and a warning in a restore.",
+		Action:  "[Make the mirror equal](same-offsets.md#turning-it-on), or accept the shift with `lockstep topics acknowledge`."})
+	OffsetsEqualFrom = Failover.add(Kind{Name: "offsets_equal_from", Level: warning, Runbook: "same-offsets#shifts",
+		Meaning: "With `offsets: preserve`, only a topic's newer records have their source offsets.",
+		Action:  "Translate lower offsets that are stored outside Kafka."})
 	Gap = Failover.add(Kind{Name: "gap", Level: warning, Runbook: "lanes#gaps",
 		Meaning: "The mirror differs from the source in a recorded [gap](lanes.md#gaps), usually records that the source deleted unread. It is a note if an operator chose that.",
 		Action:  "`lockstep gaps` lists the offsets. Tell the owners of the topic's consumers."})

@@ -125,6 +125,9 @@ func (n *list) target(l config.Link) {
 	if l.Configs.Sync {
 		n.add(Topic, topics, "applying the source topic's configs", AlterConfigs)
 	}
+	if l.PreservesOffsets() {
+		n.add(Topic, topics, "deleting the padding below the first copied record (offsets: preserve)", Delete)
+	}
 	if l.Configs.Trims() {
 		n.add(Topic, topics, "deleting records that the source deleted (configs.retention: open)", Delete)
 	}

@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
 
@@ -38,6 +39,9 @@ func writeAnswer(w io.Writer, p model.FailoverPlan) {
 		if diagnosis.IsOutage(c) && p.Safe == "yes" {
 			verdict += ", if no producer can still write to the source"
 		}
+	}
+	if p.Offsets != nil {
+		ui.Printf(w, "offsets: %s\n", shifts.Summary(p.Offsets))
 	}
 	fmt.Fprintln(w, verdict)
 	for _, c := range notes {

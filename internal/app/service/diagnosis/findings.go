@@ -56,7 +56,7 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 		return target
 	case finding.InputsOld.Name, finding.NoLeader.Name, finding.BelowMinISR.Name:
 		return cmp.Or(target, d.find(unwritable...))
-	case finding.LaneStalled.Name, finding.LaneStopped.Name, finding.LaneBlocked.Name, finding.NeverCopied.Name, finding.Paused.Name:
+	case finding.LaneStalled.Name, finding.LaneStopped.Name, finding.LaneBlocked.Name, finding.NeverCopied.Name, finding.Paused.Name, finding.Padding.Name:
 		if f.Kind == finding.LaneStalled.Name && d.outage() != nil {
 			return d.outage()
 		}

@@ -67,6 +67,9 @@ func (d *diagnosis) addLanes(same []*api.Lane) {
 	switch first.Reason {
 	case string(model.ReasonPaused):
 		c.Summary, c.Detail = summary("topic", topics, " paused"), cmp.Or(d.pausedBy(first.Topic), c.Detail)
+	case string(model.ReasonPadding):
+		c.Summary = summary("lane", c.Items, " being padded up to the source's start offset")
+		c.Cost = "no record is copied until that is done"
 	case string(model.ReasonSourceDeleted):
 		c.Summary = summary("topic", topics, " deleted on the source")
 		c.Detail = ""

@@ -247,7 +247,7 @@ func (s *State) Standby(link config.Link) *failover.Standby {
 		r, _ := s.Configs.Of(topic)
 		return r.Source
 	}
-	return &failover.Standby{Link: s.Sinks.Apply(link), Sinks: s.Sinks, Dst: s.Dst, View: s.View, Bases: s.Bases, Journal: s.Runs, Seen: s.Seen, Inventory: s.Inventory,
+	return &failover.Standby{Link: s.Sinks.Apply(link), Sinks: s.Sinks, Dst: s.Dst, View: s.View, Bases: s.Bases, Journal: s.Runs, Seen: s.Seen, Inventory: s.Inventory, Shifts: s.Shifts,
 		Stable: s.Stable, Expires: s.Configs.Expires, Copies: s.Configs.Copies, Settings: settings, Applications: s.Applications, Verified: s.Verified, Problems: ClaimFindings(s.Claims)}
 }
 

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/repartition"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -54,6 +55,7 @@ type State struct {
 	Slices    *slicelog.Log
 	Schemas   *schemas.Journal
 	Sinks     *connect.Sinks
+	Shifts    *shifts.Log
 
 	Repartitioned *repartition.Journal
 
@@ -70,7 +72,8 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
 		Stable: atrisk.NewLog(view, log), Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
-		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log)}
+		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log),
+		Shifts: shifts.NewLog(view, log)}
 	s.Verified.SourceStarts = func() map[model.Lane]int64 {
 		starts := make(map[model.Lane]int64)
 		for l, seen := range s.Seen.All(link) {

@@ -24,7 +24,8 @@ func (o *Offline) Topics(ctx context.Context, name string) ([]api.Topic, error) 
 	if err != nil {
 		return nil, err
 	}
-	return apiview.Topics{Link: name, Topics: s.Topics(), Pauses: state.Pauses()}.All(), nil
+	offsets := state.Offsets(o.LinkConfig(name), state.reportedLanes(name, s.Topics()))
+	return WithOffsets(apiview.Topics{Link: name, Topics: s.Topics(), Pauses: state.Pauses()}.All(), offsets), nil
 }
 
 // topicsWithoutState lists the topics of a link that has not run: none is copied yet.

@@ -1,0 +1,101 @@
+package failover
+
+import (
+	"maps"
+	"slices"
+
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/shifts"
+	"lockstep/internal/model"
+)
+
+// offsetFacts are the verdict's inputs on a link that preserves offsets.
+type offsetFacts struct {
+	compared *model.Offsets // nil on other links
+	padding  map[model.Lane]bool
+	restore  bool // the source is an archive
+}
+
+// observeOffsets compares the offsets of p's topics, apart from those that have failed over.
+func (s *Standby) observeOffsets(p *Picture) offsetFacts {
+	if !s.Link.PreservesOffsets() {
+		return offsetFacts{}
+	}
+	f := offsetFacts{padding: make(map[model.Lane]bool), restore: s.Src != nil && s.Src.IsArchive()}
+	moved, partitions, lanes := xslices.SetOf(p.FailedOver), make(map[string]int), make(map[model.Lane]shifts.Observed, len(p.Lanes))
+	for i := range p.Lanes {
+		l := &p.Lanes[i]
+		if l.Extra || moved[l.Topic] {
+			continue
+		}
+		lanes[l.Lane] = shifts.Observed{Reason: l.Seen.Reason, Landed: &l.State}
+		if !l.Found {
+			_, begun := s.View.Padding(l.Lane)
+			f.padding[l.Lane] = begun || l.Seen.Reason == model.ReasonPadding
+		}
+	}
+	for name, t := range p.Inventory.Topics {
+		if !moved[name] {
+			partitions[name] = t.Partitions
+		}
+	}
+	for _, name := range p.Hidden {
+		for n := range int32(partitions[name]) {
+			lanes[model.Lane{Link: s.Link.Name, Topic: name, Partition: n}] = shifts.Observed{Reason: model.ReasonTargetLost}
+		}
+	}
+	f.compared = s.Shifts.Compare(s.Link, partitions, lanes)
+	return f
+}
+
+// checkOffsets names the topics in which an offset that is stored outside Kafka leads to another record on the target.
+func (v *verdict) checkOffsets() {
+	if v.offsets.compared == nil || slices.Contains(v.FailedOver, "") {
+		return
+	}
+	open := make(map[model.ShiftCause][]model.TopicOffsets)
+	for _, t := range v.offsets.compared.Topics {
+		switch cause := shifts.Cause(t); {
+		case !v.covers(t.Topic):
+		case t.Acknowledged != nil:
+			v.add(draft{kind: finding.OffsetsShifted.At(model.LevelNote), key: string(cause), noun: "topic",
+				text: "because " + shifts.Explain(cause) + ": an operator has acknowledged that"}, t.Topic+" shifted "+shifts.Amount(t))
+		case t.State == model.OffsetsShifted:
+			open[cause] = append(open[cause], t)
+		case t.State == model.OffsetsEqualFrom:
+			v.add(draft{kind: finding.OffsetsEqualFrom, noun: "topic",
+				text: "with older records shifted: a lower offset that is stored outside Kafka needs translation"}, t.Topic+" equal "+shifts.Amount(t))
+		}
+	}
+	for _, cause := range slices.Sorted(maps.Keys(open)) {
+		e := v.shiftDraft(cause, xslices.Map(open[cause], func(t model.TopicOffsets) string { return t.Topic }))
+		for _, t := range open[cause] {
+			v.add(e, t.Topic+" shifted "+shifts.Amount(t))
+		}
+	}
+}
+
+func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) draft {
+	e := draft{kind: finding.OffsetsShifted, key: string(cause), noun: "topic", remedy: shifts.AcknowledgeAdvice(v.link, topics),
+		text: "because " + shifts.Explain(cause) + ": offsets that are stored outside Kafka would skip (-) or repeat (+) records"}
+	if v.offsets.restore {
+		e.kind.Level, e.remedy = model.LevelWarning, nil
+		return e
+	}
+	if v.Source != nil || !v.linkRunning() {
+		e.remedy = e.remedy.And(v.forceAdvice("without a running service, "))
+	}
+	if v.Source == nil && shifts.Curable(cause) { // without the source, the mirror is the only copy
+		e.remedy = e.remedy.And(shifts.RecreateAdvice(v.link))
+	}
+	return e
+}
+
+// paddingAdvice says how the padding of a lane ends.
+func (v *verdict) paddingAdvice(l *Lane) model.Advice {
+	if !v.linkRunning() {
+		return v.copyAdvice()
+	}
+	return model.LaneAdvice(model.ReasonPadding, l.Lane, 0)
+}

@@ -1,0 +1,104 @@
+package shifts
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
+)
+
+const kindAck = "shift-ack"
+
+// View is the part of offsetsync.View that a Log needs.
+type View interface {
+	statelog.View
+	Lane(model.Lane) (offsetsync.LaneState, bool)
+}
+
+// Log holds a link's acknowledgements. One covers all partitions of a topic and a shift of any size, since each transaction changes
+// that. It ends when either topic is recreated, or with [Log.Expire].
+type Log struct {
+	view   View
+	writer statelog.Writer
+	acks   *statelog.Table[string, storedAck] // by source topic
+}
+
+type storedAck struct {
+	model.ShiftAck
+	Identity  model.Identity `json:"identity"`
+	Partition int32          `json:"partition"` // one that was shifted; lower ones may not have started
+}
+
+// NewLog returns a Log that view fills. Call it before the view runs.
+func NewLog(view View, writer statelog.Writer) *Log {
+	l := &Log{view: view, writer: writer, acks: statelog.NewTable(statelog.Named(kindAck), statelog.Lenient[storedAck])}
+	view.Handle(kindAck, l.acks.Read)
+	return l
+}
+
+// Acknowledge executes a model.OrderAcknowledge. offsets is the result of Compare.
+func (l *Log) Acknowledge(ctx context.Context, link string, offsets *model.Offsets, o model.Order) ([]model.OrderStep, error) {
+	if offsets == nil {
+		return nil, fmt.Errorf("link %s has offsets: map, so it has no shifts to acknowledge", link)
+	}
+	named, copied := xslices.SetOf(o.Topics), xslices.Set(offsets.Topics, func(t model.TopicOffsets) string { return t.Topic })
+	for _, topic := range o.Topics {
+		if !copied[topic] {
+			return nil, fmt.Errorf("link %s copies no topic %s", link, topic)
+		}
+	}
+	var steps []model.OrderStep
+	var changes []statelog.Change
+	for _, t := range offsets.Topics {
+		shifted := t.State == model.OffsetsShifted
+		if wanted := named[t.Topic] || len(named) == 0 && shifted && t.Acknowledged == nil; !wanted {
+			continue
+		}
+		step := model.OrderStep{Subject: link + ":" + t.Topic, State: string(t.State), Does: "allow a failover with this and any later shift of the mirror"}
+		if shifted {
+			step.Done = !o.DryRun
+			changes = append(changes, l.acks.Set(t.Topic, l.newAck(link, t, o)))
+		} else {
+			step.Refused = "its offsets are not shifted"
+		}
+		steps = append(steps, step)
+	}
+	if o.DryRun {
+		return steps, nil
+	}
+	return steps, statelog.Commit(ctx, l.writer, l.view, "the acknowledgement", changes...)
+}
+
+func (l *Log) newAck(link string, t model.TopicOffsets, o model.Order) storedAck {
+	st, _ := l.view.Lane(model.Lane{Link: link, Topic: t.Topic, Partition: Worst(t).Partition})
+	return storedAck{ShiftAck: model.ShiftAck{By: o.By, Reason: o.Reason, At: time.Now().UTC().Truncate(time.Second)}, Identity: st.Opening.Identity,
+		Partition: Worst(t).Partition}
+}
+
+// Expire removes the acknowledgements of topics that are equal again, recreated or gone. The view must have read the state topic.
+func (l *Log) Expire(ctx context.Context, link string) error {
+	var changes []statelog.Change
+	for topic, ack := range l.acks.All() {
+		if !l.needed(model.Lane{Link: link, Topic: topic}, ack) {
+			changes = append(changes, l.acks.Delete(topic))
+		}
+	}
+	return statelog.Commit(ctx, l.writer, l.view, "the end of acknowledgements", changes...)
+}
+
+// needed counts only a dense lane as equal: the shift of a transactional topic may pass through zero.
+func (l *Log) needed(id model.Lane, ack storedAck) bool {
+	for ; ; id.Partition++ {
+		st, started := l.view.Lane(id)
+		switch {
+		case !started && id.Partition >= ack.Partition:
+			return false
+		case started && !ack.Identity.Differs(st.Opening.Identity) && (!st.Opening.Dense || st.Shift().By != 0):
+			return true
+		}
+	}
+}
