@@ -57,7 +57,12 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 	ruled.RulesFrom = 9_000
 	epochsFirst := goldenOpening()
 	epochsFirst.EpochsFirst = true
+	continued, shifted := goldenOpening(), goldenOpening()
+	continued.PadTo, continued.Dense, continued.Continued = 9_000, true, true
+	shifted.ShiftCause = model.ShiftHoles
 	out := map[string]statelog.Entry{
+		"opening_continued":    s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(continued)),
+		"opening_shifted":      s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(shifted)),
 		"opening_epochs_first": s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(epochsFirst)),
 		"opening_rules":        s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(ruled)),
 		"opening_adopted":      s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(adopted)),

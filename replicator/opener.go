@@ -144,7 +144,8 @@ func (op *opener) open(ctx context.Context, lanes []*lane) {
 	ready := append(runStages(ctx, by[stepFresh], op.firstOpenings), runStages(ctx, by[stepClean], op.continueTerms)...)
 	runStages(ctx, ready, op.planPadding, op.storeOpenings, op.awaitPadding, op.emptyTargets, op.begin)
 	unsealed := append(runStages(ctx, by[stepContinue], op.continueDense), by[stepRecover]...)
-	runStages(ctx, unsealed, op.endTerms, op.readTails, op.planPadding, op.matchSeals, op.storeOpenings, op.awaitPadding, op.emptyTargets, op.begin)
+	runStages(ctx, unsealed, op.confirmSealsNeeded, op.endTerms, op.readTails, op.planPadding, op.matchSeals,
+		op.storeOpenings, op.awaitPadding, op.emptyTargets, op.begin)
 }
 
 // readState reads the state topic to its end, and checks the link's owner.

@@ -102,11 +102,14 @@ func (pd *padder) turn(ctx context.Context, j *padJob) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	pd.opening.Add(1) // a shutdown waits, so that it leaves no padding
+	pd.opening.Add(1) // a shutdown waits, so that the turn's padding is deleted
 	defer pd.opening.Add(-1)
 	from := j.end
 	if err := pd.write(ctx, j); err != nil || j.end == from {
 		return cmp.Or(err, ctx.Err())
+	}
+	if j.end == j.opening.PadTo {
+		return nil // the opener deletes the rest, for many lanes in one request
 	}
 	return deletePadding(ctx, pd.dst, map[kafka.Part]int64{j.part: j.end})[j.part].Err
 }

@@ -135,8 +135,10 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 // unacknowledged it extends the last of them instead, so that the cursor moves with its acknowledgement.
 func (l *lane) advanceLocked() {
 	if last := l.send.lastLocked(); last != nil {
-		last.srcEnd = max(last.srcEnd, l.prepare.at.src)
-		last.srcEpoch = l.prepare.at.srcEpoch
+		if l.prepare.at.src >= last.srcEnd { // otherwise preparing has stopped inside a source batch, whose epoch may be newer
+			last.srcEnd = l.prepare.at.src
+			last.srcEpoch = l.prepare.at.srcEpoch
+		}
 		return
 	}
 	l.landing.cursor.Src = max(l.landing.cursor.Src, l.prepare.at.src)

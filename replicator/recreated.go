@@ -106,6 +106,11 @@ func (c sourceComparer) compare(ctx context.Context) Comparison {
 		}
 	}
 	if truncated := fork.Leader > fork.Last && fork.Common > log.Start; fork.Split && !truncated {
+		if last, ok := c.Map.Newest(top - 1); ok { // after a crash, the epochs of the last copies may be unknown
+			if got := c.between(ctx, max(log.Start, last.Src+1-compareWindow), last, mirror.Start); got.Err != nil || got.matched != nil {
+				return got
+			}
+		}
 		return Comparison{Recreated: fmt.Sprintf("%s was copied up to source offset %d, but now has offsets %d to %d and none of the copied records",
 			c.Src, top, log.Start, log.End)}
 	}

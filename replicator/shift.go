@@ -10,6 +10,20 @@ import (
 
 // This file keeps the seals of a link that preserves offsets from shifting them, and notes why they are shifted anyway.
 
+// confirmSealsNeeded queues the lanes again that another worker has opened since their state was read, and returns the others.
+func (op *opener) confirmSealsNeeded(ctx context.Context, es []*entry) []*entry {
+	if !op.opt.PreserveOffsets {
+		return es
+	}
+	return slices.DeleteFunc(op.readState(ctx, es), func(e *entry) bool {
+		outdated := e.found && !op.refreshState(e)
+		if outdated {
+			op.retryLater(e.lane, model.ReasonSuperseded, errOpenedFirst.Error())
+		}
+		return outdated
+	})
+}
+
 // sparesSeal reports whether a lane starts its new term without a marker, because no older term can write to its mirror.
 func (op *opener) sparesSeal(e *entry) bool {
 	st := &e.state

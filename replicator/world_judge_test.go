@@ -533,7 +533,7 @@ func (w *world) observe(e statelog.Entry) {
 	if err := errors.Join(err, json.Unmarshal(e.Value, &v)); err != nil {
 		w.failf("opening %s: %v", e.Key, err)
 	}
-	if n == 1 && t.origin < 0 {
+	if n == 1 && t.origin < 0 && v.PadTo == 0 {
 		t.origin = v.Origin.Src
 	}
 	if n > t.openings { // else another one came first

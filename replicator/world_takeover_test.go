@@ -224,6 +224,11 @@ func TestCase_CausesOfAShift(t *testing.T) {
 			p.work(0)
 			p.end("killed")
 		}, model.Shift{}},
+		"a new leader's batch that ends in a hole": {func(w *world, _ *proc) {
+			w.sources[0].elect()
+			w.sources[0].append(-1, 2)
+			w.sources[0].compact(1, func(r rec) bool { return r.off == 3 })
+		}, model.Shift{}},
 		"retention": {func(w *world, _ *proc) {
 			w.sources[0].append(-1, 5)
 			w.sources[0].retain(7)
@@ -255,4 +260,21 @@ func TestCase_CausesOfAShift(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The last copies have a leader epoch that is not stored, and the source has lost the first and the last of them.
+func TestCase_TopicWithoutIDIsRecognisedByARecordOfTheTail(t *testing.T) {
+	t.Parallel()
+	w := newWorld(newShared(t), first{}, noFault, traits{uses: uses{noIDs: true}})
+	t.Cleanup(w.close)
+	s, p := w.sources[0], w.opened("a")
+	s.append(-1, 2)
+	w.heal()
+	s.elect()
+	s.append(-1, 4)
+	p.work(0)
+	p.end("killed")
+	s.compact(1, func(r rec) bool { return r.off == 5 })
+	s.retain(3)
+	w.mustRest(t)
 }

@@ -242,7 +242,7 @@ func (t *target) stranger(n int64) {
 	}
 	b.seal()
 	t.put(b)
-	t.taken = t.taken || t.origin < 0
+	t.taken = t.taken || t.origin < 0 || t.padded
 }
 
 // forget is the sweep that drops producers whose newest record is too old.

@@ -219,7 +219,7 @@ func planRebuild(s *model.OrderStep, p Snapshot) {
 		s.Refused = noCommandHelps(p)
 	case isTopicConflict(p.Reason) && p.Reason != model.ReasonTargetLost:
 		s.Refused = "a rebuild does not fix this: " + model.Remedy(p.Reason, p.Lane)
-	case !p.Found:
+	case !p.Found && p.Reason != model.ReasonTargetLost: // a mirror may be deleted while it is padded
 		s.Refused = "no record of the lane was ever copied"
 	case p.Src.Err != nil:
 		s.Refused = unknownBounds("source", p.Src.Err)
@@ -234,7 +234,7 @@ func planRebuild(s *model.OrderStep, p Snapshot) {
 		s.Does = fmt.Sprintf("deletes target offsets %d to %d, and copies again from source offset %d", p.Dst.Start, p.Dst.End-1, p.Src.Start)
 		s.Refused = whyUndeletable(p)
 	}
-	if s.Refused == "" {
+	if s.Refused == "" && p.Found {
 		s.Leaves = max(0, p.Src.Start-recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start))
 	}
 }
