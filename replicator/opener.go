@@ -88,7 +88,7 @@ type entry struct {
 	next         offsetsync.Opening // the opening that is being built; its N is 0 until a stage sets it
 	intent       *intent            // an operator's command, or nil
 	repositioned bool               // the lane resumes where the command says, not at its recovered cursor
-	from         int64              // the source offset that was listed for the command; see intent.offsetQuery
+	from         int64              // the source offset that was listed for the command (see intent.offsetQuery), or chosen before the padding
 	term         model.Term         // the new term, once the older one has ended
 	sealed       term.Outcome       // the outcome of sealing the older term
 	marker       int64              // offset of the seal's marker; -1: none
@@ -386,7 +386,8 @@ func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
 	for i, e := range es {
 		parts[i] = e.srcPart()
 		ats[i] = op.slicer.startOffset(e.lane.id.Topic, e.newTopic && !e.intent.refreshes())
-		if e.paddedForSource() { // the start was chosen, but the source may have deleted it meanwhile
+		if e.paddedForSource() && (ats[i] != kafka.AtStart || op.mustCheckEmpty(e)) { // the source may have deleted the chosen start meanwhile
+			e.from = e.padding.Origin.Src
 			ats[i] = kafka.AtStart
 		}
 	}
@@ -405,7 +406,7 @@ func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
 			continue
 		}
 		if e.paddedForSource() {
-			e.next.Origin.Src = max(from.Offset, e.padding.Origin.Src)
+			e.next.Origin.Src = max(from.Offset, e.from)
 			e.next.PadTo = e.end
 		}
 		op.adoptEmpty(e)

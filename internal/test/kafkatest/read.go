@@ -72,7 +72,7 @@ func (r *reader) fill(ctx context.Context) error {
 	if r.committed {
 		o.IsolationLevel = kgo.ReadCommitted()
 	}
-	fp, next := kgo.ProcessFetchPartition(o, &got, kgo.DefaultDecompressor(), nil)
+	fp, next := kgo.ProcessFetchPartition(o, &got, decompressor{kgo.DefaultDecompressor()}, nil)
 	if fp.Err != nil {
 		return fp.Err
 	}
