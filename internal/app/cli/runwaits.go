@@ -49,6 +49,7 @@ func trackCopy(ctx context.Context, n *service.Node) (stop func()) {
 	return parallel.Start(ctx, func(ctx context.Context) {
 		wait := waiting.Begin(ctx, "the copy to advance", func(context.Context) string { return slowestLane(n.Lanes()) })
 		defer wait.End(ctx)
+		var padded model.PaddingProgress
 		for last := int64(-1); pause.For(ctx, time.Second); {
 			all, sum := n.Lanes(), int64(0)
 			for _, l := range all {
@@ -59,6 +60,11 @@ func trackCopy(ctx context.Context, n *service.Node) (stop func()) {
 			}
 			if w := ui.LaneWork(all); sum != last && w.Done > 0 {
 				waiting.Advanced(ctx, fmt.Sprintf("%d of %d records", w.Done, w.Total))
+			}
+			if now := model.PaddingOf(all); now != padded && now.Text != "" {
+				wait.Progress()
+				waiting.Advanced(ctx, now.Text)
+				padded = now
 			}
 			last = sum
 		}

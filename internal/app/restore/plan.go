@@ -97,6 +97,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 		return err
 	}
 	r.planLacks(topics, requested)
+	r.planPadding()
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
 	}

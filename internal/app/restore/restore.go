@@ -44,6 +44,7 @@ type Options struct {
 	ACLs, Quotas         bool
 	Skips                []Skip
 	IncludeExpired       bool
+	Offsets              string // map or preserve, as in a link; empty is map
 	ReplicationFactor    int
 	NoVerify, Force      bool
 	Reason               string
@@ -82,6 +83,9 @@ type Restore struct {
 
 // New plans a restore, and changes nothing.
 func New(ctx context.Context, o Options) (*Restore, error) {
+	if err := o.checkOffsets(); err != nil {
+		return nil, err
+	}
 	if o.Rules != nil && o.NamesOfLink {
 		o.Rename = cmp.Or(o.Rules.Topics.Rename, "{topic}")
 	}
@@ -141,6 +145,7 @@ links:
     source: archive
     target: target
     replication_factor: %d
+    offsets: %s
     topics: {include: %s, exclude: %s, rename: %s, renames: %s}
     groups: {sync: %t, include: %s, exclude: [], rename: %s, connect_sinks: false}
     configs: {force: true}
@@ -176,7 +181,7 @@ func (r *Restore) configure(topics []string) (err error) {
 	if len(o.Groups) == 0 {
 		o.Groups = []string{".*"}
 	}
-	r.cfg, err = config.Load(config.Source{Client: true, Text: fmt.Appendf(nil, linkTemplate, r.Plan.Link, o.ReplicationFactor,
+	r.cfg, err = config.Load(config.Source{Client: true, Text: fmt.Appendf(nil, linkTemplate, r.Plan.Link, o.ReplicationFactor, cmp.Or(o.Offsets, "map"),
 		quoteList(include), quoteList(exclude), quote(o.Rename), quote(o.renames()), !o.NoGroups, quoteList(o.Groups), quote(o.RenameGroups), o.ACLs, o.Quotas,
 		r.Plan.Schemas != nil, quoteList(o.RewriteKeys), quoteList(o.RewriteValues))})
 	if faults, ok := errors.AsType[*config.Errors](err); ok {

@@ -27,6 +27,9 @@ func (o Options) describeRecordOptions() (text string, _ error) {
 	for _, s := range o.Skips {
 		text += " skip " + s.String()
 	}
+	if o.preservesOffsets() {
+		text += " offsets preserve"
+	}
 	if o.Rules == nil {
 		return text, nil
 	}

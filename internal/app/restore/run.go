@@ -22,6 +22,7 @@ type Progress struct {
 	Step               string
 	Done, Total, Bytes int64
 	Waits              string // why the step is waiting, if known
+	Padding            model.PaddingProgress
 }
 
 // Result is the outcome of Run.
@@ -42,6 +43,8 @@ type Result struct {
 	// during the restore.
 	Damaged bool `json:"damaged,omitempty"`
 	Expired bool `json:"expired,omitempty"`
+	// Offsets is set with --offsets preserve, and has the archived names. A shift does not make the restore incomplete.
+	Offsets *model.Offsets `json:"offsets,omitempty"`
 }
 
 // Progress returns the current progress. It may be called from any goroutine.
@@ -134,7 +137,7 @@ func (r *Restore) copyOnce(ctx context.Context) (lanes []model.LaneStatus, probl
 }
 
 func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
-	p := Progress{Step: "copying"}
+	p := Progress{Step: "copying", Padding: model.PaddingOf(lanes)}
 	for _, t := range r.Plan.Topics {
 		p.Total += t.Offsets
 	}
@@ -165,6 +168,7 @@ func (r *Restore) verify(ctx context.Context, offline *standby.Offline, res *Res
 			}
 		}
 	}
+	res.Offsets = r.compareOffsets(s)
 	if r.o.NoVerify {
 		return nil
 	}

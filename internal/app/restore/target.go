@@ -32,7 +32,7 @@ type targetState struct {
 // earlierRestore is a restore whose state topic exists on the target.
 type earlierRestore struct {
 	claims   []string
-	nonEmpty []string // the topics that the restore has written, and that still have records
+	nonEmpty []string // the topics that the restore has written, and that still have records or are half padded
 	finished bool
 	// schemaConflict says that the restore stopped at a conflict of schemas, before it claimed a topic.
 	schemaConflict bool
@@ -77,10 +77,12 @@ func (r *Restore) readEarlierRestore(ctx context.Context, meta kafka.Meta, link 
 	}
 	runs := s.Runs.Runs()
 	nonEmpty, err := r.nonEmptyTopics(ctx, meta, slices.Collect(maps.Keys(written)))
+	nonEmpty = append(nonEmpty, halfPaddedTopics(s, meta)...)
+	slices.Sort(nonEmpty)
 	claims := slices.Collect(maps.Values(s.Claims.Held()))
 	return earlierRestore{
 		claims:         claims,
-		nonEmpty:       nonEmpty,
+		nonEmpty:       slices.Compact(nonEmpty),
 		finished:       len(runs) > 0 && len(failover.OpenRuns(runs)) == 0,
 		schemaConflict: len(claims) == 0 && s.Schemas.Status().Refused > 0,
 	}, err

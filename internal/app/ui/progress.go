@@ -51,7 +51,8 @@ type Work struct {
 	Unit        string // of Done and Total, in the plural
 	Done, Total int64  // Total is 0 if it is not known
 	Bytes       int64
-	Continuous  bool // the task has no end: it is shown only while it is more than a second behind
+	Continuous  bool   // the task has no end: it is shown only while it is more than a second behind
+	Note        string // progress that the counts do not show; it replaces the rate and the estimate
 }
 
 // Start shows progress until ctx is cancelled or stop is called. stop returns when the line is cleared.
@@ -102,7 +103,7 @@ func (p *Progress) show(line string) {
 
 // LaneWork adds up what lanes have copied and still have to copy.
 func LaneWork(lanes []model.LaneStatus) Work {
-	w := Work{Label: phrase.GroupedCount(len(lanes), "lane"), Unit: "records", Continuous: true}
+	w := Work{Label: phrase.GroupedCount(len(lanes), "lane"), Unit: "records", Continuous: true, Note: model.PaddingOf(lanes).Text}
 	for _, s := range lanes {
 		w.Done, w.Total, w.Bytes = w.Done+s.Records, w.Total+s.Records, w.Bytes+s.Bytes
 		if s.State != model.StateStopped {
@@ -132,6 +133,8 @@ func (m *meter) line(w Work, now time.Time) string {
 	m.last, m.at = w, now
 	left := max(0, w.Total-w.Done)
 	switch {
+	case w.Note != "":
+		return fmt.Sprintf("%s  %s %s  %s", w.Label, phrase.Grouped(w.Done), w.Unit, w.Note)
 	case w.Label == "" || w.Continuous && (left == 0 || float64(left) < m.rate):
 		return ""
 	case w.Total == 0:

@@ -67,6 +67,7 @@ records or a schema id that is taken; 5 incomplete.`,
 	f.StringVar(&r.rules, "rules", "", "staging `link` of the configuration whose topics, names, filters and masks apply")
 	f.StringArrayVar(&r.skips, "skip", nil, "leave out the records that were archived in `FROM..TO`; may be repeated")
 	f.BoolVar(&o.IncludeExpired, "include-expired", false, "add the records that the source had deleted by that time")
+	f.StringVar(&o.Offsets, "offsets", "map", "`mode`: map gives records new offsets, preserve keeps theirs where possible")
 	f.StringArrayVar(&r.configs, "topic-config", nil, "`[TOPICS:]key=value` that replaces an archived config; may be repeated")
 	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived)")
 	f.BoolVar(&o.NoVerify, "no-verify", false, "do not read the records again to compare them")
@@ -143,7 +144,7 @@ func (h withoutStops) WithAttrs(attrs []slog.Attr) slog.Handler {
 func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 	o := &f.options
 	if err := rejectEmpty(cmd, map[string]string{"at": f.at, "topics": strings.Join(o.Topics, ""), "groups": strings.Join(o.Groups, ""),
-		"rename": o.Rename, "rename-groups": o.RenameGroups, "rules": f.rules, "schema-registry": f.registry}); err != nil {
+		"rename": o.Rename, "rename-groups": o.RenameGroups, "offsets": o.Offsets, "rules": f.rules, "schema-registry": f.registry}); err != nil {
 		return err
 	}
 	for _, text := range f.configs {
@@ -254,7 +255,7 @@ func plainCluster(flag, brokers string, env ...string) (config.Cluster, error) {
 func runWatched(ctx context.Context, r *restore.Restore, show *ui.Progress) (restore.Result, error) {
 	defer show.Start(ctx, func() ui.Work {
 		p := r.Progress()
-		return ui.Work{Label: p.Step, Unit: "offsets", Done: p.Done, Total: p.Total, Bytes: p.Bytes}
+		return ui.Work{Label: p.Step, Unit: "offsets", Done: p.Done, Total: p.Total, Bytes: p.Bytes, Note: p.Padding.Text}
 	})()
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -264,7 +265,7 @@ func runWatched(ctx context.Context, r *restore.Restore, show *ui.Progress) (res
 		wait := waiting.Begin(ctx, "the restore to advance", func(context.Context) string { return r.Progress().Waits })
 		defer wait.End(ctx)
 		for last := r.Progress(); pause.For(ctx, time.Second); {
-			if now := r.Progress(); now.Step != last.Step || now.Done != last.Done || now.Bytes != last.Bytes {
+			if now := r.Progress(); now.Step != last.Step || now.Done != last.Done || now.Bytes != last.Bytes || now.Padding != last.Padding {
 				wait.Progress()
 				last = now
 			}

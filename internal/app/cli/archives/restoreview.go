@@ -15,6 +15,8 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/feature/shifts"
+	"lockstep/internal/model"
 )
 
 type restoreOutput struct {
@@ -92,6 +94,7 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 	if p.Schemas != nil {
 		ui.WriteHanging(w, "schemas: ", fmt.Sprintf("%s has %s", p.Schemas.Registry, phrase.GroupedCount(res.SchemaVersions, "restored version")))
 	}
+	writeOffsets(w, res.Offsets)
 	ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s copied, %s verified", outcome, contents(p), archive.TimeText(p.At),
 		phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified)))
 	if !res.Finished {
@@ -112,6 +115,27 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 			phrase.ShellWord(target.Brokers[0]), phrase.ShellWord(t.As), phrase.ShellWord(strings.Join(settings, ",")))
 	}
 	return nil
+}
+
+func writeOffsets(w io.Writer, offsets *model.Offsets) {
+	if offsets == nil {
+		return
+	}
+	var equal, differences []string
+	for _, t := range offsets.Topics {
+		switch t.State {
+		case model.OffsetsEqual:
+			equal = append(equal, t.Topic)
+		case model.OffsetsShifted:
+			differences = append(differences, fmt.Sprintf("%s is shifted %s, because %s", t.Topic, shifts.Amount(t), shifts.Explain(shifts.Cause(t))))
+		case model.OffsetsEqualFrom, model.OffsetsPending:
+			differences = append(differences, t.Topic+" is "+t.Detail)
+		}
+	}
+	if len(equal) > 0 {
+		ui.WriteHanging(w, "offsets: ", "equal in "+phrase.List(equal))
+	}
+	writeLines(w, "offsets", differences)
 }
 
 func remedy(res restore.Result) string {

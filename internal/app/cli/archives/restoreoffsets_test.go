@@ -1,0 +1,47 @@
+package archives_test
+
+import (
+	"encoding/json"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"lockstep/internal/app/restore"
+	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
+)
+
+func TestRestore_PreservesOffsets(t *testing.T) {
+	t.Parallel()
+	v, _, _ := fakeVault(t)
+	v.topic("orders", 2)
+	v.topic("payments", 1)
+	v.produce("orders", 50, 1)
+	v.produce("payments", 5, 2, kafkatest.ProduceOptions{Txn: kafkatest.Commit})
+	v.produce("payments", 5, 3, kafkatest.ProduceOptions{Txn: kafkatest.Abort})
+	v.produce("payments", 5, 4)
+	var start kadm.Offsets
+	start.AddOffset("orders", 0, 30, -1)
+	_, err := kadm.NewClient(v.src.Admin()).DeleteRecords(t.Context(), start)
+	v.must(err)
+	v.commit(v.src, "billing", "orders", 45)
+	v.archive()
+
+	v.restore(2, "--offsets", "keep").says("--offsets", "neither map nor preserve")
+	v.restore(0, "--offsets", "preserve").says("30 empty records", "offsets: equal in orders", "payments is shifted by -")
+	v.wantRecords("orders", v.held("orders"))
+	v.wantRecords("payments", v.held("payments"))
+	v.wantUnread("billing", "orders", 5)
+	if got := kafkatest.Read(t, v.dst, "orders", 0, false); got[0].Offset != 30 || got[19].Offset != 49 {
+		t.Errorf("the records have the offsets %d to %d, want 30 to 49", got[0].Offset, got[19].Offset)
+	}
+
+	var again restore.Result
+	v.must(json.Unmarshal([]byte(v.restore(0, "--offsets", "preserve", "-o", "json").stdout), &again))
+	shift := kafkatest.Read(t, v.dst, "payments", 0, true)[9].Offset - kafkatest.Read(t, v.src, "payments", 0, true)[9].Offset
+	if want := []model.PartitionShift{{Shift: shift, Cause: model.ShiftHoles}}; again.Offsets.Equal != 1 || !slices.Equal(again.Offsets.Topics[1].Partitions, want) {
+		t.Errorf("the repeated restore reports %+v, want %+v", again.Offsets, want)
+	}
+	v.restore(3).says("orders") // it must not pass for the restore above
+}
