@@ -132,6 +132,7 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	j.checkGroups(ctx, &f)
 	j.checkFence(ctx, &f)
 	j.checkChanges(ctx, &f)
+	f.others = append(f.others, offsetWarnings(j.Forth.Link, j.Back, j.reversedLanes(), j.choices.Tail)...)
 	return f
 }
 
