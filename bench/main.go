@@ -146,6 +146,12 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 			checks, err = s.rate(ctx)
 			res.Checks = append(res.Checks, checks...)
 		}
+	case casePreserveNear, casePreserveFar:
+		if slices.Contains(s.copiers, lockstep) {
+			var checks []check
+			checks, err = s.preserve(ctx, name)
+			res.Checks = append(res.Checks, checks...)
+		}
 	case caseArchive, caseArchiveSpeed, caseArchiveAge, caseArchiveFar:
 		if slices.Contains(s.copiers, lockstep) {
 			var checks []check

@@ -77,8 +77,13 @@ func (s *stage) runsOf(ctx context.Context, who copier, c throughputCase, round 
 
 // copyOnce runs one copier over the case's backlog, measures it, and checks the copy.
 func (s *stage) copyOnce(ctx context.Context, who copier, c throughputCase, round int) (run, error) {
+	return s.copyWith(ctx, who, c, round, c.linkSettings())
+}
+
+// copyWith is copyOnce with these further lines in Lockstep's link.
+func (s *stage) copyWith(ctx context.Context, who copier, c throughputCase, round int, settings string) (run, error) {
 	b := c.backlog
-	j, err := s.plan(ctx, who, task{label: fmt.Sprintf("%s-%d", c.name, round), topics: b.topic, partitions: b.partitions, src: c.src, dst: c.dst, settings: c.linkSettings()})
+	j, err := s.plan(ctx, who, task{label: fmt.Sprintf("%s-%d", c.name, round), topics: b.topic, partitions: b.partitions, src: c.src, dst: c.dst, settings: settings})
 	if err != nil {
 		return run{}, err
 	}

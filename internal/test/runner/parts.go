@@ -35,6 +35,7 @@ func parts() []part {
 		{"changes", `internal/app/cli/changetest/*`},
 		{"groups", `e2e/Groups_* e2e/Pipelines_* e2e/TwoWay_*`},
 		{"offsets", `e2e/Offsets_* e2e/Snapshot_* checkpoint/* checkpoint/*/* offsetsync/*`},
+		{"preserve", `e2e/Preserve_*`},
 		{"clients", `e2e/Failover_*CountsOn e2e/Failover_Spark* e2e/Failover_ParallelConsumer* e2e/Failover_LiveJava* e2e/RunningClients_*`},
 		{"iceberg", `e2e/Connect_Iceberg*`},
 		{"connect", `e2e/Connect_*`},
