@@ -17,6 +17,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"lockstep/internal/model"
 )
 
 // The parts of OpenAPI 3.1 that the document uses.
@@ -130,6 +132,9 @@ func (g *generator) component(t reflect.Type) string {
 	name := strings.ToUpper(t.Name()[:1]) + t.Name()[1:]
 	if t == reflect.TypeFor[FailoverPlan]() {
 		name += "Answer" // model has a FailoverPlan too
+	}
+	if t == reflect.TypeFor[model.Offsets]() {
+		name = "LinkOffsets" // Offsets is the response of a translation
 	}
 	if known, ok := g.types[name]; ok {
 		if known != t {

@@ -177,7 +177,7 @@ func requiredInRequests() map[string][]string {
 // enums are the values that a request may have. Responses have none, since they may gain values.
 func enums() map[string][]string {
 	return map[string][]string{
-		"Order.kind":        {"pause", "resume", "refresh", "accept", "retry", "rebuild", "skip", "adopt", "sync"},
+		"Order.kind":        {"pause", "resume", "refresh", "accept", "retry", "rebuild", "skip", "adopt", "sync", "acknowledge"},
 		"Order.from":        {"earliest", "latest"},
 		"ClusterOrder.kind": {ClusterDrain, ClusterUndrain, ClusterRemove},
 	}
@@ -251,6 +251,7 @@ func fieldNotes() map[string]string {
 
 		"Order.kind": "- `pause`: stops copying the link or `topics`, also across restarts.\n" +
 			"- `resume`: lifts the pause of the link or `topics`.\n" +
+			"- `acknowledge`: accepts the shifted offsets of `topics`, or of all shifted topics, on a link with `offsets: preserve`.\n" +
 			"- `refresh`: empties the mirrors of a staging link or of its `topics`, and copies them again.\n" +
 			"- `accept`: accepts the link's replaced source, recreated `topics`, or the source's committed offsets for `groups`.\n" +
 			"- `retry`: checks again whether `lanes`, or `all` stopped ones, can resume.\n" +

@@ -75,6 +75,7 @@ func requestsByRoute() map[string][]request {
 			{dr + "/orders", `{"kind":"sync","confirm":3}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"sync","trim":true}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"rebuild",` + lane + `}`, RoleAdmin},
+			{dr + "/orders", `{"kind":"acknowledge"}`, RoleOperator},
 			{dr + "/orders", `{"kind":"refresh"}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"pause","KIND":"refresh"}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"refresh","dry_run":true,"dry_run":false}`, RoleAdmin},

@@ -899,6 +899,12 @@ links:
     # Default: continue. Variable: LOCKSTEP_LINKS__<N>__ON_GAP.
     # Reload: immediately.
     on_gap: continue
+    # Whether records get the target's next offsets, or keep their source offsets where that is possible.
+    # Use preserve if consumers keep their offsets outside Kafka, as Flink and Spark do.
+    # Allowed: map, preserve.
+    # Default: map. Variable: LOCKSTEP_LINKS__<N>__OFFSETS.
+    # Reload: automatic link restart.
+    offsets: map
     # Replicas of new mirrors; 0 uses the source topic's, up to the number of target brokers, and -1 the target's default.
     # Set it if the target should keep more or fewer replicas than the source.
     # Allowed: a whole number, at least -1, at most 32767.

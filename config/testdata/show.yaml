@@ -74,6 +74,7 @@ links:
     stop_at: ""
     isolation: read_uncommitted
     on_gap: pause
+    offsets: map
     replication_factor: 3
     configs:
       sync: false

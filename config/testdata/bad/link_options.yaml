@@ -14,3 +14,4 @@ links:
       exclude: ['(']
     limits:
       bytes_per_second: fast
+    offsets: keep

@@ -31,6 +31,7 @@ interface Link extends Advice {
   rpo: Loss; lanes: Counts; groups: Counts; groups_unread?: string; alarms: { warning: number; critical: number };
   causes?: Cause[]; pauses?: { topic: string; by: string; reason: string; failed_over?: boolean }[]; target_brokers?: string[];
   losses?: { run: string; records: number | null; offsets_at_least: number; detail: string; at: string }[];
+  offsets?: Record<'equal' | 'equal_from' | 'shifted' | 'acknowledged' | 'pending', number>;
   drill?: { id: string; at: string; result: string };
   verification?: Verification;
   traffic: Sample[]; worst_lanes: Lane[];
@@ -61,6 +62,7 @@ interface Lane extends Advice {
 interface Gap { link: string; topic: string; partition: number; from: number; to: number; offsets: number; reason: string; at: string; remedy?: string }
 interface Topic extends Advice {
   topic: string; target_topic: string; state: string; partitions: number; target_partitions: number; differs: Counts;
+  offsets?: { state: string; detail: string; acknowledged?: { by: string; reason: string } };
   replication?: { state: string; lanes: Counts; lag_records: number | null; lag_seconds: number | null; lag_at_least?: boolean; copied_records: number };
 }
 interface Difference {

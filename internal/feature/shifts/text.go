@@ -11,7 +11,7 @@ import (
 )
 
 var explanations = map[model.ShiftCause]string{
-	model.ShiftMapped:    "copying began with offsets: map",
+	model.ShiftMapped:    "copying began before preserve was set",
 	model.ShiftNotPadded: "a mirror whose records cannot be deleted gets no padding",
 	model.ShiftAhead:     "the mirror already ended above the source's start",
 	model.ShiftAdopted:   "the mirror already held records",

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/feature/repartition"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -32,7 +33,9 @@ type mirrorCheck struct {
 	claims   *claims.Journal
 	progress *repartition.Journal
 	runs     *failover.Journal
-	stored   bool // the link has a state topic, and view follows it
+	shifts   *shifts.Log
+	copies   []topicsync.Wanted // the topics that run has not refused
+	stored   bool               // the link has a state topic, and view follows it
 }
 
 // mirrors adds a finding for each topic that the link would not copy, or one that all is well. It writes nothing.
@@ -43,7 +46,7 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 	defer log.Close()
 	c.view = offsetsync.NewView(log)
 	c.claims, c.progress = claims.NewJournal(c.view, log), repartition.NewJournal(c.view, log)
-	c.runs = failover.NewJournal(c.view, log)
+	c.runs, c.shifts = failover.NewJournal(c.view, log), shifts.NewLog(c.view, log)
 	claimer := claims.New(c.claims, v.clusters[l.Source], v.clusters[l.Target], nil)
 	defer claimer.Close()
 	_, c.stored = c.dst.Topics[log.Topic()]
@@ -63,6 +66,7 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 	} else if len(v.found) == before {
 		v.add(c.what, resultOK, "no other writer, no cycle, and no records of unknown origin", "")
 	}
+	c.offsets(ctx, c.copies)
 }
 
 func (c *mirrorCheck) run(ctx context.Context, claimer *claims.Claimer) error {
@@ -100,6 +104,7 @@ func (c *mirrorCheck) run(ctx context.Context, claimer *claims.Claimer) error {
 		c.add(c.what, resultWarning, w.Detail, w.Remedy)
 	}
 	wanted = slices.DeleteFunc(wanted, func(w topicsync.Wanted) bool { _, refused := refusals[w.Src.Name]; return refused })
+	c.copies = wanted
 	c.creation(ctx, wanted)
 	return c.lanes(ctx, wanted)
 }
@@ -174,6 +179,9 @@ func (c *mirrorCheck) lanes(ctx context.Context, wanted []topicsync.Wanted) erro
 			}
 			if err != nil {
 				unknown = fmt.Errorf("list the offsets of %s on cluster %s: %w", part, c.link.Target, err)
+				continue
+			}
+			if c.beingPadded(id, w.Dst.ID, ends[part].Offset) {
 				continue
 			}
 			reason, detail := replicator.Obstacle(p, ident, states[id], starts[part].Offset, ends[part].Offset)

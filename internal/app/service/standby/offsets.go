@@ -29,7 +29,8 @@ func (s *State) reportedLanes(link string, topics []topicsync.TopicStatus) (lane
 	for _, t := range topics {
 		for p := range int32(t.Partitions) {
 			l := model.LaneStatus{Lane: model.Lane{Link: link, Topic: t.Topic, Partition: p}}
-			if l.Reason = seen[l.Lane].Reason; t.State != topicsync.TopicCopied {
+			l.Reason = seen[l.Lane].Reason
+			if t.State != topicsync.TopicCopied {
 				l.Reason = model.ReasonTargetLost
 			}
 			lanes = append(lanes, l)

@@ -190,6 +190,8 @@ function linkFacts(link) {
     ['Lanes', to('lanes', byState(link.lanes) || 'none', Object.keys(link.lanes.by_state))],
     ['Groups', to('groups', link.groups_unread ? 'unknown' : byState(link.groups) || 'none',
       [...Object.keys(link.groups.by_state), link.groups_unread ? 'warning' : 'ok'])],
+    ['Offsets', link.offsets && to('topics', Object.entries(link.offsets).filter(([, n]) => n > 0).map(([state, n]) => `${count(n, 'topic')} ${state}`).join(', ') || 'none',
+      [link.offsets.shifted ? 'critical' : link.offsets.pending || link.offsets.equal_from ? 'warning' : 'ok'])],
     ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never', drill ? [drill.result] : [])],
     ['Last verification', to('verification', v?.open_mismatches ? count(v.open_mismatches, 'open mismatch', 'open mismatches') : verified,
       [v?.open_mismatches ? 'critical' : v?.failed_lanes ? 'warning' : 'ok'])],

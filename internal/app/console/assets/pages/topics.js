@@ -50,6 +50,7 @@ export function showTopics(page) {
       { title: 'Topic', cell: (t) => topicLink(page.link, t.topic) },
       { title: 'State', cell: (t) => [badge(stateOf(t)), advice({ detail: t.detail })] },
       topics.some((t) => t.target_topic !== t.topic) && { title: 'Target topic', cell: (t) => name(t.target_topic) },
+      topics.some((t) => t.offsets) && { title: 'Offsets', cell: (t) => t.offsets?.detail ?? '–' },
       { title: 'Differences', cell: (t) => differences(page.link, t) },
       { title: 'Lag (records)', numeric: true, cell: (t) => (t.replication ? number(t.replication.lag_records) : '–') },
       { title: 'Lag (time)', numeric: true, cell: (t) => (t.replication ? lagTime(t.replication) : '–') },
@@ -106,6 +107,7 @@ function summary(linkName, t, rate, refresh) {
       ['Lag', r && (r.lag_records == null ? 'unknown' : `${count(r.lag_records, 'record')}, ${lagTime(r)}`)],
       ['Throughput', r && `${rate} records/s`],
       ['Lanes', r && byState(r.lanes)],
+      ['Offsets', t.offsets?.detail],
       ['Target topic', t.target_topic && name(t.target_topic)],
     ]));
 }
