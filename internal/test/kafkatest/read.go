@@ -122,6 +122,12 @@ func Read(t testing.TB, c Target, topic string, partition int32, committed bool)
 	r, err := newReader(t.Context(), c, topic, partition, committed, 0)
 	for err == nil && r.next < r.end {
 		err = r.fill(t.Context())
+		if errors.Is(err, kerr.OffsetOutOfRange) { // records were deleted meanwhile
+			if again, listing := newReader(t.Context(), c, topic, partition, committed, 0); listing == nil && again.next > r.next {
+				r = again
+				err = nil
+			}
+		}
 	}
 	if err != nil {
 		t.Fatalf("read %s/%d: %v", topic, partition, err)

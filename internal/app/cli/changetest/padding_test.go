@@ -80,7 +80,7 @@ func TestPadding_IsInterrupted(t *testing.T) {
 		},
 		"by deleting the mirror": func(w *world, allow func()) {
 			w.dst.remove(padded)
-			w.await(w.statusHas("target_lost"))
+			w.awaitPasses()
 			allow()
 			w.must("lanes", "rebuild", "dr", "--all", "--yes")
 		},
