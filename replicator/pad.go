@@ -17,7 +17,7 @@ import (
 )
 
 // Padding is empty records that move the end of an empty mirror up to the source offset at which its lane starts. It is written
-// under a provisional opening, in a term of its own, and deleted before the first copy. This file has the opener's stages for it.
+// under a provisional opening, and deleted before the first copy. This file has the opener's stages for it.
 
 // planPadding turns the openings of lanes whose copy would begin at too low a target offset into openings for padding. It first
 // finds out whether the padding can be deleted. Where the topic or the cluster never allows that, the lane is copied shifted.
@@ -161,6 +161,22 @@ func (e *entry) paddedForSource() bool {
 	return e.padding != nil && !e.padding.Identity.Src.Differs(e.ident.Src)
 }
 
+// followPadding has a first opening continue the term of the lane's complete padding, if it has any. All sequences that a late batch
+// of padding can have are below the opening's own.
+func (op *opener) followPadding(e *entry) {
+	if e.padding == nil {
+		return
+	}
+	o := &e.next
+	o.PadTo = e.end
+	o.Origin.Src = max(o.Origin.Src, e.from)
+	if e.padding.Term.N > e.termAbove {
+		o.Term = e.padding.Term
+		o.Term.Owner = op.opt.Owner
+		o.Origin.Count = paddingCount(e.padding, e.end)
+	}
+}
+
 // paddingAfterSeal returns the opening that follows a sealed one for padding. end is the offset after the marker.
 func (op *opener) paddingAfterSeal(e *entry, end int64) offsetsync.Opening {
 	was := e.padding
@@ -213,7 +229,7 @@ func findPadding(ctx context.Context, dst logread.Cluster, p kafka.Part, o *offs
 		case !h.Control() && !ours[h.PID]:
 			return paddingFound{end: h.BaseOffset}
 		case h.BaseOffset < o.Origin.Dst:
-		case h.Control(), h.PID != o.Term.PID, h.Epoch != o.Term.Epoch, h.BaseSeq != paddingSequence(o, h.BaseOffset):
+		case h.Control(), h.PID != o.Term.PID, h.Epoch != o.Term.Epoch, h.BaseSeq != model.Seq(paddingCount(o, h.BaseOffset)):
 			found.displaced = true
 		}
 	}

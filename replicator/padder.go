@@ -139,7 +139,7 @@ func (pd *padder) write(ctx context.Context, j *padJob) error {
 		if err != nil {
 			return err
 		}
-		batch.Stamp(raw, j.opening.Term.PID, j.opening.Term.Epoch, paddingSequence(&j.opening, j.end))
+		batch.Stamp(raw, j.opening.Term.PID, j.opening.Term.Epoch, model.Seq(paddingCount(&j.opening, j.end)))
 		failpoint.Pass("before_pad")
 		base, err := pd.produce(ctx, j.part, raw)
 		failpoint.Pass("after_pad")
@@ -158,8 +158,9 @@ func (pd *padder) write(ctx context.Context, j *padJob) error {
 	return nil
 }
 
-func paddingSequence(o *offsetsync.Opening, offset int64) int32 {
-	return model.Seq(offset - o.Origin.Dst)
+// paddingCount returns how many records of o's term come before a target offset.
+func paddingCount(o *offsetsync.Opening, offset int64) int64 {
+	return o.Origin.Count + offset - o.Origin.Dst
 }
 
 // show reports the job's progress as the lane's state. An error that is being retried stays until there is progress.
