@@ -192,7 +192,8 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 	if err != nil {
 		return res, err
 	}
-	if err := replicator.DropPadding(ctx, j.Dst, j.View, j.unsettled()); err != nil {
+	lanes := xslices.Map(j.observed.Lanes, func(l Lane) replicator.Shutting { return replicator.Shutting{Lane: l.Lane, Part: l.Part} })
+	if err := replicator.DropPadding(ctx, j.Dst, j.View, lanes); err != nil {
 		res.Left = phrase.Clauses(res.Left, "consumers may read empty records: "+err.Error())
 	}
 	settled := j.observeAfterSettle(ctx, run)

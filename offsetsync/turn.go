@@ -24,6 +24,8 @@ type Turned struct {
 	Anew bool
 	// Recreated is as in Opening: the lane's stored state belongs to an earlier topic.
 	Recreated bool
+	// ShiftCause is why the forward lane was shifted, if it preserved offsets and was.
+	ShiftCause model.ShiftCause
 }
 
 const (
@@ -82,6 +84,7 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 		resume := s.nextOpening(l, t, model.Cursor{Src: l.At.Src, Dst: l.At.Dst, SrcEpoch: -1})
 		resume.Prior = l.Prior.withEarlier(resume.Prior, l.At.Src)
 		resume.Anew = l.Anew
+		resume.ShiftCause = l.ShiftCause
 		if !l.Anew {
 			resume.Unmapped = l.Forth.inverseUnmapped()
 		}

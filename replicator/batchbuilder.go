@@ -18,10 +18,12 @@ type batchBuilder struct {
 	codecs *batch.Codecs
 	chunk  chunk
 	// singlyTo is the source offset below which each record gets a batch of its own.
-	singlyTo int64
-	prior    []int64  // see openingState.prior
-	run      *ruleRun // nil: records are copied unchanged
-	dense    bool     // the chunk ends at a hole
+	singlyTo     int64
+	prior        []int64  // see openingState.prior
+	run          *ruleRun // nil: records are copied unchanged
+	dense        bool     // the chunk ends at a hole
+	matchesSeals bool     // see matchesSealsLocked
+	dstBase      int64    // a record's target offset minus its count
 
 	at            prepareCursor
 	out           []*outgoing
@@ -55,7 +57,7 @@ func (w *batchBuilder) build() {
 		if keep && !w.alreadyOnTarget(h) {
 			w.addUpToStop(h, b)
 		}
-		if w.stop.found || w.halted() || w.stopsAtHole(h.Next()) {
+		if w.stop.found || w.halted() || w.stopsAtHole(h.Next()) || w.stopsAtSeal(h) {
 			return
 		}
 		w.advance(h, h.Next())

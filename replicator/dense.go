@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
+	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
 )
 
@@ -145,6 +146,24 @@ func (w *batchBuilder) stopsAtHole(src int64) bool {
 	return true
 }
 
+// maxHoleSeals is how many seals a process writes to keep one lane's ordinary openings equal.
+const maxHoleSeals = 100
+
+// matchesSealsLocked reports whether the lane answers each seal in its source with one of its own, even if it is not dense.
+// Failovers and failbacks leave those in plain topics, and a new copy meets them all at once.
+func (l *lane) matchesSealsLocked() bool {
+	return l.m.opt.PreserveOffsets && l.opening.marker >= 0 && !l.source.transactional && l.opening.holeSeals < maxHoleSeals
+}
+
+// stopsAtSeal ends the chunk at a marker that belongs to no transaction and would shift equal offsets, and reports whether it did.
+func (w *batchBuilder) stopsAtSeal(h batch.Header) bool {
+	if !w.matchesSeals || w.transactional || !h.Control() || h.BaseOffset != w.dstBase+w.at.count {
+		return false
+	}
+	w.refusal = &refusal{hole: model.ShiftHoles}
+	return true
+}
+
 // sealsBeforeGap reports whether the lane is dense, and then has it sealed once it has sent what it fetched. Only after that is
 // the gap certain: another writer may have copied those records.
 func (l *lane) sealsBeforeGap(opening uint64) bool {
@@ -160,10 +179,11 @@ func (l *lane) sealsBeforeGap(opening uint64) bool {
 	return true
 }
 
-// sealAtHoleLocked reopens a dense lane that has copied up to a hole. The seal takes the hole's first offset.
+// sealAtHoleLocked reopens a lane that has copied up to a hole. The seal takes the hole's first offset.
 func (l *lane) sealAtHoleLocked(cause model.ShiftCause) {
 	if !l.draining {
 		l.opening.hole = cause
+		l.opening.holeSeals++
 		l.needSealLocked()
 	}
 }

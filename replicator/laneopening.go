@@ -21,7 +21,8 @@ type openingState struct {
 
 	at               time.Time        // when the lane began to copy in it
 	dense, continued bool             // as in offsetsync.Opening
-	hole             model.ShiftCause // the dense opening has ended at a hole of this kind, so the next one is ordinary
+	hole             model.ShiftCause // the opening has ended at a hole of this kind, so the next one is ordinary
+	holeSeals        int              // how often an opening of this process has
 
 	groups       int    // how many calls of opener.open are working on the lane
 	termAbove    uint64 // the next opening needs a term above this one; 0: any

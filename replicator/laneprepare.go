@@ -54,7 +54,7 @@ type refusal struct {
 	reason model.Reason
 	detail string
 	next   int64            // the source offset after the records, 0 if it is not known
-	hole   model.ShiftCause // not empty: the lane is dense, and needs a seal to pass a hole of this kind
+	hole   model.ShiftCause // not empty: the lane needs a seal to pass a hole of this kind
 	final  bool             // its retries are used up
 	limits batch.Limits     // the limits that the record was checked against; Now is 0, so that they can be compared
 }

@@ -238,6 +238,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	repeat(compactionEvery, m.drainer.watchCompaction)
 	if m.opt.PreserveOffsets {
 		repeat(denseAfter/10, m.drainer.makeDense)
+		repeat(trimEvery, m.mirrors.watchPadding)
 	}
 	if !m.opt.ReadUncommitted {
 		repeat(txnEvery, m.fetchers.watchTransactions)

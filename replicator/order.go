@@ -97,6 +97,9 @@ func (cs *commands) orderLanes(ctx context.Context, o model.Order, lanes []*lane
 	planned := make([]model.OrderStep, len(reserved))
 	for i, p := range snapshots {
 		planned[i] = orders.Plan(o, p)
+		if cs.opt.PreserveOffsets && planned[i].Refused == "" && orders.Shifts(o, p) {
+			planned[i].Does += "; offsets will be shifted, until the mirror is deleted and rebuilt"
+		}
 	}
 	if o.Match {
 		cs.orderMatch(ctx, o, reserved, snapshots, planned)

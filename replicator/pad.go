@@ -3,13 +3,10 @@ package replicator
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"lockstep/internal/base/failpoint"
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -206,79 +203,4 @@ func (op *opener) paddingEnded(e *entry, err error) {
 		l.opening.requireTermAbove(e.padding.Term.N)
 	}
 	op.retryOrStop(l, explainDenied(err, "WRITE or DELETE", e.part.Topic, op.dst.Name(), "pad the mirror"), err)
-}
-
-// paddingFound describes the padding at the start of a mirror.
-type paddingFound struct {
-	end       int64 // the offset of another producer's first record, or the log's end
-	displaced bool  // the sequences no longer follow from the offsets
-	err       error
-}
-
-// findPadding reads the headers of a mirror that o pads. ours are the link's producer ids. The result holds only if o was still the
-// newest opening after the log's bounds were listed.
-func findPadding(ctx context.Context, dst logread.Cluster, p kafka.Part, o *offsetsync.Opening, log logread.Bounds, ours map[int64]bool) paddingFound {
-	found := paddingFound{end: log.End}
-	if o.Anew { // a rebuild deletes every producer's records
-		log.Start = max(log.Start, o.Origin.Dst)
-	}
-	for h, err := range logread.Headers(ctx, dst, p, log.Start, log.End) {
-		switch {
-		case err != nil:
-			return paddingFound{err: err}
-		case !h.Control() && !ours[h.PID]:
-			return paddingFound{end: h.BaseOffset}
-		case h.BaseOffset < o.Origin.Dst:
-		case h.Control(), h.PID != o.Term.PID, h.Epoch != o.Term.Epoch, h.BaseSeq != model.Seq(paddingCount(o, h.BaseOffset)):
-			found.displaced = true
-		}
-	}
-	return found
-}
-
-func deletePadding(ctx context.Context, dst cluster, below map[kafka.Part]int64) map[kafka.Part]kafka.Offset {
-	if len(below) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	failpoint.Pass("before_delete")
-	defer failpoint.Pass("after_delete")
-	return dst.DeleteRecords(ctx, below)
-}
-
-// DropPadding deletes the padding of lanes that [Shut] has sealed, so that no application reads it. It may be repeated.
-func DropPadding(ctx context.Context, dst cluster, view *offsetsync.View, lanes []Shutting) error {
-	lanes = xslices.Filter(lanes, func(l Shutting) bool {
-		o, ok := view.Padding(l.Lane)
-		return ok && !o.Identity.Dst.Differs(l.Part.ID)
-	})
-	if len(lanes) == 0 {
-		return nil
-	}
-	logs := logread.ListBounds(ctx, dst, xslices.Map(lanes, func(l Shutting) kafka.Part { return l.Part }))
-	if err := view.Barrier(ctx); err != nil {
-		return err
-	}
-	ours := xslices.Set(view.Terms(), func(t model.Term) int64 { return t.PID })
-	due := make(map[kafka.Part]int64)
-	var failure error
-	for _, l := range lanes {
-		log := logs[l.Part]
-		found := paddingFound{err: log.Err}
-		if o, ok := view.Padding(l.Lane); ok && log.Err == nil && log.End >= o.Origin.Dst {
-			found = findPadding(ctx, dst, l.Part, &o, log, ours)
-		}
-		if found.err != nil {
-			failure = fmt.Errorf("read the padding of %s: %w", l.Part, found.err)
-		} else if found.end > log.Start {
-			due[l.Part] = found.end
-		}
-	}
-	for p, deleted := range deletePadding(ctx, dst, due) {
-		if deleted.Err != nil {
-			failure = fmt.Errorf("delete the padding of %s: %w", p, deleted.Err)
-		}
-	}
-	return failure
 }

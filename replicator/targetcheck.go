@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -258,9 +259,9 @@ func (mc *mirrorChecks) readRanges(ctx context.Context, l *lane, ranges []foreig
 
 // producers are the ids that this link is known to have written with.
 func (lk *link) producers(ts ...model.Term) map[int64]bool {
-	ids := make(map[int64]bool)
-	for _, t := range append(ts, lk.view.Terms()...) {
-		ids[t.PID] = true
-	}
-	return ids
+	return producersOf(append(ts, lk.view.Terms()...))
+}
+
+func producersOf(ts []model.Term) map[int64]bool {
+	return xslices.Set(ts, func(t model.Term) int64 { return t.PID })
 }

@@ -743,7 +743,7 @@ func (p *proc) failOver(ctx context.Context) error {
 	for _, t := range p.w.targets[:exist] {
 		t.shut = t.shut || !listed[t.lane] // as far as the failover knows, all is sealed
 	}
-	return DropPadding(ctx, p.m.dst, p.view, rest)
+	return DropPadding(ctx, p.m.dst, p.view, lanes)
 }
 
 // failoverList is every lane of the target's metadata, and so of the state, too.

@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"lockstep/internal/model"
@@ -196,6 +197,31 @@ func TestCase_OtherProducerWritesDuringThePadding(t *testing.T) {
 	}
 }
 
+func TestCase_BrokerForgetsThatThePaddingWasDeleted(t *testing.T) {
+	t.Parallel()
+	for name, next := range map[string]func(*testing.T, *proc){
+		"while the link runs": func(t *testing.T, p *proc) { t.Helper(); p.m.mirrors.watchPadding(t.Context()) },
+		"before a failover":   func(_ *testing.T, p *proc) { p.w.failOverForGood() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := preservingWorld(newShared(t), traits{}, 4)
+			t.Cleanup(w.close)
+			mirror, p := w.targets[0], w.opened("a")
+			p.finishTask("spawned")
+			padding := slices.Clone(mirror.log)
+			w.sources[0].append(-1, 2)
+			w.mustRest(t)
+			mirror.start = 0
+			mirror.log = slices.Concat(padding, mirror.log)
+			next(t, p)
+			if mirror.start != 4 {
+				t.Fatalf("the mirror starts at offset %d, want 4", mirror.start)
+			}
+		})
+	}
+}
+
 func TestCase_CausesOfAShift(t *testing.T) {
 	t.Parallel()
 	commit := func(w *world, p *proc) {
@@ -209,6 +235,16 @@ func TestCase_CausesOfAShift(t *testing.T) {
 	}{
 		"crash":      {func(_ *world, p *proc) { p.end("killed") }, model.Shift{}},
 		"one marker": {commit, model.Shift{}},
+		"seals of earlier failovers": {func(w *world, _ *proc) {
+			s := w.sources[0]
+			for _, seals := range []int{1, 2, 1} {
+				for range seals {
+					s.open[9] = s.end
+					s.finish(9, false)
+				}
+				s.append(-1, 2)
+			}
+		}, model.Shift{}},
 		"two markers": {func(w *world, p *proc) {
 			commit(w, p)
 			commit(w, p)

@@ -158,6 +158,9 @@ func (l *lane) turned(reverseLink, tail string, newStart int64, made topicsync.O
 		t.Anew = true
 	case l.hasState && !l.recreated:
 		t.Forth = l.state.Map
+		if l.state.Opening.ShiftCause != "" {
+			t.ShiftCause = l.state.Shift().Cause
+		}
 	}
 	// The flag is needed only where topic ids cannot show that the reverse link's stored state is of an earlier topic.
 	t.Recreated = (l.recreated || !l.onOldSource) && (t.Identity.Src.IsZero() || t.Identity.Dst.IsZero())

@@ -59,10 +59,10 @@ var (
 	RecordsTruncated = Failback.add(Kind{Name: "records_truncated", Level: warning,
 		Meaning: "The new source has lost copied records from the end of a log, as in an unclean election. They are part of the tail.",
 		Action:  "To give them back to the applications, use `--tail forward`."})
-	ReverseMapsOffsets = Failback.add(Kind{Name: "reverse_maps_offsets", Level: warning,
+	ReverseMapsOffsets = Failback.add(Kind{Name: "reverse_maps_offsets", Level: warning, Runbook: "failback#links-that-preserve-offsets",
 		Meaning: "The link [preserves offsets](same-offsets.md) and its reverse link does not.",
 		Action:  "Set `offsets: preserve` in the reverse link before the failback."})
-	OffsetsWillDiffer = Failback.add(Kind{Name: "offsets_will_differ", Level: warning,
+	OffsetsWillDiffer = Failback.add(Kind{Name: "offsets_will_differ", Level: warning, Runbook: "failback#links-that-preserve-offsets",
 		Meaning: "The old source has already used the offsets at which the reverse link starts, as with a tail or `--tail rebuild`.",
 		Action:  "Before the applications return, [make the topics equal](same-offsets.md), or translate the offsets that are stored outside Kafka."})
 )

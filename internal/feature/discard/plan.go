@@ -80,11 +80,25 @@ func (j *job) judgePartitions(f *findings) {
 			"and the failover's topic configs", dst))
 	f.add(model.LevelWarning, "topic", j.strangers,
 		fmt.Sprintf("that clients created on %s, and that %s has too: delete those of the test, or the link stops at their records", dst, src))
+	f.add(model.LevelWarning, "partition", j.named(j.losesEqualOffsets),
+		"will have shifted offsets, which a failback avoids: to make them equal again, delete their topics on "+dst+" before the discard")
 	f.add(model.LevelNote, "partition", j.named(func(p partition) bool { return p.Empty && p.SrcStart >= 0 }),
 		fmt.Sprintf("of %d will be copied again from the start, and have no standby until that is done", len(j.parts)))
 	if len(j.chosen.Topics) == 0 {
 		f.add(model.LevelNote, "topic", j.WaveTopics(), "of earlier waves will stay on "+dst)
 	}
+}
+
+// losesEqualOffsets reports whether a link that preserves offsets will resume an equal mirror after what a seal or a client wrote.
+func (j *job) losesEqualOffsets(p partition) bool {
+	st, found := j.View.Lane(j.lane(p))
+	switch {
+	case !j.Link.PreservesOffsets() || !found || p.SrcStart < 0 || p.Missing || st.Shift().By != 0:
+		return false
+	case p.Empty:
+		return p.End > p.SrcStart
+	}
+	return p.End > st.Cursor.Src
 }
 
 // judgeNeeds checks what the steps need that cannot be undone.

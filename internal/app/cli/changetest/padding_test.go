@@ -16,9 +16,11 @@ import (
 // padded is a topic whose partition 0 starts at offset 2.
 const padded = "t.padded"
 
-func paddedWorld(t *testing.T) *world {
+func paddedWorld(t *testing.T, partitions int32) *world {
 	t.Helper()
-	w := newWorld(t, padded)
+	w := newWorld(t)
+	w.src.create(padded, partitions)
+	w.src.use(padded)
 	w.links = strings.ReplaceAll(bothLinks, "topics:", "offsets: preserve, topics:")
 	w.src.deleteRecords(padded, 2)
 	return w
@@ -100,7 +102,7 @@ func TestPadding_IsInterrupted(t *testing.T) {
 // heldInPadding returns a world whose mirror holds padding, which cannot be deleted until allow is called.
 func heldInPadding(t *testing.T) (w *world, allow func()) {
 	t.Helper()
-	w = paddedWorld(t)
+	w = paddedWorld(t, 1) // unlike Kafka, kfake fences a term in all partitions once one of them starts the next
 	allow = w.failDeletions(1, kerr.RequestTimedOut)
 	w.node = servicetest.StartBetween(t, w.src.Target, w.dst.Target, w.links)
 	w.await(w.statusHas("delete the padding"))
@@ -125,7 +127,7 @@ func TestPadding_FailoverDeletesIt(t *testing.T) {
 func TestPadding_WaitsForItsACL(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := paddedWorld(t)
+		w := paddedWorld(t, 2)
 		allow := w.failDeletions(0, kerr.TopicAuthorizationFailed)
 		w.node = servicetest.StartBetween(t, w.src.Target, w.dst.Target, w.links)
 		w.await(w.statusHas("DELETE on topic " + padded))
@@ -162,7 +164,7 @@ func TestPadding_OffsetsStayEqualThereAndBack(t *testing.T) {
 		t.Run(fmt.Sprint(markers, " further markers"), func(t *testing.T) {
 			t.Parallel()
 			kafkatest.Simulate(t, func(t *testing.T) {
-				w := paddedWorld(t).start()
+				w := paddedWorld(t, 2).start()
 				for range 3 {
 					for range markers {
 						w.needSeal(padded)
@@ -179,11 +181,36 @@ func TestPadding_OffsetsStayEqualThereAndBack(t *testing.T) {
 func TestPadding_OffsetsStayEqualAfterADiscard(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := paddedWorld(t).start()
+		w := paddedWorld(t, 2).start()
 		w.failOver()
 		w.must("failover", "discard", w.link, "--yes")
 		w.src.use(padded)
 		w.await(w.logsAlign, w.shows("copying", "yes", ""))
+	})
+}
+
+func TestPadding_DiscardWarnsOfAShift(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := paddedWorld(t, 2).start()
+		w.needSeal(padded)
+		w.failOver()
+		w.says(strings.Join(strings.Fields(w.must("failover", "discard", w.link, "--dry-run")), " "), "1 partition will have shifted offsets")
+		w.dst.remove(padded)
+		w.must("failover", "discard", w.link, "--yes")
+		w.await(w.logsAlign, w.shows("copying", "yes", ""))
+	})
+}
+
+func TestPadding_FailbackKeepsTheCauseOfAShift(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := paddedWorld(t, 2)
+		w.failDeletions(0, kerr.PolicyViolation)
+		w.start().await(w.statusHas("gets no padding"))
+		w.must("topics", "acknowledge", w.link, "--yes")
+		w.switchSides(func() { w.src.use(padded) })
+		w.await(w.copied, w.statusHas("gets no padding"))
 	})
 }
 

@@ -139,7 +139,7 @@ func (c *mirrorCheck) explain(o outlook, unknown error) (why, remedy string) {
 	case cannotPad:
 		return "will be shifted, because the target does not offer DeleteRecords, which padding needs", accept
 	case compacted:
-		return "compacted, so offsets are shifted if the source removes a record before it is copied", accept
+		return "compacted, so offsets are shifted if the source removes a record before it is copied, or if the copy starts above offset 0 and cleanup.policy lacks delete", accept
 	case transactional:
 		return "will be shifted, because transaction markers take offsets on the source", accept
 	}
