@@ -184,11 +184,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 		p.Silent = !s.awaitHeartbeat(ctx, beat, p.At.Add(heartbeatWait))
 	}
 	listed.apply(&p, o.Topics)
-	if p.Source == nil {
-		for _, l := range s.recreatedSources(ctx, p.Lanes) {
-			l.markStopped(model.ReasonRecreated)
-		}
-	}
+	s.markRecreatedSources(ctx, &p)
 	p.markExtra()
 	s.applySourceEnds(ctx, &p, ends)
 	p.markOpenTransactions(open)
@@ -211,6 +207,16 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	p.Lacks = slices.Concat(srcLacks, dstLacks)
 	p.Schemas = schemaStatus
 	return p, ctx.Err()
+}
+
+// markRecreatedSources stops the lanes whose source topic was recreated, if the source responds.
+func (s *Standby) markRecreatedSources(ctx context.Context, p *Picture) {
+	if p.Source != nil {
+		return
+	}
+	for _, l := range s.recreatedSources(ctx, p.Lanes) {
+		l.markStopped(model.ReasonRecreated)
+	}
 }
 
 // unsupportedRequests returns the requests that a cluster does not offer. It ignores errors, since a step that needs such a
