@@ -37,9 +37,9 @@ func NewGap(g model.Gap) Gap {
 	}
 }
 
-// Shown is the one word under which a lane is counted: the reason of a stopped lane, the state of any other.
+// Shown is the one word under which a lane is counted: the reason of a lane that is stopped or pads, the state of any other.
 func (l Lane) Shown() string {
-	if l.State == string(model.StateStopped) && l.Reason != "" {
+	if l.State == string(model.StateStopped) && l.Reason != "" || l.Reason == string(model.ReasonPadding) {
 		return l.Reason
 	}
 	return l.State

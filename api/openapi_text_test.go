@@ -220,7 +220,7 @@ func fieldNotes() map[string]string {
 		"SourceDown":           "Present while the source does not respond: the source offsets that were missing on the target when it last did.",
 		"RPO":                  "What would be lost if the source failed at that moment: source offsets, and the age of the oldest.",
 		"RPO.unknown_lanes":    "Lanes that are not counted because their lag is unknown.",
-		"Counts.by_state":      "A stopped lane counts under its reason.",
+		"Counts.by_state":      "A lane that is stopped or pads counts under its reason.",
 		"ConfigStatus.pending": "Changes that need a restart.",
 		"ConfigStatus.failed":  "Present while the configuration file is invalid.",
 		"ClusterMember.state":  "`alive`, `draining`, `leaving`, `config_conflict`, `silent` or, without a leader, `unknown`.",

@@ -222,7 +222,7 @@ type RPO struct {
 	UnknownLanes int      `json:"unknown_lanes,omitempty"`
 }
 
-// Counts says how many things there are and in which state. A stopped lane counts under its reason.
+// Counts says how many things there are and in which state. A lane that is stopped or pads counts under its reason.
 type Counts struct {
 	Total   int            `json:"total"`
 	ByState map[string]int `json:"by_state"`

@@ -61,6 +61,8 @@ func (lk *link) logStateLocked(l *lane, from model.State) {
 		logEvent(slog.LevelWarn, "lane in trouble")
 	case l.state == model.StateFinished:
 		logEvent(slog.LevelInfo, "lane reached stop_at")
+	case l.reason == model.ReasonPadding:
+		logEvent(slog.LevelInfo, "lane pads its mirror")
 	case from == model.StateRetrying:
 		logEvent(slog.LevelInfo, "lane recovered")
 	default:

@@ -1,6 +1,7 @@
 package changetest
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -121,6 +122,29 @@ func TestPadding_FailoverDeletesIt(t *testing.T) {
 		if left := kafkatest.Read(t, w.dst.Target, padded, 0, true); len(left) > 0 {
 			t.Fatalf("the mirror holds %d records:\n%s", len(left), out)
 		}
+	})
+}
+
+func TestPadding_IsListedAndLogged(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := paddedWorld(t, 1)
+		held, release := context.WithCancel(t.Context())
+		defer release()
+		fake := w.dst.Target.(*kafkatest.Fake)
+		fake.ControlKey(int16(kmsg.DeleteRecords), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			if r.(*kmsg.DeleteRecordsRequest).Topics[0].Partitions[0].Offset > 0 {
+				fake.SleepControl(func() { <-held.Done() })
+			}
+			return nil, nil, false
+		})
+		w.node = servicetest.StartBetween(t, w.src.Target, w.dst.Target, w.links)
+		w.await(w.statusHas("being padded"))
+		w.prints("lanes list dr --state padding", "dr:t.padded/0 padding")
+		w.prints("lanes list dr --state opening", "dr:t.padded/0 padding")
+		w.says(w.node.Log(), "lane pads its mirror")
+		release()
+		w.await(w.logsAlign)
 	})
 }
 
