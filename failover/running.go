@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"lockstep/checkpoint"
 	"lockstep/internal/kafka"
@@ -37,6 +38,9 @@ func (s *Standby) FromNode(k Known) Picture {
 	for kind, out := range k.Outcomes {
 		if k.Source != nil && (out.Condition == drift.Unreachable || out.Condition == drift.Partly) {
 			out.Condition = drift.OK // the pass needs the source, and a promotion does not
+		}
+		if strings.HasSuffix(out.Why, model.WhyNotTrimmed) {
+			out.Lasting = true // only a warning, since a promotion deletes no records
 		}
 		p.Promotes[kind] = out
 	}

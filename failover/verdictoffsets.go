@@ -87,7 +87,7 @@ func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) draft {
 		e.remedy = e.remedy.And(v.forceAdvice("without a running service, "))
 	}
 	if v.Source == nil && shifts.Curable(cause) { // without the source, the mirror is the only copy
-		e.remedy = e.remedy.And(shifts.RecreateAdvice(v.link))
+		e.remedy = e.remedy.And(shifts.RecreateAdvice(v.link, v.Link.Target))
 	}
 	return e
 }

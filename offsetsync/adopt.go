@@ -91,7 +91,7 @@ func (m *Map) inverseUnmapped() *Unmapped {
 	return &Unmapped{SrcFrom: m.unmapped.DstFrom, SrcTo: m.Translate(m.start.Src).Offset, DstFrom: m.unmapped.SrcFrom}
 }
 
-// inherit carries Adoption, Unmapped, PadTo, TurnedStart and, unless the rules changed, RulesFrom over from the previous opening. A
+// inherit carries Adoption, Unmapped, PadTo, ShiftedBelow, TurnedStart and, unless the rules changed, RulesFrom over from the previous opening. A
 // failback resets TurnedStart. Nothing is inherited after a rebuild, or if either topic was recreated.
 func (o *Opening) inherit(prev Opening) {
 	if _, same := mergeIdentity(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
@@ -102,6 +102,7 @@ func (o *Opening) inherit(prev Opening) {
 	}
 	o.RulesFrom = max(o.RulesFrom, min(prev.RulesFrom, o.Origin.Src)) // the origin moves back if the source's log was truncated
 	o.PadTo = prev.PadTo
+	o.ShiftedBelow = max(o.ShiftedBelow, prev.ShiftedBelow)
 	if o.Adoption == nil {
 		o.Adoption = prev.Adoption
 	}

@@ -456,6 +456,9 @@ func (l *lane) mapSnapshot() *Map {
 	if u := o.Unmapped; u != nil && m.start.Src <= u.SrcTo { // a later start means that the target has deleted mapped records too
 		m.unmapped = u.remaining(l.dstLogStart, m.start.Dst)
 	}
+	if o.ShiftedBelow > l.dstLogStart {
+		m.shiftedBelow = o.ShiftedBelow
+	}
 	m.adoption = o.Adoption
 	m.rules = o.Rules
 	m.rulesFrom = o.RulesFrom

@@ -34,6 +34,8 @@ type Map struct {
 	// The newest opening's Rules and RulesFrom; set only in snapshots.
 	rules     uint64
 	rulesFrom int64
+
+	shiftedBelow int64 // the newest opening's, until the target has deleted those records; set only in snapshots
 }
 
 // NewMap returns an empty map that starts at the given offsets. Lower offsets translate as BeforeStart.

@@ -58,6 +58,9 @@ type Opening struct {
 	Continued bool
 	// ShiftCause is why the opening is not dense, on a link that preserves offsets.
 	ShiftCause model.ShiftCause
+	// ShiftedBelow is the offset after the shifted records that the opposite lane had in a Prior, or 0. This lane's map lacks
+	// them. Store.Open carries it over.
+	ShiftedBelow int64
 }
 
 // Closed is an opening's final state, as its successor found it. Later writes by the closed opening's worker are ignored.

@@ -27,7 +27,7 @@ func (s LaneState) Shift() model.Shift {
 	if end.Dst != end.Src {
 		return model.Shift{By: end.Dst - end.Src, Cause: s.Opening.causeOfShift()}
 	}
-	return model.Shift{EqualFrom: s.Map.equalFrom()}
+	return model.Shift{EqualFrom: max(s.Map.equalFrom(), s.Map.reorderedEqualFrom())}
 }
 
 // causeOfShift returns why offsets differ at the opening's cursor, given that they do.
@@ -78,6 +78,18 @@ func (m *Map) equalFrom() int64 {
 		span, _ := m.find(last.Src, bySrc)
 		below = span.Src
 	}
+}
+
+// reorderedEqualFrom is equalFrom for the records that failbacks left outside the spans, such as a forwarded tail. m may be nil.
+func (m *Map) reorderedEqualFrom() int64 {
+	if m == nil {
+		return 0
+	}
+	from := m.shiftedBelow
+	for p := m.prior; p != nil; p = p.Earlier {
+		from = max(from, p.Where.equalFrom())
+	}
+	return from
 }
 
 // Padding returns the provisional opening under which a lane's mirror is being padded, if that is its newest.

@@ -87,6 +87,7 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 		resume.ShiftCause = l.ShiftCause
 		if !l.Anew {
 			resume.Unmapped = l.Forth.inverseUnmapped()
+			resume.ShiftedBelow = l.Forth.reorderedEqualFrom()
 		}
 		if f := l.Forth; f != nil && !l.Anew && (f.rules != 0 || f.rulesFrom > 0) { // the forward lane applied rules, so the earlier records may differ
 			resume.RulesFrom = l.At.Src

@@ -36,16 +36,12 @@ func (op *opener) sparesSeal(e *entry) bool {
 	return st.Opening.Idle() && !e.repositioned && e.end == st.Cursor.Src && e.end >= st.Cursor.Dst
 }
 
-// maxMatchedSeals is how many more markers a lane writes to match those of a failover, which writes one for each attempt and
-// producer id.
-const maxMatchedSeals = 4
-
 // matchSeals queues the lanes of a failback for another seal while their source has a few more markers, and returns the others.
 func (op *opener) matchSeals(_ context.Context, es []*entry) []*entry {
 	return slices.DeleteFunc(es, func(e *entry) bool {
 		missing := e.next.Origin.Src - e.next.Origin.Dst
 		matches := op.opt.PreserveOffsets && e.state.Opening.Idle() && e.marker >= 0 && !e.repositioned && !e.next.Provisional
-		if !matches || missing <= 0 || missing > maxMatchedSeals {
+		if !matches || missing <= 0 || missing >= model.MaxMatchedSeals {
 			return false
 		}
 		op.openQ.push(e.lane)

@@ -21,21 +21,28 @@ func offsetWarnings(forth, back config.Link, lanes []*lane, tail string) (out []
 			fmt.Sprintf("link %s preserves offsets and link %s does not, so new records can get other offsets on %s", forth.Name, back.Name, back.Target),
 			model.Say("set offsets: preserve in link "+back.Name+" before the failback")))
 	}
-	ahead := xslices.Filter(lanes, func(l *lane) bool { return l.oldSourceIsAhead(tail) })
-	if topics := slices.Compact(xslices.Map(ahead, func(l *lane) string { return l.Topic })); len(topics) > 0 {
+	shifted := xslices.Filter(lanes, func(l *lane) bool { return l.startsShifted(tail) })
+	if topics := slices.Compact(xslices.Map(shifted, func(l *lane) string { return l.Topic })); len(topics) > 0 {
+		advice := "before the applications return, translate the offsets that they store outside Kafka"
+		if back.PreservesOffsets() {
+			advice += "; a shifted topic blocks that failover until you acknowledge it or copy it again"
+		}
 		out = append(out, finding.OffsetsWillDiffer.New(
-			fmt.Sprintf("offsets will differ in %s (%s): %s has already used the offsets at which the copy from %s starts",
+			fmt.Sprintf("offsets will differ in %s (%s): the logs on %s do not end where the copy from %s starts",
 				phrase.Count(len(topics), "topic"), phrase.List(topics), back.Target, back.Source),
-			model.Say("before the applications return, translate the offsets that they store outside Kafka")))
+			model.Say(advice)))
 	}
 	return out
 }
 
-// oldSourceIsAhead reports whether the old source's log ends above the first offset that the reverse link copies. A log's end never
-// moves down, not even when it is emptied.
-func (l *lane) oldSourceIsAhead(tail string) bool {
-	if tail == TailRebuild {
-		return l.onOldSource && l.End > l.newStart
+// startsShifted reports whether the old source's log ends above the first offset that the reverse link copies, or too far below it.
+// A log's end never moves down, not even when it is emptied. Only a log without records is padded.
+func (l *lane) startsShifted(tail string) bool {
+	switch {
+	case !l.onOldSource:
+		return false
+	case tail == TailRebuild:
+		return l.End > l.newStart
 	}
-	return l.onOldSource && l.End > l.Next
+	return l.End > l.Next || l.End > 0 && l.Next-l.End > model.MaxMatchedSeals
 }

@@ -18,6 +18,8 @@ func TestOffsetWarnings_ReverseLinkAndTail(t *testing.T) {
 		"both map":            {"map", "map", "", 125, 120, ""},
 		"clean end":           {"preserve", "preserve", "", 120, 120, ""},
 		"sealed":              {"preserve", "preserve", "", 120, 121, ""},
+		"shifted before":      {"preserve", "preserve", "", 120, 126, "offsets_will_differ"},
+		"to be padded":        {"preserve", "preserve", "", 0, 100, ""},
 		"a tail":              {"preserve", "preserve", "", 125, 121, "offsets_will_differ"},
 		"rebuild":             {"preserve", "preserve", TailRebuild, 120, 120, "offsets_will_differ"},
 		"reverse link maps":   {"preserve", "map", "", 120, 120, "reverse_maps_offsets"},

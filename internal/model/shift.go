@@ -27,3 +27,7 @@ const (
 	ShiftForeign   ShiftCause = "other_producer"   // another producer wrote to the mirror
 	ShiftFailback  ShiftCause = "failback"         // the two logs had different ends at a failback
 )
+
+// MaxMatchedSeals is how many markers a lane writes after a failback to reach its source's offset. A failover writes one for each
+// attempt and producer id.
+const MaxMatchedSeals = 5

@@ -418,7 +418,7 @@ func TestPart_MirrorThatMayNotBeTrimmed(t *testing.T) {
 	}
 	r.trims = false
 	o := r.pass()
-	if o.Condition != drift.Partly || !strings.Contains(o.Why, "1 mirrors have the source's retention") || !strings.Contains(strings.ToUpper(o.Remedy), "DELETE --TOPIC") {
+	if o.Condition != drift.Partly || !strings.Contains(o.Why, "the source's retention applies to 1 mirror,") || !strings.Contains(strings.ToUpper(o.Remedy), "DELETE --TOPIC") {
 		t.Errorf("%+v", o)
 	}
 	got := Read(r.ctx(), r.part.o.Target, []string{"orders"}, nil, false)["orders"].Explicit

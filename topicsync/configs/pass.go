@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"lockstep/internal/base/grants"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
@@ -153,7 +154,7 @@ func (r *pass) outcome() drift.Outcome {
 	case r.err == nil && len(r.deleteDenied) > 0:
 		o.Condition = drift.Partly
 		o.Remedy, o.Advice = grants.Advice("Delete", "--topic "+r.deleteDenied[0]).Fields()
-		o.Why = fmt.Sprintf("%d mirrors have the source's retention, since lockstep may not delete from them the records that the source deleted", len(r.deleteDenied))
+		o.Why = fmt.Sprintf("the source's retention applies to %s, since %s", phrase.Count(len(r.deleteDenied), "mirror"), model.WhyNotTrimmed)
 		return o
 	case r.err == nil && r.retentionLimited != nil:
 		o.Condition = drift.Partly

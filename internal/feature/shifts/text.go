@@ -11,7 +11,7 @@ import (
 )
 
 var explanations = map[model.ShiftCause]string{
-	model.ShiftMapped:    "copying began before preserve was set",
+	model.ShiftMapped:    "the link mapped offsets earlier",
 	model.ShiftNotPadded: "a mirror whose records cannot be deleted gets no padding",
 	model.ShiftAhead:     "the mirror already ended above the source's start",
 	model.ShiftAdopted:   "the mirror already held records",
@@ -37,9 +37,9 @@ func Cause(t model.TopicOffsets) model.ShiftCause {
 	return Worst(t).Cause
 }
 
-// RecreateAdvice returns the steps that give a plain topic equal offsets.
-func RecreateAdvice(link string) model.Advice {
-	return model.CmdRebuildAll.With(link).In("to make a topic without transactions or compaction equal, delete its mirror on the target (kafka-topics.sh --delete), "+
+// RecreateAdvice returns the steps that give a plain topic equal offsets. It names the target cluster, since a failback swaps the roles.
+func RecreateAdvice(link, target string) model.Advice {
+	return model.CmdRebuildAll.With(link).In("to make a topic without transactions or compaction equal, delete its mirror on cluster "+target+" (kafka-topics.sh --delete), "+
 		"which loses the records that only the mirror has; when its lanes have stopped as target_lost, run ", "")
 }
 

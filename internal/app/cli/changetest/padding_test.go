@@ -161,6 +161,18 @@ func TestPadding_WaitsForItsACL(t *testing.T) {
 	})
 }
 
+// A mirror that cannot be trimmed has the source's retention, which a failover would give it anyway.
+func TestTrimming_DeniedDoesNotBlockAFailover(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := paddedWorld(t, 1)
+		w.links = bothLinks
+		w.failDeletions(0, kerr.TopicAuthorizationFailed)
+		w.start().await(w.statusHas("--operation Delete --topic "+padded), w.statusHas("safe to fail over: yes"))
+		w.failOver()
+	})
+}
+
 func TestPadding_IsNoLostHeadWithALateStart(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

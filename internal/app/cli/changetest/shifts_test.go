@@ -76,7 +76,7 @@ func TestShifts_TurningPreserveOn(t *testing.T) {
 		w.links = linksThatPreserve
 		w.node.Reload(w.links)
 		w.await(w.offsetsAre("1 topic equal, 1 topic shifted"), w.shows("copying", "no", "offsets_shifted"))
-		steps := []string{"t.trimmed shifted by -4 in partition 0", "delete its mirror", "lanes rebuild --link dr --all", "topics acknowledge dr:t.trimmed"}
+		steps := []string{"t.trimmed shifted by -4 in partition 0", "delete its mirror on cluster b", "lanes rebuild --link dr --all", "topics acknowledge dr:t.trimmed"}
 		w.prints("status", steps...)
 		var metrics strings.Builder
 		w.src.check(w.node.Client.Fetch(t.Context(), &metrics, nil, "metrics"))

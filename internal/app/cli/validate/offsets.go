@@ -120,14 +120,14 @@ func (c *mirrorCheck) withoutShifted(what string, wanted []topicsync.Wanted) []t
 	shifted := xslices.Filter(c.shifts.Compare(c.link, partitions, nil).Topics, func(t model.TopicOffsets) bool { return t.State == model.OffsetsShifted })
 	if len(shifted) > 0 && !c.link.Allows().Failover {
 		texts := xslices.Map(shifted, func(t model.TopicOffsets) string { return t.Topic + " " + t.Detail })
-		c.add(what, resultWarning, phrase.ListUpTo(namedTopics, texts), shifts.RecreateAdvice(c.link.Name).String())
+		c.add(what, resultWarning, phrase.ListUpTo(namedTopics, texts), shifts.RecreateAdvice(c.link.Name, c.link.Target).String())
 	}
 	names := xslices.Set(shifted, func(t model.TopicOffsets) string { return t.Topic })
 	return xslices.Filter(wanted, func(w topicsync.Wanted) bool { return !names[w.Src.Name] })
 }
 
 func (c *mirrorCheck) explain(o outlook, unknown error) (why, remedy string) {
-	const recreate = "for equal offsets, delete the mirror on the target before the link starts (kafka-topics.sh --delete); its records are lost"
+	recreate := "for equal offsets, delete the mirror on cluster " + c.link.Target + " before the link starts (kafka-topics.sh --delete); its records are lost"
 	accept := model.CmdAcceptShift.With(c.link.Name).In("translate the offsets that are stored outside Kafka; once a shift shows, ", " accepts it").String()
 	switch o {
 	case notChecked:

@@ -7,7 +7,7 @@ import { h } from './dom.js';
 const STATES = {
   good: ['copying', 'copied', 'synced', 'alive', 'ok', 'done', 'finished', 'equal', 'writing'],
   bad: ['stopped', 'failed', 'not_owned', 'target_lost', 'silent', 'config_conflict', 'split_brain', 'different', 'open', 'critical',
-    'suspect_source', 'lane_held', 'not_authorized', 'type_conflict'],
+    'suspect_source', 'lane_held', 'not_authorized', 'type_conflict', 'shifted'],
   busy: ['opening', 'padding', 'running', 'pending', 'not_yet_copied', 'draining', 'leaving', 'unstable', 'starting'],
   plain: ['closed', 'skipped', 'waiting', 'excluded', 'no_mirrored_topics', 'aborted', 'acknowledged', 'active_on_target',
     'staged', 'opened', 'default', 'standing_by'],

@@ -18,6 +18,9 @@ const ROWS_SHOWN = 12;
 /** "copied" only says that the mirror exists, so the state of its lanes is shown instead. @param {Topic} topic */
 const stateOf = (topic) => (topic.state === 'copied' && topic.replication?.state) || topic.state;
 
+/** @param {Topic} topic */
+const offsetsBadge = ({ offsets }) => offsets && badge(offsets.acknowledged ? 'acknowledged' : offsets.state, offsets.detail);
+
 /** Returns a function that gives a topic's records per second since it was last called for that topic. */
 function throughputMeter() {
   /** @type {Map<string, {at: number, records: number}>} */
@@ -50,7 +53,7 @@ export function showTopics(page) {
       { title: 'Topic', cell: (t) => topicLink(page.link, t.topic) },
       { title: 'State', cell: (t) => [badge(stateOf(t)), advice({ detail: t.detail })] },
       topics.some((t) => t.target_topic !== t.topic) && { title: 'Target topic', cell: (t) => name(t.target_topic) },
-      topics.some((t) => t.offsets) && { title: 'Offsets', cell: (t) => t.offsets?.detail ?? '–' },
+      topics.some((t) => t.offsets) && { title: 'Offsets', cell: (t) => offsetsBadge(t) ?? '–' },
       { title: 'Differences', cell: (t) => differences(page.link, t) },
       { title: 'Lag (records)', numeric: true, cell: (t) => (t.replication ? number(t.replication.lag_records) : '–') },
       { title: 'Lag (time)', numeric: true, cell: (t) => (t.replication ? lagTime(t.replication) : '–') },
@@ -107,7 +110,7 @@ function summary(linkName, t, rate, refresh) {
       ['Lag', r && (r.lag_records == null ? 'unknown' : `${count(r.lag_records, 'record')}, ${lagTime(r)}`)],
       ['Throughput', r && `${rate} records/s`],
       ['Lanes', r && byState(r.lanes)],
-      ['Offsets', t.offsets?.detail],
+      ['Offsets', offsetsBadge(t)],
       ['Target topic', t.target_topic && name(t.target_topic)],
     ]));
 }
