@@ -110,3 +110,22 @@ func TestConsole_RebuildsALaneWithAMismatch(t *testing.T) {
 	act(b, chromedp.KeyEvent("v", chromedp.KeyModifiers(kb.ModifierCtrl)))
 	b.await("the clipboard to hold "+command, func() bool { return command != "" && evaluate[string](b, "document.activeElement.value") == command })
 }
+
+// The scene's gap has shifted its topic.
+func TestConsole_AcknowledgesAShift(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	c := newConsoleScene(t, src, dst, nil, func(c *conf) { c.links[0].more = []string{"on_gap: continue", preserveOffsets} })
+	b := c.keys.signIn(c.service, "operator")
+	b.shows("main", "1 topic shifted")
+	b.visit("Topics")
+	b.shows("main .badge.bad", "in partition 0 (gap)")
+	b.screenshot("topics")
+	b.click("link", c.topic)
+	b.confirm("Acknowledge shift", "Acknowledge shift: "+c.topic)
+	b.closeDone()
+	b.shows("main .badge.plain", "(gap), acknowledged")
+	b.visit("Overview")
+	b.shows("main", "1 topic acknowledged")
+}

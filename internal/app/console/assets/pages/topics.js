@@ -6,7 +6,7 @@ import { h, patch } from '../dom.js';
 import { byState, count, lagTime, number } from '../format.js';
 import { pagedList, stateOptions, watch } from '../list.js';
 import { live } from '../live.js';
-import { pauseButton, pauseOf } from '../orders.js';
+import { orderButton, pauseButton, pauseOf } from '../orders.js';
 import { advice, badge, card, facts, failure, href, name, notice, select, table, topicLink } from '../widgets.js';
 import { differencesCard, INTENDED } from './differences.js';
 import { gapTable } from './gaps.js';
@@ -20,6 +20,10 @@ const stateOf = (topic) => (topic.state === 'copied' && topic.replication?.state
 
 /** @param {Topic} topic */
 const offsetsBadge = ({ offsets }) => offsets && badge(offsets.acknowledged ? 'acknowledged' : offsets.state, offsets.detail);
+
+/** @param {string} link @param {Topic} topic @param {() => void} refresh */
+const acknowledgeButton = (link, { topic, offsets }, refresh) => offsets?.state === 'shifted' && !offsets.acknowledged
+  && orderButton(link, { label: 'Acknowledge shift', role: 'operator', order: { kind: 'acknowledge', topics: [topic] } }, refresh);
 
 /** Returns a function that gives a topic's records per second since it was last called for that topic. */
 function throughputMeter() {
@@ -102,7 +106,8 @@ function summary(linkName, t, rate, refresh) {
   const pause = link && pauseOf(link, t.topic);
   return h('section', { class: 'card padded' },
     h('div', { class: 'link-title', 'data-key': 'title' }, h('h2', {}, name(t.topic)), badge(stateOf(t)),
-      h('div', { class: 'actions' }, link && r && r.state !== 'closed' && t.state !== 'failed_over' && pauseButton(link, t.topic, refresh))),
+      h('div', { class: 'actions' }, acknowledgeButton(linkName, t, refresh),
+        link && r && r.state !== 'closed' && t.state !== 'failed_over' && pauseButton(link, t.topic, refresh))),
     pause && t.state !== 'failed_over' && notice('warn', 'Paused by ', name(pause.by), pause.reason && [': ', name(pause.reason)]),
     causeCards(linkName, causes, refresh),
     advice(t),
