@@ -31,6 +31,10 @@ func Check(o model.FailoverOptions) error {
 		return fmt.Errorf("--fence %s: want %s or %s", o.Fence, FenceACL, FenceQuota)
 	case o.Quiet < 0 || o.Quiet > maxQuietSeconds:
 		return fmt.Errorf("--quiet %v: want a number of seconds, up to a day", o.Quiet)
+	case o.Reserve != nil && (*o.Reserve < 0 || *o.Reserve > model.MaxMarkers):
+		return fmt.Errorf("--reserve %d: want a number of offsets from 0 to %d", *o.Reserve, model.MaxMarkers)
+	case o.Reserve != nil && o.Planned:
+		return errors.New("--reserve is for unplanned failovers: with --planned, everything is copied")
 	case o.Fence != "" && !o.Planned:
 		return errors.New("--fence belongs to --planned: a source that is gone has no producers to block")
 	}
@@ -53,6 +57,9 @@ func (e *UnderwayError) remedy() model.Advice {
 
 // New reads both clusters and plans a failover. It changes nothing.
 func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error) {
+	if o.Reserve != nil && *o.Reserve > 0 && !s.Link.PreservesOffsets() {
+		return nil, fmt.Errorf("--reserve needs offsets: preserve, and link %s maps offsets", s.Link.Name)
+	}
 	p, err := s.Look(ctx, o)
 	if err != nil {
 		return nil, err
@@ -61,6 +68,9 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		return nil, s.unknownTopicsError(unknown)
 	}
 	j := &job{Standby: s, opts: o, observed: p}
+	if s.Link.PreservesOffsets() {
+		j.reserve = j.planReserve(ctx)
+	}
 	done, failedOver := s.linkFailover()
 	if run, ok := s.Journal.Open(); ok && (failedOver || len(s.alreadyFailedOver(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
 		p.Problems = append(p.Problems, finding.RunOpen.New((&UnderwayError{run}).state(), (&UnderwayError{run}).remedy()))
@@ -68,7 +78,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		p.Problems = append(p.Problems, finding.FailedOver.New(fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID),
 			model.CmdFailbackPlan.With(s.Link.Name).In("", " shows how to reverse it")))
 	} else {
-		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx))
+		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.reserveFindings())
 	}
 	plan := buildPlan(p, o, j.actions())
 	if !failedOver { // otherwise the run has them
@@ -141,6 +151,9 @@ func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error
 		return nil, err
 	}
 	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true}
+	if run.Step(StepReserve) != nil {
+		j.reserve = &reservePlan{}
+	}
 	return j.asJob(run.Plan, &run), nil
 }
 

@@ -204,7 +204,15 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 			return res, err
 		}
 	}
-	// The promote step appends fillers, but is not repeated for partitions that were sealed late. A restore has no such step.
+	if run.Step(StepReserve) != nil {
+		return res, nil
+	}
+	return j.appendLateFillers(ctx, run, res)
+}
+
+// appendLateFillers is for partitions that get markers after the promote step, which appends fillers and is not repeated. A restore
+// has no such step.
+func (j *job) appendLateFillers(ctx context.Context, run *model.FailoverRun, res Result) (Result, error) {
 	if promote := run.Step(StepPromote); promote != nil && promote.State == model.RunDone {
 		return j.appendFillers(ctx, run, res)
 	}
@@ -217,14 +225,11 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Picture {
 	frozen := j.Journal.Frozen(j.Link.Name, run.ID)
 	p := j.observed
-	p.Lanes = slices.Clone(p.Lanes)
+	p.Lanes = j.settledLanes()
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		if f, ok := frozen[l.Lane]; ok {
 			l.Readable = f.Readable
-		}
-		if st, ok := j.View.Lane(l.Lane); ok && replicator.Ended(st) {
-			l.State = st
 		}
 	}
 	if !j.opts.Planned && p.Source == nil {
@@ -234,6 +239,16 @@ func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Pi
 		p.markOpenTransactions(j.findOpenTransactions(ctx, ends))
 	}
 	return p
+}
+
+// settledLanes returns the observed lanes, with the final cursors of those that have ended.
+func (j *job) settledLanes() []Lane {
+	return xslices.Map(j.observed.Lanes, func(l Lane) Lane {
+		if st, ok := j.View.Lane(l.Lane); ok && replicator.Ended(st) {
+			l.State = st
+		}
+		return l
+	})
 }
 
 // endLanes stores the final cursor of each lane that this run has sealed, or for which the target offers no seal.

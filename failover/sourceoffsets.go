@@ -46,6 +46,10 @@ type Sighting struct {
 	Transactional bool `json:"x,omitempty"`
 	// OpenTransaction says that the source had records after End, in or behind an open transaction.
 	OpenTransaction bool `json:"o,omitempty"`
+	// Unstable is how many offsets those records have.
+	Unstable int64 `json:"u,omitempty"`
+	// Growth is by how much the source's high watermark rises in ten seconds, at its recent peak rate.
+	Growth int64 `json:"g,omitempty"`
 	// Producers are those of all source batches that the lane has fetched.
 	Producers model.SourceProducers `json:"pr,omitzero"`
 	// State, Reason and Since are set only for a lane that was not copying.
@@ -210,6 +214,19 @@ func sightingsOf(lanes []model.LaneStatus, reachable bool, now time.Time, before
 	return out
 }
 
+// peakFades is in about how long a peak of a lane's rate falls to a third.
+const peakFades = time.Minute
+
+// growthUntil returns the Growth of the next sighting, which finds that high watermark.
+func (s Sighting) growthUntil(end int64, now time.Time) int64 {
+	if s.Topic == "" || s.End < 0 {
+		return 0
+	}
+	elapsed := max(now.Sub(s.At), time.Second).Seconds()
+	current := float64(end-s.End-s.Unstable) * reserveFor.Seconds() / elapsed
+	return int64(max(0, current, float64(s.Growth)*(1-elapsed/peakFades.Seconds())))
+}
+
 // sightingOf returns the report on one lane. It keeps the end offset, lag and time of the old report if the end offset is
 // unknown, or is unchanged while the source is unreachable or the lane is not copying. old is the zero value if there is none.
 func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time) Sighting {
@@ -230,7 +247,13 @@ func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time
 	}
 	fetching := reachable && l.State == model.StateCopying
 	staleEnd := l.Readable < 0 || l.Readable == old.End && !fetching
+	s.Unstable = max(0, l.SrcEnd-l.Readable)
+	s.Growth = old.growthUntil(l.SrcEnd, now)
+	if l.Readable < 0 {
+		s.Unstable = old.Unstable
+	}
 	if old.Topic != "" && staleEnd {
+		s.Growth = old.Growth
 		s.End = old.End
 		s.Lag = old.Lag
 		s.Told = old.At

@@ -27,6 +27,7 @@ const (
 	StepStop    = "stop"
 	StepSeal    = "seal"
 	StepSettle  = "settle"
+	StepReserve = "reserve"
 	StepGroups  = "groups"
 	StepPromote = "promote"
 	StepAfter   = "hook_after"
@@ -39,6 +40,7 @@ type job struct {
 	observed Picture
 	hold     *Hold // nil in a plan
 	resumed  bool
+	reserve  *reservePlan // nil if the run has no such step
 }
 
 // actions are the steps of a failover, in order.
@@ -71,7 +73,11 @@ func (j *job) actions() []Action {
 		Action{Name: StepFreeze, Does: "records the offsets of " + phrase.Count(lanes, "lane") + " and " + phrase.Count(countGroups(j.observed.Groups), "group"), Lanes: lanes, CanUndo: true, Do: j.freeze},
 		Action{Name: StepStop, Does: "stops " + what + ": records, offsets and configs", Lanes: lanes, CanUndo: true, Do: j.stop, Undo: j.liftStop},
 		Action{Name: StepSeal, Does: seals, Lanes: lanes, Do: j.seal},
-		Action{Name: StepSettle, Does: "reads each lane's last copied offset from " + j.Dst.Name(), Lanes: lanes, Do: j.settle},
+		Action{Name: StepSettle, Does: "reads each lane's last copied offset from " + j.Dst.Name(), Lanes: lanes, Do: j.settle})
+	if j.reserve != nil {
+		out = append(out, Action{Name: StepReserve, Does: j.reserveText(), Lanes: len(j.reserve.lanes), Do: j.writeReserve})
+	}
+	out = append(out,
 		Action{Name: StepGroups, Does: commits, Do: j.commitGroups},
 		Action{Name: StepPromote, Does: promotes, Once: true, Do: j.promote})
 	if len(j.Hooks.AfterFailover) > 0 {

@@ -86,7 +86,13 @@ func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) draft {
 	if v.Source != nil || !v.linkRunning() {
 		e.remedy = e.remedy.And(v.forceAdvice("without a running service, "))
 	}
-	if v.Source == nil && shifts.Curable(cause) { // without the source, the mirror is the only copy
+	switch {
+	case v.Source != nil: // the mirror is the only copy
+	case cause == model.ShiftHoles:
+		e.remedy = e.remedy.And(shifts.MarkersAdvice(v.Link.Target))
+	case cause == model.ShiftTakenAhead:
+		e.remedy = e.remedy.And(model.Say("the topic's next holes absorb the shift"))
+	case shifts.Curable(cause):
 		e.remedy = e.remedy.And(shifts.RecreateAdvice(v.link, v.Link.Target))
 	}
 	return e

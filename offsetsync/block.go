@@ -14,6 +14,7 @@ const blockLen = 128
 type block struct {
 	src, dst       int64
 	recordsThrough int64 // running total of records, up to the end of this block
+	shiftedTo      int64 // Map.shiftedTo, up to the end of this block
 	data           []byte
 }
 

@@ -93,7 +93,9 @@ func (m *Map) push(s model.Span) {
 	}
 	m.last, m.hasLast = s, true
 	if len(m.tail) == blockLen {
-		m.blocks = append(m.blocks, encodeBlock(m.tail, m.recordsThroughBlocks()))
+		b := encodeBlock(m.tail, m.recordsThroughBlocks())
+		b.shiftedTo = m.shiftedThroughTail()
+		m.blocks = append(m.blocks, b)
 		m.tail = nil // never reused: clones still read it
 	}
 }

@@ -56,6 +56,9 @@ type Opening struct {
 	Dense bool
 	// Continued means that a writer of an earlier opening may still write in this term. The opening never gets a clean end.
 	Continued bool
+	// Fills means that source offsets with nothing to copy get markers on the target, before the next record or at a failover. A
+	// cursor whose source offset is the higher one is then no shift. Store.Open carries it over to a failover's and a discard's opening.
+	Fills bool
 	// ShiftCause is why the opening is not dense, on a link that preserves offsets.
 	ShiftCause model.ShiftCause
 	// ShiftedBelow is the offset after the shifted records that the opposite lane had in a Prior, or 0. This lane's map lacks

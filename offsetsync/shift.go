@@ -24,15 +24,34 @@ func (s LaneState) Shift() model.Shift {
 	if c := s.Opening.Closed; c != nil && strings.HasPrefix(s.Opening.Term.Owner, FailoverOwner) {
 		end = c.Cursor // no copy follows a failover's seal
 	}
-	if end.Dst != end.Src {
-		return model.Shift{By: end.Dst - end.Src, Cause: s.Opening.causeOfShift()}
+	if s.Opening.shiftedAt(end) {
+		return model.Shift{By: end.Dst - end.Src, Cause: s.Opening.causeOfShift(end)}
 	}
 	return model.Shift{EqualFrom: max(s.Map.equalFrom(), s.Map.reorderedEqualFrom())}
 }
 
-// causeOfShift returns why offsets differ at the opening's cursor, given that they do.
-func (o *Opening) causeOfShift() model.ShiftCause {
-	switch {
+// shiftedAt reports whether the record after a cursor of the opening may get another offset than on the source.
+func (o *Opening) shiftedAt(c model.Cursor) bool {
+	if !o.Fills {
+		return c.Dst != c.Src
+	}
+	inHole := c.Dst == o.Origin.Dst && o.sealedAtHole()
+	return c.Dst > c.Src && !inHole || c.Src-c.Dst > model.MaxMarkers
+}
+
+// sealedAtHole reports whether the opening's seal has taken the first offset of a hole, which the lane fetches again.
+func (o *Opening) sealedAtHole() bool {
+	atHole := o.ShiftCause == model.ShiftHoles || o.ShiftCause == model.ShiftGap
+	return atHole && o.Origin.Dst == o.Origin.Src+1 && o.Closed != nil && o.Closed.Cursor.Src == o.Origin.Src && o.Closed.Cursor.Dst == o.Origin.Src
+}
+
+// causeOfShift returns why offsets differ at a cursor of the opening, given that they do.
+func (o *Opening) causeOfShift(c model.Cursor) model.ShiftCause {
+	switch filling := o.Fills && !o.Idle(); {
+	case filling && c.Src > c.Dst && o.ShiftCause != model.ShiftGap:
+		return model.ShiftTooManyHoles
+	case filling && c.Src < c.Dst && (o.Origin.Dst <= o.Origin.Src || o.sealedAtHole()):
+		return model.ShiftTakenAhead
 	case o.Dense: // it began with equal offsets, and passes no hole
 		return model.ShiftForeign
 	case o.ShiftCause != "":
@@ -53,10 +72,11 @@ func (o *Opening) inheritShiftCause(prev Opening) {
 	preserved := prev.Dense || prev.ShiftCause != ""
 	switch end := o.Closed.Cursor; {
 	case !preserved || !o.Idle() || o.Anew || strings.HasPrefix(o.Term.Owner, FailbackOwner):
-	case end.Src == end.Dst:
+	case !prev.shiftedAt(end):
+		o.Fills = prev.Fills
 		o.ShiftCause = model.ShiftSeal
 	default:
-		o.ShiftCause = prev.causeOfShift()
+		o.ShiftCause = prev.causeOfShift(end)
 	}
 }
 
@@ -65,19 +85,34 @@ func (m *Map) equalFrom() int64 {
 	if m == nil {
 		return 0
 	}
-	for below := m.end.Src; ; {
-		last, ok := m.Newest(below - 1)
-		switch {
-		case !ok && m.unmapped != nil:
-			return below
-		case !ok:
-			return 0
-		case last.Src != last.Dst:
-			return max(last.Src, last.Dst) + 1
-		}
-		span, _ := m.find(last.Src, bySrc)
-		below = span.Src
+	if last, ok := m.Newest(m.shiftedTo() - 1); ok {
+		return max(last.Src, last.Dst) + 1
 	}
+	if m.unmapped != nil {
+		return m.spanAtOrAfter(m.start.Src).Src
+	}
+	return 0
+}
+
+// shiftedTo returns the source offset after the last shifted record, which may be below the map's start, or 0.
+func (m *Map) shiftedTo() int64 {
+	return shiftedThrough(m.shiftedThroughTail(), m.last)
+}
+
+func (m *Map) shiftedThroughTail() (to int64) {
+	if n := len(m.blocks); n > 0 {
+		to = m.blocks[n-1].shiftedTo
+	}
+	return shiftedThrough(to, m.tail...)
+}
+
+func shiftedThrough(to int64, spans ...model.Span) int64 {
+	for _, s := range spans {
+		if s.N > 0 && s.Src != s.Dst {
+			to = s.Src + s.N
+		}
+	}
+	return to
 }
 
 // reorderedEqualFrom is equalFrom for the records that failbacks left outside the spans, such as a forwarded tail. m may be nil.

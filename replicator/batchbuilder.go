@@ -22,6 +22,7 @@ type batchBuilder struct {
 	prior        []int64  // see openingState.prior
 	run          *ruleRun // nil: records are copied unchanged
 	dense        bool     // the chunk ends at a hole
+	fills        bool     // a batch ends at a hole
 	matchesSeals bool     // see matchesSealsLocked
 	dstBase      int64    // a record's target offset minus its count
 
@@ -96,17 +97,21 @@ func (w *batchBuilder) rebuild(h batch.Header, b []byte) {
 	w.encodeAll(slices.DeleteFunc(rs, w.stop.excludes), h)
 }
 
-// encodeAll encodes records together, or one per batch while the lane searches for the one that the target rejects. h is the
-// header of their first source batch.
+// encodeAll encodes records together, up to each hole if they keep their offsets, or one per batch while the lane searches for the
+// one that the target rejects. h is the header of their first source batch.
 func (w *batchBuilder) encodeAll(rs []batch.Record, h batch.Header) {
-	if h.BaseOffset >= w.singlyTo {
+	singly := h.BaseOffset < w.singlyTo
+	if !singly && !w.dense && !w.fills {
 		w.encode(rs, h)
 		return
 	}
-	for i := range rs {
-		if w.refusal == nil {
-			w.encode(rs[i:i+1], h)
+	for len(rs) > 0 && w.refusal == nil {
+		n := 1
+		for !singly && n < len(rs) && rs[n].Offset == rs[n-1].Offset+1 {
+			n++
 		}
+		w.encode(rs[:n], h)
+		rs = rs[n:]
 	}
 }
 

@@ -149,10 +149,10 @@ func (w *batchBuilder) stopsAtHole(src int64) bool {
 // maxHoleSeals is how many seals a process writes to keep one lane's ordinary openings equal.
 const maxHoleSeals = 100
 
-// matchesSealsLocked reports whether the lane answers each seal in its source with one of its own, even if it is not dense.
+// matchesSealsLocked reports whether the lane answers each seal in its source with one of its own, for lack of hole markers.
 // Failovers and failbacks leave those in plain topics, and a new copy meets them all at once.
 func (l *lane) matchesSealsLocked() bool {
-	return l.m.opt.PreserveOffsets && l.opening.marker >= 0 && !l.source.transactional && l.opening.holeSeals < maxHoleSeals
+	return l.m.opt.PreserveOffsets && !l.opening.fills && l.opening.marker >= 0 && !l.source.transactional && l.opening.holeSeals < maxHoleSeals
 }
 
 // stopsAtSeal ends the chunk at a marker that belongs to no transaction and would shift equal offsets, and reports whether it did.

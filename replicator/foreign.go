@@ -81,7 +81,7 @@ func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 func (l *lane) uncheckedFrom() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return max(l.landing.cursor.Dst, l.target.foreign.checkedTo), l.phase.open() && !l.draining && !l.target.inspecting && len(l.send.inflight) == 0
+	return max(l.markedEndLocked(), l.target.foreign.checkedTo), l.phase.open() && !l.draining && !l.target.inspecting && !l.awaitsResponseLocked()
 }
 
 // foreignBatch reports a batch that the lane did not write. Markers and a schema registry's NOOP records only count as checked.

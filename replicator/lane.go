@@ -41,6 +41,7 @@ type lane struct {
 	prepare prepareState
 	load    loadState
 	send    sendState
+	holes   holeState
 	plan    planState
 	landing landingState
 	target  targetState
@@ -109,5 +110,7 @@ func (l *lane) resetLocked(o offsetsync.Opening) {
 	l.plan.resetLocked(len(o.Epochs))
 	l.send.resetLocked(o.Origin)
 	l.landing.resetLocked(o.Origin)
+	l.holes.written = 0
+	l.holes.coordinatorEpoch = 0
 	l.m.slicer.beginStopLocked(l)
 }

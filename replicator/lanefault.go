@@ -82,7 +82,7 @@ func (l *lane) showLastingFaultLocked(now time.Time) {
 func (l *lane) checkOverdue(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.fault.activeLocked() && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
+	if !l.fault.activeLocked() && l.awaitsResponseLocked() && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
 		l.fault.since = l.send.sentAt
 		l.fault.cause = refusal{reason: model.ReasonLeaderUnavailable, detail: l.send.via.name() + " does not respond to a produce request"}
 	}

@@ -19,8 +19,10 @@ type openingState struct {
 	dstEpoch int32   // the target's leader epoch up to which its log has been verified
 	prior    []int64 // producer ids whose source batches are skipped after a failback; see offsetsync.Prior
 
-	at               time.Time        // when the lane began to copy in it
+	at               time.Time        // when the lane began to copy in it, or last filled a hole
 	dense, continued bool             // as in offsetsync.Opening
+	fills            bool             // likewise
+	fallback         model.ShiftCause // why the next opening fills no holes
 	hole             model.ShiftCause // the opening has ended at a hole of this kind, so the next one is ordinary
 	holeSeals        int              // how often an opening of this process has
 
@@ -39,6 +41,8 @@ func (s *openingState) resetLocked(o offsetsync.Opening, now time.Time) {
 	s.at = now
 	s.dense = o.Dense
 	s.continued = o.Continued
+	s.fills = o.Fills
+	s.fallback = ""
 	s.hole = ""
 	s.local = true
 	s.termAbove = 0

@@ -86,7 +86,7 @@ func (l *lane) mayPrepareLocked() bool {
 // and until its jumps and leader epochs are in the state topic, where recovery needs them.
 func (l *lane) maySendLocked() bool {
 	return l.runningLocked() && !l.fetch.truncated && len(l.send.queue) > 0 && l.send.queue[0].parts == nil && !l.waitsForPlanLocked() &&
-		(len(l.send.inflight) == 0 || len(l.send.inflight) < l.send.windowLocked(l.m.senders))
+		!l.holes.inFlight && (len(l.send.inflight) == 0 || len(l.send.inflight) < l.send.windowLocked(l.m.senders))
 }
 
 // runningLocked reports whether the lane copies, and no other phase is due.
@@ -94,12 +94,12 @@ func (lc *lifecycle) runningLocked() bool { return lc.phase == phaseCopying && !
 
 // atRestLocked reports whether no request, worker or opener can change the lane's cursor any more.
 func (l *lane) atRestLocked() bool {
-	return !l.phase.changing() && l.opening.groups == 0 && len(l.send.inflight) == 0 && l.plan.writes == 0 && !l.prepare.running
+	return !l.phase.changing() && l.opening.groups == 0 && !l.awaitsResponseLocked() && l.plan.writes == 0 && !l.prepare.running
 }
 
 // drainedLocked reports whether every produce request and plan write has a response, so that nothing can be written later.
 func (l *lane) drainedLocked() bool {
-	return l.draining && l.phase == phaseCopying && len(l.send.inflight) == 0 && len(l.send.failed) == 0 && l.plan.writes == 0 &&
+	return l.draining && l.phase == phaseCopying && !l.awaitsResponseLocked() && len(l.send.failed) == 0 && l.plan.writes == 0 &&
 		!l.prepare.running && !l.inDoubtLocked()
 }
 
@@ -221,7 +221,7 @@ func (l *lane) reopenLocked() {
 // proceedLocked enters the phase that is due, once the lane has no request in flight. It is called after every response.
 // Only a repair does not wait for plan writes, since it stays in the same opening.
 func (l *lane) proceedLocked() {
-	if len(l.send.inflight) > 0 || l.plan.writes > 0 && l.phase != phaseRepairDue {
+	if l.awaitsResponseLocked() || l.plan.writes > 0 && l.phase != phaseRepairDue {
 		return
 	}
 	if l.phase == phaseCopying && l.fetch.truncated {
@@ -271,7 +271,7 @@ func (l *lane) stop(r model.Reason, detail string) {
 func (l *lane) stopLocked(r model.Reason, detail string) {
 	known := l.phase.open() || l.landing.exact // otherwise the lane stopped uncleanly before, or its recovery has not finished
 	l.needStopLocked(r, 0, detail)
-	if len(l.send.inflight) == 0 {
+	if !l.awaitsResponseLocked() {
 		l.finishStopLocked()
 		l.landing.exact = l.landing.exact && known
 	}

@@ -196,10 +196,17 @@ type sealer interface {
 	Seal(ctx context.Context, t model.Term, targets []term.Target) (map[kafka.Part]term.Outcome, term.Way)
 }
 
+// markerWriter writes hole markers. [kafka.Cluster] is one.
+type markerWriter interface {
+	WriteMarkers(ctx context.Context, leader int32, all []*kafka.Marking)
+	RefusesMarkers(ctx context.Context) bool
+}
+
 // environment holds the calls at which a manager waits while it opens, repairs and checks lanes. The model test
 // (world_test.go) replaces it with a simulation, and chooses at each call what happens meanwhile.
 type environment struct {
 	src, dst cluster
+	markers  markerWriter
 	sealer   sealer                                                                      // set once this instance owns the link, because the way to seal is stored
 	produce  func(ctx context.Context, p kafka.Part, raw []byte) (base int64, err error) // for padding
 	// run starts a short task, pause is [pause.For].

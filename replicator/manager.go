@@ -57,7 +57,7 @@ type Options struct {
 	Shared   bool // other workers of this owner have lanes of the link too
 	Staging  bool // other producers are expected to write to the mirrors, and are not reported
 
-	PreserveOffsets bool // records keep their source offsets where possible: see pad.go and dense.go
+	PreserveOffsets bool // records keep their source offsets where possible: see pad.go, dense.go and holes.go
 	ReadUncommitted bool
 	Tuning          Tuning // the initial value; see Tune
 	Rack            string
@@ -78,6 +78,7 @@ type Manager struct {
 	preparers *preparers
 	mergers   *mergers
 	senders   *senders
+	filler    *holeFiller
 	recorder  *recorder
 	mirrors   *mirrorChecks
 	slicer    *slicer
@@ -108,6 +109,7 @@ func New(opt Options) (*Manager, error) {
 	}
 	m.src = opt.Source
 	m.dst = opt.Target
+	m.markers = opt.Target
 	m.produce = m.produceAside
 	m.atOnce = lanesPerRound
 	m.mergers.cores = runtime.GOMAXPROCS(0)
@@ -127,6 +129,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m.mirrors = &mirrorChecks{link: lk, checkQ: newQueue(), recheckQ: newQueue()}
 	m.preparers = &preparers{link: lk, queue: newQueue()}
 	m.mergers = &mergers{link: lk, queue: newQueue(), codecs: codecs, cores: 1}
+	m.filler = &holeFiller{link: lk, queue: newQueue()}
 	m.senders = newSenders(lk)
 	m.fetchers = newFetchers(lk, m.source, m.preparers)
 	m.recorder = newRecorder(lk, m.mirrors)
@@ -224,7 +227,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 		start(func(ctx context.Context) { m.recorder.runPlanner(ctx, q) })
 	}
 	serve(m.opener.openQ, m.opener.open)
-	serve(m.opener.repairQ, m.opener.repairWhileLeader)
+	serve(m.opener.repairQ, m.whileLeader(m.opener.repair))
 	serve(m.mirrors.checkQ, m.mirrors.checkAll)
 	repeat(watchEvery, m.watch)
 	repeat(watchEvery, m.watchLoad)
@@ -237,6 +240,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	repeat(mirrorsEvery, m.mirrors.watchMirrors)
 	repeat(compactionEvery, m.drainer.watchCompaction)
 	if m.opt.PreserveOffsets {
+		serve(m.filler.queue, m.whileLeader(m.filler.fill))
 		repeat(denseAfter/10, m.drainer.makeDense)
 		repeat(trimEvery, m.mirrors.watchPadding)
 	}

@@ -59,12 +59,12 @@ func (ms *mergers) largestMergedLocked(l *lane) (size, zstd int32) {
 	return merge.Largest(l.limits, ms.mergeLimit(l.id.Topic).Bytes, l.send.mergeCap)
 }
 
-// fitting returns how many batches at the front of os go into one merge.
-func fitting(r merge.Rule, os []*outgoing) int {
+// fittingLocked returns how many batches at the front of os go into one merge. It ends at a hole that still needs markers.
+func (l *lane) fittingLocked(r merge.Rule, os []*outgoing) int {
 	size := int64(0)
 	for i, o := range os {
 		size += int64(len(o.raw))
-		if o.final || !r.Takes(o.raw) || size > r.Total {
+		if o.final || !r.Takes(o.raw) || size > r.Total || l.markersDueLocked(o) > l.markersDueLocked(os[0]) {
 			return i
 		}
 	}
@@ -83,7 +83,7 @@ func (ms *mergers) mergeAheadLocked(l *lane) {
 		from--
 	}
 	kept, rest := l.send.queue[:from], l.send.queue[from:]
-	for n := fitting(rule, rest); n < len(rest); n = fitting(rule, rest) {
+	for n := l.fittingLocked(rule, rest); n < len(rest); n = l.fittingLocked(rule, rest) {
 		o := rest[0]
 		if n >= 2 {
 			o = l.send.startMergeLocked(rest[:n])
@@ -110,7 +110,7 @@ func (ms *mergers) mergeFrontLocked(l *lane) bool {
 // mergeFrontByLocked starts a merge at the front of the send queue, if the rule allows one. It takes no batch that would delay
 // the first.
 func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
-	n := fitting(rule, l.send.queue)
+	n := l.fittingLocked(rule, l.send.queue)
 	for n > 0 && l.holdsBackLocked(l.send.queue[n-1], l.send.queue[0]) {
 		n--
 	}

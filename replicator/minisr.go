@@ -57,7 +57,7 @@ func (l *lane) awaitedParts(now time.Time) (parts []kafka.Part) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	fails := l.fault.activeLocked() && !l.fault.atSource && l.phase.active()
-	if fails || len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) >= hungAfter {
+	if fails || l.awaitsResponseLocked() && now.Sub(l.send.sentAt) >= hungAfter {
 		parts = append(parts, l.dstPart())
 	}
 	planOverdue := l.plan.writes > 0 && l.waitsForPlanLocked() && l.waitedLocked(now) >= hungAfter

@@ -102,6 +102,7 @@ type entry struct {
 	padding      *offsetsync.Opening // lastPadding, if the mirror holds nothing else. It is complete, unless sealsPadding is set.
 	sealsPadding bool
 	hole         model.ShiftCause // see openingState.hole
+	fallback     model.ShiftCause // see openingState.fallback
 	foreign      bool             // the recovery found another producer's records
 }
 
@@ -230,7 +231,7 @@ func (op *opener) entries(lanes []*lane) (es []*entry) {
 		l.mu.Lock()
 		if l.mayOpenLocked() {
 			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), termAbove: max(l.opening.termAbove, above), newTopic: l.newTopic,
-				intent: l.control.intent, fenced: l.opening.checkOwner, hole: l.opening.hole, marker: -1})
+				intent: l.control.intent, fenced: l.opening.checkOwner, hole: l.opening.hole, fallback: l.opening.fallback, marker: -1})
 			l.opening.groups++
 		}
 		l.mu.Unlock()
@@ -350,6 +351,7 @@ func (op *opener) retryOrStopAll(es []*entry, what string, err error) []*entry {
 
 // storeOpenings makes openings durable. One is void if another was stored first, and its lane reads the state again.
 func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entry) {
+	op.noteShifts(ctx, es)
 	// The state topic was read after the lanes' term was taken. So a failover of the topic that took an older term shows as a
 	// final pause by now, and one that takes a newer term fences the lanes' term.
 	pauses := op.pauses()
@@ -365,7 +367,6 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 		e.next.Prior = e.prior()
 		e.next.Rules = e.rules.topic.Fingerprint()
 		e.next.EpochsFirst = !e.next.Continued // an earlier writer stores its epochs under its own opening
-		op.noteShift(e)
 		if strings.HasPrefix(e.state.Opening.Term.Owner, offsetsync.FailbackOwner) {
 			e.next.TurnedStart = new(e.start)
 		}

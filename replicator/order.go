@@ -95,9 +95,13 @@ func (cs *commands) orderLanes(ctx context.Context, o model.Order, lanes []*lane
 		return nil, fmt.Errorf("check both clusters: %w", err)
 	}
 	planned := make([]model.OrderStep, len(reserved))
+	markers := int64(model.MaxMarkers)
+	if cs.opt.PreserveOffsets && cs.markers.RefusesMarkers(ctx) {
+		markers = 0
+	}
 	for i, p := range snapshots {
 		planned[i] = orders.Plan(o, p)
-		if cs.opt.PreserveOffsets && planned[i].Refused == "" && orders.Shifts(o, p) {
+		if cs.opt.PreserveOffsets && planned[i].Refused == "" && orders.Shifts(o, p, markers) {
 			planned[i].Does += "; offsets will be shifted, until the mirror is deleted and rebuilt"
 		}
 	}

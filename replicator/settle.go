@@ -11,13 +11,17 @@ import (
 	"lockstep/internal/model"
 )
 
-// take returns the next batch for a sender, or nil if there is none, the window is full or a merge comes first. All batches
+// take returns the next batch for a sender, or nil if there is none, the window is full or markers or a merge come first. All batches
 // that a lane has in flight go through one sender, because only there do responses come in the order of sending.
 func (l *lane) take(s *sender) *outgoing {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	otherSender := l.slot.Load() != s.slot || len(l.send.inflight) > 0 && l.send.via != s
 	if !l.maySendLocked() || otherSender {
+		return nil
+	}
+	if l.markersDueLocked(l.send.queue[0]) > 0 {
+		l.m.filler.queue.push(l)
 		return nil
 	}
 	if l.m.mergers.mergeFrontLocked(l) {
@@ -54,8 +58,11 @@ func (l *lane) settle(o *outgoing, base int64, err error) {
 func (l *lane) landLocked(o *outgoing, base int64) {
 	if base > l.landing.cursor.Dst {
 		l.landing.unsaved = append(l.landing.unsaved, model.Landing{Count: o.count, Dst: base})
+	}
+	if base > l.landing.cursor.Dst && base != l.markedEndLocked() {
 		l.m.mirrors.inspect(l, l.landing.cursor.Dst, base)
 	}
+	l.holes.landedLocked(o.n)
 	l.landing.advanceLocked(o, base)
 	l.target.end = max(l.target.end, l.landing.cursor.Dst)
 	l.send.acknowledgeLocked(o)
@@ -162,6 +169,9 @@ func (l *lane) handleSequenceErrorLocked(detail string) {
 	switch {
 	case l.send.sequenceErrors == 1:
 		l.needRepairLocked()
+		if l.holes.written > 0 && !l.draining { // after a marker of a producer that it had forgotten, a broker expects sequence 0
+			l.restartCleanlyLocked("the target has forgotten its producer")
+		}
 	case l.send.sequenceErrors < sequenceTries:
 		l.needReopenLocked()
 	case l.send.sequenceErrors == sequenceTries:

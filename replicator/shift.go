@@ -3,8 +3,11 @@ package replicator
 import (
 	"context"
 	"slices"
+	"strings"
+	"sync"
 
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/replicator/internal/recovery"
 )
 
@@ -32,8 +35,12 @@ func (op *opener) sparesSeal(e *entry) bool {
 		return false
 	case e.carriesOut(model.OrderRebuild): // into a new topic
 		return e.end == 0 && (st.Cursor.Dst > 0 || !recovery.SameTarget(st.Opening.Identity, e.ident))
+	case e.repositioned:
+		return false
+	case st.Opening.Fills && st.Clean: // it ended between markers and their batch
+		return e.end > st.Cursor.Dst
 	}
-	return st.Opening.Idle() && !e.repositioned && e.end == st.Cursor.Src && e.end >= st.Cursor.Dst
+	return st.Opening.Idle() && e.end >= st.Cursor.Src && e.end >= st.Cursor.Dst
 }
 
 // matchSeals queues the lanes of a failback for another seal while their source has a few more markers, and returns the others.
@@ -49,16 +56,51 @@ func (op *opener) matchSeals(_ context.Context, es []*entry) []*entry {
 	})
 }
 
-// noteShift makes the entry's next opening dense, or says in it why it is not.
-func (op *opener) noteShift(e *entry) {
-	o := &e.next
-	if !op.opt.PreserveOffsets || o.Provisional {
-		return
-	}
-	o.Dense = o.Continued || o.Origin.Src == o.Origin.Dst && e.hole == ""
-	if !o.Dense {
+// noteShifts makes the entries' next openings dense, or else says in them why offsets differ and whether they fill holes.
+func (op *opener) noteShifts(ctx context.Context, es []*entry) {
+	refused := sync.OnceValue(func() bool { return op.markers.RefusesMarkers(ctx) })
+	for _, e := range es {
+		o := &e.next
+		if !op.opt.PreserveOffsets || o.Provisional {
+			continue
+		}
+		o.Dense = o.Continued || o.Origin.Src == o.Origin.Dst && e.hole == "" && e.fallback == ""
+		if o.Dense {
+			continue
+		}
 		o.ShiftCause = e.shiftCause()
+		o.Fills = e.fallback == "" && o.Origin.Src-o.Origin.Dst <= e.fillable() && !refused()
 	}
+}
+
+// maxCatchUp is how many markers a lane that has passed holes without any writes to become equal again. It copies nothing meanwhile.
+const maxCatchUp = 100_000
+
+// fillable returns by how much the mirror may end below the lane's source offset, for the lane to fill that and later holes.
+func (e *entry) fillable() int64 {
+	switch {
+	case e.beginsCopy(), e.carriesOut(model.OrderAccept), strings.HasPrefix(e.state.Opening.Term.Owner, offsetsync.FailbackOwner):
+		return model.MaxMarkers
+	case !e.found:
+		return 0
+	case e.shiftBefore().By >= 0:
+		return model.MaxMarkers
+	case e.next.ShiftCause == model.ShiftHoles, e.next.ShiftCause == model.ShiftFailback:
+		return maxCatchUp
+	}
+	return 0
+}
+
+// shiftBefore returns the shift at the end of the lane's last opening.
+func (e *entry) shiftBefore() model.Shift {
+	before := e.state
+	before.Cursor = e.next.Closed.Cursor
+	return before.Shift()
+}
+
+// atGap reports whether the offsets that the mirror lacks at the next opening are those of a recorded gap.
+func (e *entry) atGap() bool {
+	return slices.ContainsFunc(e.state.Gaps, func(g model.Gap) bool { return g.From <= e.next.Origin.Src && e.next.Origin.Dst < g.To })
 }
 
 // shiftCause returns what first made the lane's offsets differ.
@@ -72,19 +114,23 @@ func (e *entry) shiftCause() model.ShiftCause {
 	case !e.found:
 		return model.ShiftAdopted
 	}
-	before := e.state
-	before.Cursor = o.Closed.Cursor
-	switch shift := before.Shift(); {
+	switch shift, end := e.shiftBefore(), o.Closed.Cursor; {
+	case e.fallback != "" && e.atGap():
+		return model.ShiftGap
+	case e.fallback != "":
+		return e.fallback
 	case shift.By != 0:
 		return shift.Cause
 	case e.hole != "":
 		return e.hole
-	case o.Origin.Src < before.Cursor.Src:
+	case o.Origin.Src < end.Src:
 		return model.ShiftTruncated
-	case o.Origin.Src > before.Cursor.Src:
+	case o.Origin.Src > end.Src:
 		return model.ShiftGap
 	case e.foreign:
 		return model.ShiftForeign
+	case o.Origin.Src > o.Origin.Dst:
+		return model.ShiftHoles
 	}
 	return model.ShiftSeal
 }

@@ -83,27 +83,28 @@ func (ss *senders) disconnectIfHung(l *lane, now time.Time) *sender {
 	return s
 }
 
-// repairWhileLeader repairs lanes of one target broker. If that takes long and one of them gets another leader, it gives up, and the
-// lanes are queued again.
-func (op *opener) repairWhileLeader(ctx context.Context, lanes []*lane) {
-	first, _ := op.dstLeaders.Lookup(lanes[0].dstPart())
-	moved := func(l *lane) bool {
-		leader, ok := op.dstLeaders.Lookup(l.dstPart())
-		return ok && leader.Broker != first.Broker
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for wait := hungAfter; pause.For(ctx, wait); wait = watchEvery {
-			op.dstLeaders.Refresh()
-			if slices.ContainsFunc(lanes, moved) {
-				cancel()
-			}
+// whileLeader wraps work on lanes of one target broker. If that takes long and one of them gets another leader, it is cancelled.
+func (lk *link) whileLeader(work func(context.Context, []*lane)) func(context.Context, []*lane) {
+	return func(ctx context.Context, lanes []*lane) {
+		first, _ := lk.dstLeaders.Lookup(lanes[0].dstPart())
+		moved := func(l *lane) bool {
+			leader, ok := lk.dstLeaders.Lookup(l.dstPart())
+			return ok && leader.Broker != first.Broker
 		}
-	})
-	op.repair(ctx, lanes)
-	cancel()
-	wg.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			for wait := hungAfter; pause.For(ctx, wait); wait = watchEvery {
+				lk.dstLeaders.Refresh()
+				if slices.ContainsFunc(lanes, moved) {
+					cancel()
+				}
+			}
+		})
+		work(ctx, lanes)
+		cancel()
+		wg.Wait()
+	}
 }
 
 const (

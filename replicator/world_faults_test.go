@@ -81,6 +81,7 @@ const (
 	faultDuplicateTrusted   fault = "a duplicate taken for the lane's own batch"
 	faultOwnEpochsTrusted   fault = "a writer's leader epochs taken for those of the whole term"
 	faultHolePassed         fault = "a dense lane passes a hole"
+	faultMarkersTrusted     fault = "the response for hole markers taken as proof of all"
 	faultContinuedEndsClean fault = "a clean end in a continued term"
 	faultReplicasNotAwaited fault = "a term continued at the high watermark, below the leader's end"
 )

@@ -11,14 +11,16 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/term"
 )
 
-// sameOffsetsCase has every kind of fault, so offsets may shift. Records stay exactly once, and the shift is reported.
+// sameOffsetsCase has every kind of fault, so offsets may shift. Records stay exactly once, and the shift is reported. It is
+// never below zero where markers are allowed.
 func sameOffsetsCase() featureCase {
 	return featureCase{
 		name: "same offsets", use: func(u *uses) { u.sameOffsets = true },
-		reaches: []string{"padded", "padding sealed", "term continued", "sealed at a hole", "shifted"},
-		faults:  []fault{faultHolePassed, faultContinuedEndsClean},
+		reaches: []string{"padded", "padding sealed", "term continued", "sealed at a hole", "hole filled", "hole markers denied", "shifted"},
+		faults:  []fault{faultHolePassed, faultContinuedEndsClean, faultMarkersTrusted},
 	}
 }
 
@@ -129,9 +131,14 @@ func (f *sameOffsets) appended(t *target, b stored) {
 	if t.holdsPadding() && !f.w.lost {
 		f.w.failf("%s: offset %d holds a copy, and the padding is not deleted", t.lane, b.BaseOffset)
 	}
+	w := f.w
+	fills := w.way == term.WayDirect && !t.refusedMarkers && !f.toggled && !w.traits.uses.adoption && !w.traits.manyRecords
 	for _, r := range b.recs {
-		if src := f.w.truths[r.id].off; f.w.traits.uses.plain && src != r.off {
-			f.w.failf("%s: source record %d of a plain topic stands at %d", t.lane, src, r.off)
+		switch src := w.truths[r.id].off; {
+		case w.traits.uses.plain && src != r.off:
+			w.failf("%s: source record %d of a plain topic stands at %d", t.lane, src, r.off)
+		case fills && r.off < src:
+			w.failf("%s: source record %d stands below that, at %d", t.lane, src, r.off)
 		}
 	}
 }

@@ -148,7 +148,7 @@ func (w *world) newProc(owner string) *proc {
 	p.m = newManager(opt, w.codecs, offsetsync.NewStore(p.state, p.view, p.name))
 	p.m.opt.Source, p.m.opt.Target = nil, nil // all requests must use the simulated environment
 	p.m.environment = environment{
-		src: sourceSide{p}, dst: targetSide{p}, sealer: &worldSealer{p}, produce: p.producePadding, atOnce: 1,
+		src: sourceSide{p}, dst: targetSide{p}, sealer: &worldSealer{p}, markers: worldMarkers{p}, produce: p.producePadding, atOnce: 1,
 		run: func(f func(context.Context)) { p.start("spawned", f) },
 		pause: func(ctx context.Context, _ time.Duration) bool {
 			p.step("pause")
@@ -212,6 +212,7 @@ func (p *proc) pump() {
 	p.pumpMerges()
 	p.pumpQueue("enter", p.m.opener.openQ, p.m.opener.open)
 	p.pumpQueue("repair", p.m.opener.repairQ, p.m.opener.repair)
+	p.pumpQueue("fill", p.m.filler.queue, p.m.filler.fill)
 	p.pumpPlan()
 	p.w.mutate(p)
 }

@@ -57,10 +57,11 @@ type target struct {
 	stored   model.Cursor // the newest cursor in the state topic
 	knew     bool         // at the newest seal the leader knew how far the ended term came
 
-	maxPadding int32 // a batch of padding with more records is too large
-	padded     bool  // the newest opening is for padding
-	continued  bool  // a term had several writers
-	delayedTo  int64 // the end of the last batch that came over an abandoned connection
+	maxPadding     int32 // a batch of padding with more records is too large
+	padded         bool  // the newest opening is for padding
+	refusedMarkers bool  // hole markers were denied at some time
+	continued      bool  // a term had several writers
+	delayedTo      int64 // the end of the last batch that came over an abandoned connection
 
 	hiddenFrom, hiddenTo int64 // what a log that looked empty held when the state topic was wiped
 }

@@ -188,6 +188,7 @@ type request struct {
 	err  error
 	// appendTime is set in the response to a duplicate.
 	appendTime int64
+	marking    *kafka.Marking // in place of a batch
 }
 
 func (w *world) dial(p *proc, slot int32) *conn {
@@ -212,6 +213,13 @@ func (p *proc) send(i int) bool {
 		if o == nil && len(l.send.merges) > 0 {
 			p.pumpMerges()
 			o = l.take(c.s)
+		}
+		if o == nil && !p.m.filler.queue.empty() {
+			p.pump()
+			if p.w.healing || p.w.choose.pick(3) > 0 {
+				p.finishTask("fill")
+				o = l.take(c.s)
+			}
 		}
 		if o != nil {
 			p.judgeSend(c, l, o)
@@ -279,6 +287,10 @@ func (p *proc) shuffled() []*conn {
 func (c *conn) handle() {
 	r := c.queue[0]
 	c.queue = c.queue[1:]
+	if r.marking != nil {
+		r.base, r.err = r.t.fill(r.marking)
+		return
+	}
 	w, end := c.p.w, r.t.end
 	r.base, r.err = r.t.produce(r.raw)
 	switch {

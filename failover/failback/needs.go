@@ -132,7 +132,8 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	j.checkGroups(ctx, &f)
 	j.checkFence(ctx, &f)
 	j.checkChanges(ctx, &f)
-	f.others = append(f.others, offsetWarnings(j.Forth.Link, j.Back, j.reversedLanes(), j.choices.Tail)...)
+	fills := j.Back.PreservesOffsets() && !j.Forth.Src.RefusesMarkers(ctx)
+	f.others = append(f.others, offsetWarnings(j.Forth.Link, j.Back, j.reversedLanes(), j.choices.Tail, fills)...)
 	return f
 }
 

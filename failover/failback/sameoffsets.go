@@ -8,11 +8,13 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
 
 // offsetWarnings says where the reverse link will not keep the offsets of the lanes that it copies, if either link preserves offsets.
-func offsetWarnings(forth, back config.Link, lanes []*lane, tail string) (out []model.Finding) {
+// fills says that it may write markers.
+func offsetWarnings(forth, back config.Link, lanes []*lane, tail string, fills bool) (out []model.Finding) {
 	if !forth.PreservesOffsets() && !back.PreservesOffsets() {
 		return nil
 	}
@@ -21,28 +23,34 @@ func offsetWarnings(forth, back config.Link, lanes []*lane, tail string) (out []
 			fmt.Sprintf("link %s preserves offsets and link %s does not, so new records can get other offsets on %s", forth.Name, back.Name, back.Target),
 			model.Say("set offsets: preserve in link "+back.Name+" before the failback")))
 	}
-	shifted := xslices.Filter(lanes, func(l *lane) bool { return l.startsShifted(tail) })
+	shifted := xslices.Filter(lanes, func(l *lane) bool { return l.startsShifted(tail, fills) })
 	if topics := slices.Compact(xslices.Map(shifted, func(l *lane) string { return l.Topic })); len(topics) > 0 {
 		advice := "before the applications return, translate the offsets that they store outside Kafka"
 		if back.PreservesOffsets() {
 			advice += "; a shifted topic blocks that failover until you acknowledge it or copy it again"
 		}
+		remedy := model.Say(advice)
+		if back.PreservesOffsets() && slices.ContainsFunc(shifted, func(l *lane) bool { return !l.startsShifted(tail, true) }) {
+			remedy = shifts.MarkersAdvice(back.Target).And(remedy)
+		}
 		out = append(out, finding.OffsetsWillDiffer.New(
 			fmt.Sprintf("offsets will differ in %s (%s): the logs on %s do not end where the copy from %s starts",
 				phrase.Count(len(topics), "topic"), phrase.List(topics), back.Target, back.Source),
-			model.Say(advice)))
+			remedy))
 	}
 	return out
 }
 
 // startsShifted reports whether the old source's log ends above the first offset that the reverse link copies, or too far below it.
 // A log's end never moves down, not even when it is emptied. Only a log without records is padded.
-func (l *lane) startsShifted(tail string) bool {
+func (l *lane) startsShifted(tail string, fills bool) bool {
 	switch {
 	case !l.onOldSource:
 		return false
 	case tail == TailRebuild:
 		return l.End > l.newStart
+	case fills:
+		return l.End > l.Next || l.End > 0 && l.Next-l.End > model.MaxMarkers
 	}
 	return l.End > l.Next || l.End > 0 && l.Next-l.End > model.MaxMatchedSeals
 }

@@ -33,6 +33,9 @@ type FailoverOptions struct {
 	Fence string `json:"fence,omitempty"`
 	// Quiet is how many seconds the source must be without writes before a planned run continues; 0 means ten.
 	Quiet float64 `json:"quiet,omitempty"`
+	// Reserve is how many offsets an unplanned run fills beyond the source's last known end, with offsets: preserve. 0 means no
+	// reserve, and nil one that follows each partition's rate.
+	Reserve *int64 `json:"reserve,omitempty"`
 	// Tail says what a failback does with records that never reached the target: keep, forward or rebuild.
 	Tail string `json:"tail,omitempty"`
 	// Reverse is the link that copies the other way, in a failback.

@@ -16,16 +16,24 @@ type ShiftCause string
 
 // The causes of a shift.
 const (
-	ShiftMapped    ShiftCause = "mapped"           // the lane was copied with offsets: map
-	ShiftNotPadded ShiftCause = "not_padded"       // the mirror's records cannot be deleted, so it got no padding
-	ShiftAhead     ShiftCause = "ahead"            // the mirror's end was above the source's start, as after a rebuild
-	ShiftAdopted   ShiftCause = "adopted"          // another program began the copy
-	ShiftHoles     ShiftCause = "holes"            // transactions or compaction left source offsets with nothing to copy
-	ShiftGap       ShiftCause = "gap"              // source records were skipped, or deleted before they were copied
-	ShiftTruncated ShiftCause = "source_truncated" // the source lost records that were copied
-	ShiftSeal      ShiftCause = "seal"             // a seal took an offset
-	ShiftForeign   ShiftCause = "other_producer"   // another producer wrote to the mirror
-	ShiftFailback  ShiftCause = "failback"         // the two logs had different ends at a failback
+	ShiftMapped       ShiftCause = "mapped"           // the lane was copied with offsets: map
+	ShiftNotPadded    ShiftCause = "not_padded"       // the mirror's records cannot be deleted, so it got no padding
+	ShiftAhead        ShiftCause = "ahead"            // the mirror's end was above the source's start, as after a rebuild
+	ShiftAdopted      ShiftCause = "adopted"          // another program began the copy
+	ShiftHoles        ShiftCause = "holes"            // transactions or compaction left source offsets with nothing to copy, and they got no markers
+	ShiftTooManyHoles ShiftCause = "too_many_holes"   // the lane's budget of markers was spent
+	ShiftTakenAhead   ShiftCause = "taken_ahead"      // a backlog's markers, or another producer, took offsets ahead of the records
+	ShiftGap          ShiftCause = "gap"              // source records were skipped, or deleted before they were copied
+	ShiftTruncated    ShiftCause = "source_truncated" // the source lost records that were copied
+	ShiftSeal         ShiftCause = "seal"             // a seal or a reserve took offsets
+	ShiftForeign      ShiftCause = "other_producer"   // another producer wrote to the mirror
+	ShiftFailback     ShiftCause = "failback"         // the two logs had different ends at a failback
+)
+
+// A lane's budget holds up to MaxMarkers hole markers. Each copied record adds MarkersPerRecord.
+const (
+	MaxMarkers       = 1_000_000
+	MarkersPerRecord = 2
 )
 
 // MaxMatchedSeals is how many markers a lane writes after a failback to reach its source's offset. A failover writes one for each

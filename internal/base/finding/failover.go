@@ -118,6 +118,9 @@ var (
 	OffsetsShifted = Failover.add(Kind{Name: "offsets_shifted", Level: unsafe, Runbook: "same-offsets#shifts",
 		Meaning: "With `offsets: preserve`, a topic has [other offsets](same-offsets.md#shifts) on the target. It is a note once acknowledged, and a warning in a restore.",
 		Action:  "[Make the mirror equal](same-offsets.md#turning-it-on), or accept the shift with `lockstep topics acknowledge`."})
+	ReserveShort = Failover.add(Kind{Name: "reserve_short", Level: warning, Runbook: "same-offsets#the-reserve",
+		Meaning: "With `offsets: preserve`, [the reserve](same-offsets.md#the-reserve) would take too long, or the target refuses markers. Only the plan checks this.",
+		Action:  "Pass `--reserve`, or grant ALTER on the cluster. Otherwise check the jobs' stored offsets before producers start."})
 	OffsetsEqualFrom = Failover.add(Kind{Name: "offsets_equal_from", Level: warning, Runbook: "same-offsets#shifts",
 		Meaning: "With `offsets: preserve`, only a topic's newer records have their source offsets.",
 		Action:  "Translate lower offsets that are stored outside Kafka."})

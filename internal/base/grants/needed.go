@@ -139,6 +139,9 @@ func (n *list) target(l config.Link) {
 		n.option(Topic, topics, "lockstep links refresh of a compacted topic", AlterConfigs)
 	}
 	n.add(Cluster, cluster, "reading producer.id.expiration.ms and offsets.retention.minutes", DescribeConfigs)
+	if l.PreservesOffsets() {
+		n.option(Cluster, cluster, "the markers that keep transactional topics equal, and a failover's reserve (offsets: preserve)", Alter)
+	}
 	n.option(Cluster, cluster, "lockstep topics repair, and seals by direct markers from Kafka 3.8 on; without it lanes are sealed by transaction, which takes longer", Alter)
 	n.targetGroups(l)
 	n.drills(l)

@@ -90,14 +90,22 @@ func (l *Log) Expire(ctx context.Context, link string) error {
 	return statelog.Commit(ctx, l.writer, l.view, "the end of acknowledgements", changes...)
 }
 
-// needed counts only a dense lane as equal: the shift of a transactional topic may pass through zero.
+// settledAfter is after how many equal offsets a lane that fills holes no longer counts as shifted.
+const settledAfter = 10_000
+
+// staysEqual is false for a shift that only passes through zero, as it does at each end of a backlog's markers.
+func staysEqual(st offsetsync.LaneState) bool {
+	s := st.Shift()
+	return s.By == 0 && (st.Opening.Dense || st.Opening.Fills && (s.EqualFrom == 0 || st.Cursor.Dst-s.EqualFrom >= settledAfter))
+}
+
 func (l *Log) needed(id model.Lane, ack storedAck) bool {
 	for ; ; id.Partition++ {
 		st, started := l.view.Lane(id)
 		switch {
 		case !started && id.Partition >= ack.Partition:
 			return false
-		case started && !ack.Identity.Differs(st.Opening.Identity) && (!st.Opening.Dense || st.Shift().By != 0):
+		case started && !ack.Identity.Differs(st.Opening.Identity) && !staysEqual(st):
 			return true
 		}
 	}

@@ -11,23 +11,27 @@ import (
 )
 
 var explanations = map[model.ShiftCause]string{
-	model.ShiftMapped:    "the link mapped offsets earlier",
-	model.ShiftNotPadded: "a mirror whose records cannot be deleted gets no padding",
-	model.ShiftAhead:     "the mirror already ended above the source's start",
-	model.ShiftAdopted:   "the mirror already held records",
-	model.ShiftHoles:     "transactions or compaction left offsets without a record",
-	model.ShiftGap:       "source records were skipped or deleted before they were copied",
-	model.ShiftTruncated: "the source lost records that were copied",
-	model.ShiftSeal:      "a seal took an offset",
-	model.ShiftForeign:   "another producer wrote to the mirror",
-	model.ShiftFailback:  "the two logs had different ends at a failback",
+	model.ShiftMapped:       "the link mapped offsets earlier",
+	model.ShiftNotPadded:    "a mirror whose records cannot be deleted gets no padding",
+	model.ShiftAhead:        "the mirror already ended above the source's start",
+	model.ShiftAdopted:      "the mirror already held records",
+	model.ShiftHoles:        "transactions or compaction left offsets without a record, and no markers took them",
+	model.ShiftTooManyHoles: "more offsets have no record than a lane may fill with markers",
+	model.ShiftTakenAhead:   "the markers of a backlog, or another producer, took offsets ahead of the records",
+	model.ShiftGap:          "source records were skipped or deleted before they were copied",
+	model.ShiftTruncated:    "the source lost records that were copied",
+	model.ShiftSeal:         "a seal or a reserve took offsets",
+	model.ShiftForeign:      "another producer wrote to the mirror",
+	model.ShiftFailback:     "the two logs had different ends at a failback",
 }
 
 // Explain returns a cause as a clause that can follow "because".
 func Explain(c model.ShiftCause) string { return cmp.Or(explanations[c], "of "+string(c)) }
 
 // Curable reports whether a new mirror would not be shifted for the same cause.
-func Curable(c model.ShiftCause) bool { return c != model.ShiftHoles && c != model.ShiftNotPadded }
+func Curable(c model.ShiftCause) bool {
+	return c != model.ShiftHoles && c != model.ShiftTooManyHoles && c != model.ShiftNotPadded
+}
 
 // Cause returns why a topic is shifted. A cause that a new mirror would not cure comes first.
 func Cause(t model.TopicOffsets) model.ShiftCause {
@@ -37,10 +41,15 @@ func Cause(t model.TopicOffsets) model.ShiftCause {
 	return Worst(t).Cause
 }
 
-// RecreateAdvice returns the steps that give a plain topic equal offsets. It names the target cluster, since a failback swaps the roles.
+// RecreateAdvice returns the steps that give a topic equal offsets. It names the target cluster, since a failback swaps the roles.
 func RecreateAdvice(link, target string) model.Advice {
-	return model.CmdRebuildAll.With(link).In("to make a topic without transactions or compaction equal, delete its mirror on cluster "+target+" (kafka-topics.sh --delete), "+
+	return model.CmdRebuildAll.With(link).In("to make a topic equal, delete its mirror on cluster "+target+" (kafka-topics.sh --delete), "+
 		"which loses the records that only the mirror has; when its lanes have stopped as target_lost, run ", "")
+}
+
+// MarkersAdvice says what hole markers and the reserve need on a cluster.
+func MarkersAdvice(cluster string) model.Advice {
+	return model.Say("markers need WriteTxnMarkers, and ALTER on the cluster resource of " + cluster + " (CLUSTER_ACTION before Kafka 3.8)")
 }
 
 // AcknowledgeAdvice returns the command that acknowledges topics: by name if they are few, and otherwise all of the link.

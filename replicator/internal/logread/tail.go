@@ -69,6 +69,9 @@ func landingAfterTrim(ctx context.Context, dst Cluster, p kafka.Part, st offsets
 			return model.Landing{Count: model.Unwrap(h.BaseSeq, cur.Count) + cut, Dst: h.BaseOffset + cut}, nil
 		}
 	}
+	if st.Clean && st.Opening.Fills { // only hole markers followed the cursor
+		return model.Landing{Count: cur.Count, Dst: start}, nil
+	}
 	if producer == nil || producer.Epoch != old.Epoch || producer.LastSequence < 0 {
 		return model.Landing{}, fmt.Errorf("%w: the target log starts at %d, the state says %d records up to %d, and the leader does not know producer %d any more",
 			ErrLost, start, cur.Count, cur.Dst, old.PID)

@@ -22,7 +22,7 @@ func TestShifts_ByCommand(t *testing.T) {
 		"rebuild into a new topic": {model.Order{Kind: model.OrderRebuild}, 0, 0, false},
 		"retry":                    {model.Order{Kind: model.OrderRetry}, 0, 10, false},
 	} {
-		if got := Shifts(c.order, Snapshot{Src: logread.Bounds{Start: c.srcStart}, Dst: logread.Bounds{End: c.dstEnd}}); got != c.want {
+		if got := Shifts(c.order, Snapshot{Src: logread.Bounds{Start: c.srcStart}, Dst: logread.Bounds{End: c.dstEnd}}, 0); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -76,6 +77,14 @@ func addFailoverOptions(cmd *cobra.Command, o *model.FailoverOptions) {
 	flags.Var((*command.Seconds)(&o.Quiet), "quiet", "with --planned: how long the source must be without writes (default 10s)")
 	flags.Var((*command.Patterns)(&o.Topics), "topics", "only these source topics: names or regular expressions")
 	flags.StringVar(&o.Suspect, "suspect", "", "for a suspect committed offset: hold the previous one, or follow it")
+	flags.Func("reserve", "with offsets: preserve, fill `N` offsets beyond each partition's last known end; 0 for none (default: by its rate)", func(text string) error {
+		n, err := strconv.ParseInt(text, 10, 64)
+		if err != nil {
+			return errors.New("want a number of offsets")
+		}
+		o.Reserve = &n
+		return nil
+	})
 }
 
 func (a *app) failoverPlanCommand() *cobra.Command {
