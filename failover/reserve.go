@@ -77,7 +77,7 @@ func (j *job) reservations(ends map[kafka.Part]kafka.Offset) (all []reservation)
 		if j.reservesAhead() {
 			end, listed := ends[kafka.Part{Topic: l.Topic, Partition: l.Partition}]
 			r.known = max(at.Src, l.Readable, l.Seen.End+l.Seen.Unstable, end.Offset)
-			r.Wanted = r.known + j.reserveMargin(l, listed && end.Err == nil)
+			r.Wanted = r.known + j.reserveMargin(l, r.known, listed && end.Err == nil)
 		}
 		if r.Wanted > r.from {
 			all = append(all, r)
@@ -88,10 +88,12 @@ func (j *job) reservations(ends map[kafka.Part]kafka.Offset) (all []reservation)
 }
 
 // reserveMargin returns how many offsets are reserved beyond the source's last known end.
-func (j *job) reserveMargin(l *Lane, endIsCurrent bool) int64 {
+func (j *job) reserveMargin(l *Lane, end int64, endIsCurrent bool) int64 {
 	switch {
 	case j.opts.Reserve != nil:
 		return *j.opts.Reserve
+	case endIsCurrent && end == l.State.Cursor.Src:
+		return 0
 	case endIsCurrent:
 		return l.Seen.Growth
 	}
@@ -138,8 +140,12 @@ func (j *job) reserveText() string {
 	case !j.reservesAhead():
 		return "fills each partition with markers up to the source offset at which its copy ends"
 	}
-	return fmt.Sprintf("fills %s in %s with markers, so that new records follow those that were not copied",
+	text := fmt.Sprintf("fills %s in %s with markers, so that new records follow those that were not copied",
 		phrase.GroupedCount(markers, "offset"), phrase.GroupedCount(len(j.reserve.lanes), "partition"))
+	if j.observed.Source == nil {
+		text += "; more if " + j.Src.Name() + " is still written to. In an exercise, --reserve 0 keeps a discard from shifting them"
+	}
+	return text
 }
 
 // reserveFindings says where a job that has read further than the copy may skip records.
@@ -149,7 +155,11 @@ func (j *job) reserveFindings() []model.Finding {
 		return nil
 	}
 	if j.reserve.refused {
-		return []model.Finding{finding.ReserveShort.New(j.Dst.Name()+" refuses markers, so an unplanned failover has no reserve: "+risk+"the copy would skip new records",
+		kind := finding.ReserveShort
+		if len(j.reserve.lanes) == 0 {
+			kind = kind.At(model.LevelNote)
+		}
+		return []model.Finding{kind.New(j.Dst.Name()+" refuses markers, so an unplanned failover has no reserve: "+risk+"the copy would skip new records",
 			shifts.MarkersAdvice(j.Dst.Name()))}
 	}
 	short := xslices.Filter(j.reserve.lanes, reservation.short)

@@ -27,6 +27,7 @@ const DefaultDeleteRetention = 24 * time.Hour
 // Cleanup holds the effective topic configs that explain why offsets may have no records.
 type Cleanup struct {
 	Compacted       bool
+	CompactedOnly   bool // DeleteRecords is rejected
 	DeleteRetention time.Duration
 	Tiered          bool
 	TimeLimited     bool // records are deleted after Retention
@@ -65,7 +66,9 @@ func cleanupOf(d Configs) Cleanup {
 	if ms, err := strconv.ParseInt(values[keyDeleteRetention], 10, 64); err == nil {
 		c.DeleteRetention = time.Duration(min(ms, maxMillis)) * time.Millisecond
 	}
-	if strings.Contains(values[keyCleanupPolicy], "delete") {
+	deletes := strings.Contains(values[keyCleanupPolicy], "delete")
+	c.CompactedOnly = c.Compacted && !deletes
+	if deletes {
 		ms, err := strconv.ParseInt(values[keyRetentionTime], 10, 64)
 		c.TimeLimited = err == nil && ms >= 0
 		if c.TimeLimited {

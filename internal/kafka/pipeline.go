@@ -111,6 +111,9 @@ func (p *Pipeline) enqueue(c *call) bool {
 }
 
 func (p *Pipeline) do(c *call, req kmsg.Request) {
+	if req.Key() == kmsg.WriteTxnMarkers.Int16() { // with a Timeout method it would not share the connection of ListOffsets
+		req = struct{ kmsg.Request }{req}
+	}
 	c.resp, c.err = BrokerOf(p.ctx, p.cl, p.broker).Request(p.ctx, req)
 	close(c.ended)
 }

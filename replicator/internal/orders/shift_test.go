@@ -7,6 +7,15 @@ import (
 	"lockstep/replicator/internal/logread"
 )
 
+func TestShifts_NotWhereMarkersReach(t *testing.T) {
+	t.Parallel()
+	for to, want := range map[int64]bool{10: true, 11: false, 111: false, 112: true} {
+		if got := Shifts(model.Order{Kind: model.OrderSkip, To: to}, Snapshot{Dst: logread.Bounds{End: 10}}, 100); got != want {
+			t.Errorf("skip to %d: got %v", to, got)
+		}
+	}
+}
+
 func TestShifts_ByCommand(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

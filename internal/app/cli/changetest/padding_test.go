@@ -241,7 +241,7 @@ func TestPadding_DiscardWarnsOfAShift(t *testing.T) {
 func TestPadding_FailbackKeepsTheCauseOfAShift(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := paddedWorld(t, 2)
+		w := paddedWorld(t, 2).withoutMarkers()
 		w.failDeletions(0, kerr.PolicyViolation)
 		w.start().await(w.statusHas("gets no padding"))
 		w.must("topics", "acknowledge", w.link, "--yes")

@@ -23,13 +23,13 @@ func TestShifts_AfterATailAreThoseOfTheRecords(t *testing.T) {
 		"forwarded, with equal ends": {"forward", 1, 3, false},
 		"forwarded, without a seal":  {"forward", 0, 3, false},
 		"forwarded behind markers":   {"forward", 2, 1, true},
-		"a short one is kept":        {"keep", 0, 4, false},
-		"a long one is kept":         {"keep", 0, 5, true},
+		"a short one is kept":        {"keep", 0, 5, false},
+		"a long one is kept":         {"keep", 0, 6, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkatest.Simulate(t, func(t *testing.T) {
-				w := withTrimmed(t)
+				w := withTrimmed(t).withoutMarkers()
 				w.links = linksThatPreserve
 				w.start().failOver()
 				for range c.markers {

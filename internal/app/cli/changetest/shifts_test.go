@@ -68,7 +68,7 @@ func (w *world) transact(topic string, times int) {
 func TestShifts_TurningPreserveOn(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := withTrimmed(t).start()
+		w := withTrimmed(t).withoutMarkers().start()
 		w.await(w.shows("copying", "yes", ""))
 		if _, err := w.run("topics", "acknowledge", "dr", "--yes"); err == nil || strings.Contains(w.must("status", "-o", "json"), `"offsets"`) {
 			t.Errorf("a link that maps offsets shows or acknowledges shifts: %v", err)
@@ -109,7 +109,7 @@ func TestShifts_TurningPreserveOn(t *testing.T) {
 func TestShifts_AcknowledgementOutlastsTransactionsAndRestarts(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := newWorld(t, trimmed)
+		w := newWorld(t, trimmed).withoutMarkers()
 		w.links = linksThatPreserve
 		w.start().transact(trimmed, 3)
 		w.await(w.offsetsAre("1 topic equal, 1 topic shifted"), w.copied, w.shows("copying", "no", "offsets_shifted"))
@@ -131,7 +131,7 @@ func TestShifts_AcknowledgementOutlastsTransactionsAndRestarts(t *testing.T) {
 
 func TestShifts_OnEveryNodeOfACluster(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newWorld(t).withoutMarkers()
 	w.transact(steady, 9) // more holes than the seals of a starting cluster can fill
 	nodes := servicetest.StartCluster(t, w.src.Target.(*kafkatest.Fake), w.dst.Target.(*kafkatest.Fake), linksThatPreserve, 3)
 	w.node = nodes[0]
@@ -145,7 +145,7 @@ func TestShifts_OnEveryNodeOfACluster(t *testing.T) {
 func TestShifts_BeforeAndDuringPadding(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newWorld(t).withoutMarkers()
 		w.links = linksThatPreserve
 		w.start().node.Stop()
 		for _, topic := range []string{trimmed, "t.compacted", "t.transactional"} {

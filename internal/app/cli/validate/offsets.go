@@ -31,6 +31,7 @@ const (
 	mirrorAhead
 	mirrorNotEmpty
 	cannotPad
+	tooManyHoles
 	compacted
 	transactional
 )
@@ -39,7 +40,8 @@ const (
 type partitionFacts struct {
 	started, padding         bool
 	compacted, transactional bool
-	noDeleteRecords          bool
+	noDeleteRecords          bool  // the target or the cleanup.policy allows no padding
+	fills, overBudget        bool  // markers are allowed, and the holes need too many
 	from                     int64 // the highest source offset at which the copy may start
 	dstStart, dstEnd         int64
 	err                      error
@@ -47,10 +49,12 @@ type partitionFacts struct {
 
 func (f partitionFacts) outlook() outlook {
 	switch {
-	case f.transactional:
+	case f.transactional && !f.fills:
 		return transactional
-	case f.compacted:
+	case f.compacted && !f.fills:
 		return compacted
+	case f.overBudget:
+		return tooManyHoles
 	case f.err != nil:
 		return notChecked
 	case f.started, f.padding:
@@ -59,7 +63,7 @@ func (f partitionFacts) outlook() outlook {
 		return mirrorNotEmpty
 	case f.dstEnd > f.from:
 		return mirrorAhead
-	case f.noDeleteRecords && f.dstEnd < f.from:
+	case f.noDeleteRecords && f.dstEnd < f.from && (!f.fills || f.from-f.dstEnd > model.MaxMarkers):
 		return cannotPad
 	}
 	return canBeEqual
@@ -80,7 +84,8 @@ func (c *mirrorCheck) offsets(ctx context.Context, wanted []topicsync.Wanted) {
 	}
 	what, all := "link "+c.link.Name+" offsets", len(wanted)
 	wanted = c.withoutShifted(what, wanted)
-	facts := c.partitionFacts(ctx, wanted)
+	fills := !c.pair.dst.RefusesMarkers(ctx)
+	facts := c.partitionFacts(ctx, wanted, fills)
 	topics := make(map[outlook][]string)
 	var padding []int64
 	var unknown error
@@ -96,9 +101,15 @@ func (c *mirrorCheck) offsets(ctx context.Context, wanted []topicsync.Wanted) {
 	}
 	detail := fmt.Sprintf("%d of %s can have equal offsets", len(topics[canBeEqual]), phrase.Count(all, "topic"))
 	if len(topics[canBeEqual]) > 0 {
-		detail += " (" + phrase.List(topics[canBeEqual]) + "), while no producer uses transactions"
+		detail += " (" + phrase.List(topics[canBeEqual]) + ")"
+		if !fills {
+			detail += ", while no producer uses transactions"
+		}
 	}
 	c.found = append(c.found, finding{What: what, Result: resultOK, Detail: phrase.Clauses(detail, paddingText(padding, len(c.dst.Brokers))), main: true})
+	if !fills && c.link.Allows().Failover {
+		c.add(what, resultWarning, "the target refuses markers, so an unplanned failover has no reserve", shifts.MarkersAdvice(c.link.Target).String())
+	}
 	for _, o := range slices.Sorted(maps.Keys(topics)) {
 		if why, remedy := c.explain(o, unknown); why != "" {
 			c.add(what, resultWarning, phrase.ListUpTo(namedTopics, topics[o])+": "+why, remedy)
@@ -129,6 +140,7 @@ func (c *mirrorCheck) withoutShifted(what string, wanted []topicsync.Wanted) []t
 func (c *mirrorCheck) explain(o outlook, unknown error) (why, remedy string) {
 	recreate := "for equal offsets, delete the mirror on cluster " + c.link.Target + " before the link starts (kafka-topics.sh --delete); its records are lost"
 	accept := model.CmdAcceptShift.With(c.link.Name).In("translate the offsets that are stored outside Kafka; once a shift shows, ", " accepts it").String()
+	allow := phrase.Clauses(shifts.MarkersAdvice(c.link.Target).String(), "otherwise "+accept)
 	switch o {
 	case notChecked:
 		return "not checked: " + unknown.Error(), ""
@@ -137,17 +149,19 @@ func (c *mirrorCheck) explain(o outlook, unknown error) (why, remedy string) {
 	case mirrorNotEmpty:
 		return "the mirror holds records, so it gets no padding, and an adoption keeps its shift", recreate
 	case cannotPad:
-		return "will be shifted, because the target does not offer DeleteRecords, which padding needs", accept
+		return "will be shifted, because padding needs DeleteRecords on the target, and delete in cleanup.policy", accept
+	case tooManyHoles:
+		return "will probably be shifted: by a sample, compaction has removed more records than a lane may replace with markers", accept
 	case compacted:
-		return "compacted, so offsets are shifted if the source removes a record before it is copied, or if the copy starts above offset 0 and cleanup.policy lacks delete", accept
+		return "compacted, and the target refuses markers, so offsets are shifted if the source removes a record before it is copied, or if the copy starts above offset 0 and cleanup.policy lacks delete", allow
 	case transactional:
-		return "will be shifted, because transaction markers take offsets on the source", accept
+		return "will be shifted, because transaction markers take offsets on the source, and the target refuses markers", allow
 	}
 	return "", ""
 }
 
 // partitionFacts asks both clusters about the partitions of each source topic.
-func (c *mirrorCheck) partitionFacts(ctx context.Context, wanted []topicsync.Wanted) map[string][]partitionFacts {
+func (c *mirrorCheck) partitionFacts(ctx context.Context, wanted []topicsync.Wanted, fills bool) map[string][]partitionFacts {
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -174,17 +188,24 @@ func (c *mirrorCheck) partitionFacts(ctx context.Context, wanted []topicsync.Wan
 	caps, capsErr := dst.Capabilities(ctx)
 	cleanups := src.Cleanups(ctx, xslices.Map(wanted, func(w topicsync.Wanted) string { return w.Src.Name }))
 	producers := src.DescribeProducers(ctx, srcParts) // only a hint, so errors are ignored
+	sampled := xslices.Filter(srcParts, func(p kafka.Part) bool { return fills && cleanups[p.Topic].Compacted })
+	estimates := estimateHoles(ctx, src, sampled, func(p kafka.Part) int64 {
+		st, _ := c.view.Lane(model.Lane{Link: c.link.Name, Topic: p.Topic, Partition: p.Partition})
+		return max(from[p].Offset, st.Cursor.Src)
+	})
 	out := make(map[string][]partitionFacts, len(wanted))
 	for _, part := range srcParts {
 		id, mirror := model.Lane{Link: c.link.Name, Topic: part.Topic, Partition: part.Partition}, kafka.Part{Topic: c.link.TargetTopic(part.Topic), Partition: part.Partition}
 		_, exists := ends[mirror]
 		_, started := c.view.Lane(id)
+		holes := cmp.Or(estimates[part], &holeEstimate{})
 		out[part.Topic] = append(out[part.Topic], partitionFacts{
 			started: started && exists, padding: c.beingPadded(id, c.dst.Topics[mirror.Topic].ID, ends[mirror].Offset),
 			compacted: cleanups[part.Topic].Compacted, transactional: !started && slices.ContainsFunc(producers[part].Active, usesTransactions),
-			noDeleteRecords: capsErr == nil && !caps.Offers(kmsg.DeleteRecords),
-			from:            from[part].Offset, dstStart: starts[mirror].Offset, dstEnd: ends[mirror].Offset,
-			err: cmp.Or(from[part].Err, starts[mirror].Err, ends[mirror].Err, cleanups[part.Topic].Err),
+			noDeleteRecords: capsErr == nil && !caps.Offers(kmsg.DeleteRecords) || cleanups[part.Topic].CompactedOnly,
+			fills:           fills, overBudget: holes.overBudget(),
+			from: from[part].Offset, dstStart: starts[mirror].Offset, dstEnd: ends[mirror].Offset,
+			err: cmp.Or(from[part].Err, starts[mirror].Err, ends[mirror].Err, cleanups[part.Topic].Err, holes.err),
 		})
 	}
 	return out

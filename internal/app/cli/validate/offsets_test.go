@@ -1,9 +1,12 @@
 package validate
 
 import (
+	"encoding/binary"
 	"io"
 	"strings"
 	"testing"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestOffsets_Outlook(t *testing.T) {
@@ -23,10 +26,31 @@ func TestOffsets_Outlook(t *testing.T) {
 		"no deletion, from zero": {partitionFacts{noDeleteRecords: true}, canBeEqual, 0},
 		"compacted":              {partitionFacts{compacted: true}, compacted, 0},
 		"transactional":          {partitionFacts{from: 100, transactional: true}, transactional, 100},
+		"holes are filled":       {partitionFacts{compacted: true, transactional: true, fills: true}, canBeEqual, 0},
+		"too many holes":         {partitionFacts{compacted: true, fills: true, overBudget: true}, tooManyHoles, 0},
+		"markers for padding":    {partitionFacts{from: 1_000_000, noDeleteRecords: true, fills: true}, canBeEqual, 0},
+		"too far for markers":    {partitionFacts{from: 1_000_001, noDeleteRecords: true, fills: true}, cannotPad, 0},
 		"unknown":                {partitionFacts{from: -1, err: io.EOF}, notChecked, 0},
 	} {
 		if got, pad := c.facts.outlook(), c.facts.toPad(); got != c.want || pad != c.pad {
 			t.Errorf("%s: outlook %d and %d to pad, want %d and %d", name, got, pad, c.want, c.pad)
+		}
+	}
+}
+
+func TestHoleEstimate_FollowsTheBudget(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		offsets, holesPerTenRecords int64
+		want                        bool
+	}{{1e9, 0, false}, {1e9, 19, false}, {1e9, 21, true}, {2e6, 40, false}, {2e6, 1000, true}} {
+		e, raw := holeEstimate{to: c.offsets}, kafkatest.NewBatch(-1, 0, 0, 10).Bytes()
+		for i := range int64(holeSamples) {
+			binary.BigEndian.PutUint64(raw, uint64(e.sampleAt(i)+c.holesPerTenRecords))
+			e.add(i, raw)
+		}
+		if e.overBudget() != c.want {
+			t.Errorf("%+v: %.0f markers are spent", c, e.spent)
 		}
 	}
 }
