@@ -53,7 +53,7 @@ func (j *job) writeReserve(ctx context.Context, run *model.FailoverRun) (Result,
 	if err := cmp.Or(ctx.Err(), j.moveEnds(ctx, all)); err != nil {
 		return Result{}, err
 	}
-	return j.appendLateFillers(ctx, run, j.reserveResult(all, kept))
+	return j.appendLateFillers(ctx, run, j.reserveResult(run, all, kept))
 }
 
 // keepReserve returns the run's reservations. The first call chooses them, from the lanes' final cursors.
@@ -170,8 +170,8 @@ func (j *job) moveEnds(ctx context.Context, all []*reserving) error {
 	return err
 }
 
-// reserveResult keeps the run open only for errors that a resumed run can overcome.
-func (j *job) reserveResult(all []*reserving, kept []reservation) (res Result) {
+// reserveResult sets run.Unreserved. It keeps the run open only for errors that a resumed run can overcome.
+func (j *job) reserveResult(run *model.FailoverRun, all []*reserving, kept []reservation) (res Result) {
 	var markers int64
 	var refused, failed, overtaken []string
 	var cause error
@@ -188,14 +188,16 @@ func (j *job) reserveResult(all []*reserving, kept []reservation) (res Result) {
 		}
 	}
 	res.Detail = phrase.GroupedCount(markers, "offset") + " in " + phrase.GroupedCount(len(all)-len(refused)-len(failed), "partition")
+	run.Unreserved = ""
 	warn := func(where string, items []string) {
 		if len(items) > 0 {
-			res.Detail = phrase.Clauses(res.Detail, "offsets that are stored outside Kafka may skip records where "+where+": "+phrase.List(items))
+			run.Unreserved = phrase.Clauses(run.Unreserved, "offsets that are stored outside Kafka may skip records where "+where+": "+phrase.List(items))
 		}
 	}
 	warn(j.Dst.Name()+" refuses markers", refused)
 	warn("a producer wrote before the reserve was complete", overtaken)
 	warn("the reserve was shortened", xslices.Map(xslices.Filter(kept, reservation.short), reservation.String))
+	res.Detail = phrase.Clauses(res.Detail, run.Unreserved)
 	if len(failed) > 0 {
 		res.Left = fmt.Sprintf("the reserve of %s is incomplete, so resume before producers start: %v", phrase.List(failed), cause)
 	}

@@ -191,6 +191,16 @@ func (l *lane) sealAtHoleLocked(cause model.ShiftCause) {
 // denseAfter is how long a lane stays in an ordinary opening after a hole. Frequent holes would each cost a seal and a term.
 const denseAfter = 10 * time.Minute
 
+// denseAfterPlain replaces denseAfter in a lane that fills holes and has seen no transaction. No later hole would absorb its seal.
+const denseAfterPlain = 2 * time.Second
+
+func (l *lane) denseAfterLocked() time.Duration {
+	if l.opening.fills && !l.source.transactional {
+		return denseAfterPlain
+	}
+	return denseAfter
+}
+
 // makeDense drains and reopens the lanes whose offsets are equal again after a hole.
 func (dr *drainer) makeDense(context.Context) {
 	d := &departure{state: model.StateOpening, detail: "its offsets are equal again"}
@@ -198,7 +208,7 @@ func (dr *drainer) makeDense(context.Context) {
 	for _, l := range dr.all() {
 		l.mu.Lock()
 		equal := l.landing.cursor.Src == l.landing.cursor.Dst
-		if equal && !l.opening.dense && l.runningLocked() && !l.inDoubtLocked() && dr.now().Sub(l.opening.at) >= denseAfter {
+		if equal && !l.opening.dense && l.runningLocked() && !l.inDoubtLocked() && dr.now().Sub(l.opening.at) >= l.denseAfterLocked() {
 			l.departLocked(d)
 			draining = append(draining, l)
 		}

@@ -241,7 +241,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	repeat(compactionEvery, m.drainer.watchCompaction)
 	if m.opt.PreserveOffsets {
 		serve(m.filler.queue, m.whileLeader(m.filler.fill))
-		repeat(denseAfter/10, m.drainer.makeDense)
+		repeat(watchEvery, m.drainer.makeDense)
 		repeat(trimEvery, m.mirrors.watchPadding)
 	}
 	if !m.opt.ReadUncommitted {

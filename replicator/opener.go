@@ -356,7 +356,8 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	// final pause by now, and one that takes a newer term fences the lanes' term.
 	pauses := op.pauses()
 	es = slices.DeleteFunc(es, func(e *entry) bool {
-		return e.lane.drainingOrStopped() || !op.intentApplies(e) || pauses.Final(e.lane.id.Topic)
+		keepsSeal := op.opt.PreserveOffsets && e.marker >= 0 && !e.lane.currentPhase().stopped() // a second one would take another offset
+		return e.lane.drainingOrStopped() && !keepsSeal || !op.intentApplies(e) || pauses.Final(e.lane.id.Topic)
 	})
 	if len(es) == 0 {
 		return nil

@@ -15,7 +15,7 @@ import (
 )
 
 // sameOffsetsCase has every kind of fault, so offsets may shift. Records stay exactly once, and the shift is reported. It is
-// never below zero where markers are allowed.
+// never below zero where markers are allowed and within the budget.
 func sameOffsetsCase() featureCase {
 	return featureCase{
 		name: "same offsets", use: func(u *uses) { u.sameOffsets = true },
@@ -137,7 +137,7 @@ func (f *sameOffsets) appended(t *target, b stored) {
 		switch src := w.truths[r.id].off; {
 		case w.traits.uses.plain && src != r.off:
 			w.failf("%s: source record %d of a plain topic stands at %d", t.lane, src, r.off)
-		case fills && r.off < src:
+		case fills && r.off < src && src-r.off <= model.MaxMarkers:
 			w.failf("%s: source record %d stands below that, at %d", t.lane, src, r.off)
 		}
 	}

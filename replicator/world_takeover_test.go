@@ -269,6 +269,26 @@ func TestCase_CausesOfAShift(t *testing.T) {
 			w.sources[0].append(-1, 5)
 			w.sources[0].retain(7)
 		}, model.Shift{By: -4, Cause: model.ShiftGap}},
+		"a gap beyond the budget": {func(w *world, _ *proc) {
+			w.sources[0].end += 2_000_001
+			w.sources[0].retain(w.sources[0].end)
+		}, model.Shift{By: -2_000_000, Cause: model.ShiftGap}},
+		"a hole after the target has forgotten the producer": {func(w *world, p *proc) {
+			commit(w, p)
+			commit(w, p)
+			w.heal()
+			clear(w.targets[0].known)
+		}, model.Shift{By: -1, Cause: model.ShiftHoles}},
+		"crash some seconds after a gap": {func(w *world, p *proc) {
+			w.sources[0].append(-1, 5)
+			w.sources[0].append(-1, 1)
+			w.sources[0].retain(7)
+			w.heal()
+			w.now = w.now.Add(denseAfterPlain)
+			p.m.drainer.makeDense(t.Context())
+			p.work(0)
+			p.end("killed")
+		}, model.Shift{By: -3, Cause: model.ShiftGap}},
 		"truncation": {func(w *world, _ *proc) { w.sources[0].truncate(0) }, model.Shift{By: 3, Cause: model.ShiftTruncated}},
 		"other producer, then a crash": {func(w *world, p *proc) {
 			w.targets[0].stranger(2)
@@ -281,20 +301,26 @@ func TestCase_CausesOfAShift(t *testing.T) {
 			commit(w, p)
 		}, model.Shift{EqualFrom: 6}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w := preservingWorld(newShared(t), traits{}, 0)
-			t.Cleanup(w.close)
-			p := w.opened("a")
-			w.sources[0].append(-1, 2)
-			p.work(0)
-			c.happens(w, p)
-			w.sources[0].append(-1, 1)
-			w.mustRest(t)
-			if got := w.shift(); got != c.want {
-				t.Errorf("shift %+v, want %+v\n%s", got, c.want, w.story())
-			}
-		})
+		for _, denied := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", markers denied: ", denied), func(t *testing.T) {
+				t.Parallel()
+				w := preservingWorld(newShared(t), traits{txnWay: denied}, 0)
+				t.Cleanup(w.close)
+				p := w.opened("a")
+				w.sources[0].append(-1, 2)
+				p.work(0)
+				c.happens(w, p)
+				w.sources[0].append(-1, 1)
+				w.mustRest(t)
+				want := c.want
+				if !denied && want.By < 0 && want.By > -model.MaxMarkers {
+					want = model.Shift{}
+				}
+				if got := w.shift(); got != want {
+					t.Errorf("shift %+v, want %+v\n%s", got, want, w.story())
+				}
+			})
+		}
 	}
 }
 

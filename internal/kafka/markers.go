@@ -52,6 +52,11 @@ func (c *Cluster) WriteMarkers(ctx context.Context, leader int32, all []*Marking
 		m.CoordinatorEpoch = max(0, known.CoordinatorEpoch)
 	}
 	c.writeMarkersOnce(ctx, leader, fenced)
+	for _, m := range fenced {
+		if err := described[m.Part].Err; err != nil && errors.Is(m.Err, kerr.TransactionCoordinatorFenced) {
+			m.Err = err // which may pass
+		}
+	}
 }
 
 // writeMarkersOnce takes one round trip: a broker handles the ListOffsets request after it has responded to the markers before it.

@@ -140,6 +140,8 @@ type FailoverRun struct {
 	Plan FailoverPlan `json:"plan"`
 	// Unsealed are target partitions that a stale producer could still append to.
 	Unsealed []string `json:"unsealed,omitempty"`
+	// Unreserved says where the reserve of a link with offsets: preserve is missing or short.
+	Unreserved string `json:"unreserved,omitempty"`
 }
 
 // Lost is the source offsets [From, To) of a partition that never reached the target. To is null until the source has reported

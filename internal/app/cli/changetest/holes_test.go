@@ -13,10 +13,10 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// failMarkers has the target reject every marker with an error, until allow is called.
-func (w *world) failMarkers(with *kerr.Error) (allow func()) {
+// failMarkers has a cluster reject every marker with an error, until allow is called.
+func failMarkers(c kafkatest.Target, with *kerr.Error) (allow func()) {
 	var allowed atomic.Bool
-	fake := w.dst.Target.(*kafkatest.Fake)
+	fake := c.(*kafkatest.Fake)
 	fake.ControlKey(int16(kmsg.WriteTxnMarkers), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		resp := r.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
@@ -35,9 +35,10 @@ func (w *world) failMarkers(with *kerr.Error) (allow func()) {
 	return func() { allowed.Store(true) }
 }
 
-// withoutMarkers takes ALTER on the target cluster away.
+// withoutMarkers takes ALTER on both clusters away.
 func (w *world) withoutMarkers() *world {
-	w.failMarkers(kerr.ClusterAuthorizationFailed)
+	failMarkers(w.src.Target, kerr.ClusterAuthorizationFailed)
+	failMarkers(w.dst.Target, kerr.ClusterAuthorizationFailed)
 	return w
 }
 
@@ -81,7 +82,7 @@ func TestHoles_DeniedMarkersShiftUntilTheyAreAllowed(t *testing.T) {
 		w := preservingWorld(t)
 		w.transact(trimmed, 2)
 		w.await(w.copied)
-		allow := w.failMarkers(kerr.ClusterAuthorizationFailed)
+		allow := failMarkers(w.dst.Target, kerr.ClusterAuthorizationFailed)
 		w.transact(trimmed, 2)
 		w.await(w.reportsTrueShift(w.appendOne()), w.shows("copying", "no", "offsets_shifted"))
 		w.says(w.node.Log(), "a lane continues with shifted offsets")
@@ -110,7 +111,8 @@ func TestReserve_TakesTheTailAtAFailback(t *testing.T) {
 			t.Parallel()
 			kafkatest.Simulate(t, func(t *testing.T) {
 				w := withLostTail(t)
-				w.prints("failover run dr --reserve 10 --force --yes", "fills 33 offsets in 3 partitions")
+				w.prints("failover plan dr --reserve 10", "fills 33 offsets in 3 partitions")
+				w.prints("failover run dr --reserve 10 --force --yes")
 				w.wantMirrorEnd(19)
 				for range later {
 					w.appendOne()
@@ -129,7 +131,7 @@ func TestReserve_ResumedBehindAProducer(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		w := withLostTail(t)
-		allow := w.failMarkers(kerr.NotEnoughReplicas)
+		allow := failMarkers(w.dst.Target, kerr.NotEnoughReplicas)
 		_, err := w.run("failover", "run", "dr", "--reserve", "10", "--force", "--yes")
 		w.says(fmt.Sprint(err), "exit code 5", "is incomplete")
 		early := kafkatest.Nonce(8)

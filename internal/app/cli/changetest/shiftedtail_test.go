@@ -20,8 +20,8 @@ func TestShifts_AfterATailAreThoseOfTheRecords(t *testing.T) {
 		markers, tail     int
 		warnsOnTheWayHome bool
 	}{
-		"forwarded, with equal ends": {"forward", 1, 3, false},
-		"forwarded, without a seal":  {"forward", 0, 3, false},
+		"forwarded, with equal ends": {"forward", 0, 3, false},
+		"forwarded behind a marker":  {"forward", 1, 3, true},
 		"forwarded behind markers":   {"forward", 2, 1, true},
 		"a short one is kept":        {"keep", 0, 5, false},
 		"a long one is kept":         {"keep", 0, 6, true},
@@ -29,12 +29,13 @@ func TestShifts_AfterATailAreThoseOfTheRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkatest.Simulate(t, func(t *testing.T) {
-				w := withTrimmed(t).withoutMarkers()
+				w := withTrimmed(t)
 				w.links = linksThatPreserve
 				w.start().failOver()
 				for range c.markers {
 					w.needSeal(trimmed)
 				}
+				w.withoutMarkers()
 				for range c.tail {
 					w.appendOne()
 				}

@@ -151,6 +151,9 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		if !p.Options.Planned {
 			p.At = run.Began // producers may have written since the plan, so its end offsets give only a minimum
 		}
+		if run.Unreserved != "" {
+			ui.WriteHanging(w, "  warning: ", run.Unreserved)
+		}
 		a.writeFailedOver(w, p, l)
 	case run.State != model.RunDone && run.State != model.RunPartly:
 	case p.Kind == model.KindDiscard:
