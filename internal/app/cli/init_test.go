@@ -36,6 +36,33 @@ func TestInit_PromptsAndOverwritesNothing(t *testing.T) {
 	}
 }
 
+func TestInit_OffersToPreserveOffsets(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		flags           []string
+		uncomment, want bool
+	}{
+		"default":     {},
+		"uncommented": {uncomment: true, want: true},
+		"map":         {flags: []string{"--offsets", "map"}},
+		"preserve":    {flags: []string{"--offsets", "preserve"}, want: true},
+	} {
+		file := filepath.Join(t.TempDir(), "new.yaml")
+		_, errs, _ := lockstep(t, append([]string{"init", "-c", file, "--no-check", "--source", kafkatest.Address(t), "--target", kafkatest.Address(t)}, c.flags...)...)
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatalf("%s: %v: %s", name, err, errs)
+		}
+		if c.uncomment {
+			text = []byte(strings.ReplaceAll(string(text), "# offsets:", "offsets:"))
+		}
+		cfg, err := config.Load(config.Source{File: file, Text: text})
+		if err != nil || cfg.Links[0].PreservesOffsets() != c.want || cfg.Links[1].PreservesOffsets() != c.want {
+			t.Errorf("%s: want both links to preserve offsets: %t; error: %v\n%s", name, c.want, err, text)
+		}
+	}
+}
+
 func TestInit_WritesNoSecret(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "new.yaml")
@@ -57,7 +84,8 @@ func TestInit_WritesNothingAfterAnError(t *testing.T) {
 		"lockstep: --target: ":    {"--target", "user:hunter2@" + one},
 		"--target-properties: \"": {"--target-properties", "missing"},
 		"--target: has an address that starts with SSL://": {"--target", "SSL://" + kafkatest.Address(t)},
-		"--topics: ": {"--target", kafkatest.Address(t), "--topics", "*"},
+		"--offsets: ": {"--target", kafkatest.Address(t), "--offsets", "same"},
+		"--topics: ":  {"--target", kafkatest.Address(t), "--topics", "*"},
 	} {
 		file := filepath.Join(t.TempDir(), "new.yaml")
 		_, errs, code := typed(t, strings.NewReader(""), append([]string{"init", "-c", file, "--source", one}, args...)...)

@@ -46,7 +46,11 @@ func (o *options) render(file string) ([]byte, error) {
 	if len(topics) == 0 {
 		topics = []string{".*"}
 	}
-	fill := strings.NewReplacer("$CLUSTERS\n", clusters.String(), "$TOPICS", list(topics), "$DATA_DIR", strconv.Quote(dataDir))
+	offsets := "# offsets: preserve"
+	if o.offsets != "" {
+		offsets = "offsets: " + strconv.Quote(o.offsets)
+	}
+	fill := strings.NewReplacer("$CLUSTERS\n", clusters.String(), "$TOPICS", list(topics), "$OFFSETS", offsets, "$DATA_DIR", strconv.Quote(dataDir))
 	return []byte(fill.Replace(layout)), nil
 }
 
@@ -66,7 +70,7 @@ func load(file string, text []byte) (*config.Config, error) {
 	flags := map[string]string{
 		"clusters.primary.brokers": "--source", "clusters.primary.properties": "--source-properties",
 		"clusters.backup.brokers": "--target", "clusters.backup.properties": "--target-properties",
-		"links[0].topics": "--topics", "links[0].target": "--target",
+		"links[0].topics": "--topics", "links[0].target": "--target", "links[0].offsets": "--offsets",
 	}
 	var shown config.Errors
 	for _, f := range bad.Faults {

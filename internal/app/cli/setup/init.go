@@ -30,6 +30,7 @@ func (c cluster) given() bool { return c.Servers != "" || c.Properties != "" }
 type options struct {
 	clusters [2]cluster
 	topics   command.Patterns
+	offsets  string
 	noCheck  bool
 }
 
@@ -57,6 +58,7 @@ configuration refers to that file and holds none of its secrets.`,
 		f.StringVar(&c.Properties, c.Role+"-properties", "", "the "+c.Role+"'s client.properties `file`")
 	}
 	f.Var(&o.topics, "topics", "topics to copy, as names or regular expressions (default: all)")
+	f.StringVar(&o.offsets, "offsets", "", "`mode` of both links: preserve gives records their source offsets, for Flink and Spark (default: map)")
 	f.BoolVar(&o.noCheck, "no-check", false, "write the file without connecting to the clusters")
 	return cmd
 }
