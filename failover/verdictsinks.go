@@ -20,6 +20,8 @@ import (
 type externalSinks struct {
 	sinks []connect.ExternalSink
 	err   error // why there may be more
+	// noMarkers is set if the link preserves offsets, and the target allows no reserve.
+	noMarkers bool
 }
 
 // findExternalSinks searches the mirrors of all selected topics, also those outside a wave.
@@ -31,7 +33,8 @@ func (s *Standby) findExternalSinks(ctx context.Context) externalSinks {
 	maps.DeleteFunc(lanes, func(id model.Lane, _ kafka.Part) bool { return !selects(id.Topic) })
 	sinks, err := connect.ExternalSinks(ctx, s.Dst, ledPartitions(lanes, meta))
 	slices.SortFunc(sinks, func(a, b connect.ExternalSink) int { return cmp.Compare(a.Name, b.Name) })
-	return externalSinks{sinks, cmp.Or(listErr, err)}
+	noMarkers := len(sinks) > 0 && s.Link.PreservesOffsets() && s.Dst.RefusesMarkers(ctx)
+	return externalSinks{sinks, cmp.Or(listErr, err), noMarkers}
 }
 
 // findings names the sinks whose stored offsets may be wrong on the target.
@@ -45,12 +48,17 @@ func (e externalSinks) findings(p *Picture, o model.FailoverOptions) (out []mode
 	}
 	differs := differingTopics(p, o)
 	moving := slices.Sorted(maps.Keys(differs))
+	reserved := e.reservedTopics(p, o)
 	v := &verdict{index: make(map[string]int)}
 	for _, sink := range e.sinks {
 		stored := sink.Stored(moving)
-		switch wrong := xslices.Filter(stored, func(topic string) bool { return differs[topic] }); {
+		uncertain := xslices.Filter(stored, func(topic string) bool { return differs[topic] })
+		switch wrong := xslices.Filter(uncertain, func(topic string) bool { return !reserved[topic] }); {
 		case len(wrong) > 0:
 			v.addExternalSink(sink, "the target's offsets of "+phrase.ListUpTo(namedItems, wrong)+" may differ")
+		case len(uncertain) > 0:
+			v.add(draft{kind: finding.SinkOffsetsOutside.At(model.LevelNote), key: "reserve", noun: "Connect sink",
+				text: "with offsets stored outside Kafka: they need no translation, unless they lie beyond the reserve"}, sink.Name)
 		case len(stored) == 0 && len(sink.Inputs(moving)) > 0:
 			v.addExternalSink(sink, "the control topic was not found among this failover's topics")
 		}
@@ -63,9 +71,28 @@ func (v *verdict) addExternalSink(sink connect.ExternalSink, why string) {
 		remedy: model.Say("translate the stored offsets before the workers start on the target")}, sink.Name)
 }
 
+// reservedTopics returns the equal topics in which an unplanned failover reserves the offsets of records that were not copied.
+func (e externalSinks) reservedTopics(p *Picture, o model.FailoverOptions) map[string]bool {
+	if o.Planned || e.noMarkers || p.offsets.restore || o.Reserve != nil && *o.Reserve == 0 {
+		return nil
+	}
+	return equalTopics(p)
+}
+
+// equalTopics returns the topics whose records all have their source offsets, on a link that preserves them.
+func equalTopics(p *Picture) map[string]bool {
+	equal := make(map[string]bool)
+	if p.offsets.compared != nil {
+		for _, t := range p.offsets.compared.Topics {
+			equal[t.Topic] = t.State == model.OffsetsEqual
+		}
+	}
+	return equal
+}
+
 // differingTopics says for each topic of a failover whether a source offset may mean another record on the target.
 func differingTopics(p *Picture, o model.FailoverOptions) map[string]bool {
-	differs := make(map[string]bool)
+	differs, equal := make(map[string]bool), equalTopics(p)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		if l.Moved {
@@ -73,7 +100,11 @@ func differingTopics(p *Picture, o model.FailoverOptions) map[string]bool {
 		}
 		// New records take the offsets of those that are never copied. And until a lane has copied some, its offsets are not known.
 		uncopied := p.Source != nil || l.Missing() != 0
-		differs[l.Topic] = differs[l.Topic] || l.shifted() || uncopied && (!o.Planned || l.State.Cursor.Src == 0)
+		shifted := l.shifted() || uncopied && l.State.Cursor.Src == 0
+		if same, compared := equal[l.Topic]; compared {
+			shifted = !same // the cursor of an equal lane may be in a hole that is not filled yet
+		}
+		differs[l.Topic] = differs[l.Topic] || shifted || uncopied && !o.Planned
 	}
 	return differs
 }

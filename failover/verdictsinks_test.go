@@ -26,3 +26,25 @@ func TestDifferingTopics_ByLane(t *testing.T) {
 		}
 	}
 }
+
+func TestDifferingTopics_PreservedOffsets(t *testing.T) {
+	t.Parallel()
+	for _, state := range []model.OffsetsState{model.OffsetsEqual, model.OffsetsEqualFrom, model.OffsetsShifted, model.OffsetsPending} {
+		p := Picture{Lanes: []Lane{lane("orders", 0, func(l *Lane) { l.State.Cursor.Src++ })}} // after a transaction marker
+		p.offsets.compared = &model.Offsets{Topics: []model.TopicOffsets{{Topic: "orders", State: state}}}
+		equal, unplanned := state == model.OffsetsEqual, model.FailoverOptions{}
+		if got := differingTopics(&p, model.FailoverOptions{Planned: true})["orders"]; got == equal {
+			t.Errorf("%s differs: %t", state, got)
+		}
+		if got := (externalSinks{}).reservedTopics(&p, unplanned)["orders"]; got != equal {
+			t.Errorf("%s is reserved: %t", state, got)
+		}
+		if (externalSinks{noMarkers: true}).reservedTopics(&p, unplanned)["orders"] {
+			t.Errorf("%s is reserved without markers", state)
+		}
+		p.offsets.restore = true
+		if (externalSinks{}).reservedTopics(&p, unplanned)["orders"] {
+			t.Errorf("%s is reserved in a restore", state)
+		}
+	}
+}

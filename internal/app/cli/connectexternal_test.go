@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -85,6 +86,32 @@ func TestExternalSinks_EqualOffsetsWarnOnlyWithoutTheSource(t *testing.T) {
 		g.warnsOfSink(false, "dr --planned")
 		g.src.Close()
 		g.warnsOfSink(true, "dr")
+	})
+}
+
+func TestExternalSinks_PreservedOffsetsNeedNoTranslation(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		const translate = "translate the stored offsets"
+		g := newConnectLink(t, "", "")
+		text, err := os.ReadFile(g.file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g.file = tempFile(t, "lockstep.yaml", strings.ReplaceAll(string(text), "topics: {", "offsets: preserve, topics: {"))
+		g.addControlTopic()
+		for range 2 {
+			kafkatest.Produce(t, g.src, "control", 0, kafkatest.Records(3, 1), kafkatest.ProduceOptions{Txn: kafkatest.Commit})
+		}
+		g.configureSink("IcebergSink", "theirs") // not copied
+		g.run(ui.ExitOK, "failover plan dr --planned", translate)
+		g.configureSink("IcebergSink", "control")
+		g.warnsOfSink(false, "dr --planned")
+		g.src.Close()
+		if plan := g.run(ui.ExitOK, "failover plan dr", "need no translation, unless"); strings.Contains(plan, translate) {
+			t.Error("the plan asks for a translation despite the reserve")
+		}
+		g.run(ui.ExitOK, "failover plan dr --reserve 0", translate)
 	})
 }
 
