@@ -7,6 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/test/kafkatest"
 )
@@ -111,12 +112,15 @@ func TestConsole_RebuildsALaneWithAMismatch(t *testing.T) {
 	b.await("the clipboard to hold "+command, func() bool { return command != "" && evaluate[string](b, "document.activeElement.value") == command })
 }
 
-// The scene's gap has shifted its topic.
+// The scene's gap has shifted its topic, because the target takes no markers.
 func TestConsole_AcknowledgesAShift(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
-	c := newConsoleScene(t, src, dst, nil, func(c *conf) { c.links[0].more = []string{"on_gap: continue", preserveOffsets} })
+	c := newConsoleScene(t, src, dst, nil, func(c *conf) {
+		c.links[0].more = []string{"on_gap: continue", preserveOffsets}
+		c.backup = kafkatest.NewRelay(t, dst, kmsg.WriteTxnMarkers).Brokers()
+	})
 	b := c.keys.signIn(c.service, "operator")
 	b.shows("main", "1 topic shifted")
 	b.visit("Topics")

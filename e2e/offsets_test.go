@@ -254,12 +254,20 @@ func TestOffsets_ImportTranslated(t *testing.T) {
 // nextRecord is what a consumer reads first from an offset.
 func nextRecord(t testing.TB, c kafkatest.Target, topic string, partition int32, from int64) *kgo.Record {
 	t.Helper()
+	r := nextRecordOrNil(t, c, topic, partition, from)
+	if r == nil {
+		t.Fatalf("no record of %s/%d from %d on", topic, partition, from)
+	}
+	return r
+}
+
+func nextRecordOrNil(t testing.TB, c kafkatest.Target, topic string, partition int32, from int64) *kgo.Record {
+	t.Helper()
 	for _, r := range kafkatest.Read(t, c, topic, partition, true) {
 		if r.Offset >= from {
 			return r
 		}
 	}
-	t.Fatalf("no record of %s/%d from %d on", topic, partition, from)
 	return nil
 }
 

@@ -31,7 +31,7 @@ func TestPreserve_FailoverDeletesPadding(t *testing.T) {
 	}
 }
 
-// The failback warns of the shift that a tail causes. Deleting the old source's topic and rebuilding it ends that shift.
+// The failback warns of the shift that a tail causes without a reserve. Deleting the old source's topic and rebuilding it ends that shift.
 func TestPreserve_TailShiftsUntilTheTopicIsRecreated(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
@@ -40,7 +40,7 @@ func TestPreserve_TailShiftsUntilTheTopicIsRecreated(t *testing.T) {
 	r.s.start().copied(src, r.topic)
 	r.s.stop()
 	kafkatest.Produce(t, src, r.topic, 0, some(5))
-	r.turns("failover", "run", r.s.link())
+	r.turns("failover", "run", r.s.link(), "--reserve", "0")
 	kafkatest.Produce(t, dst, r.topic, 0, some(20))
 	r.turns("failback", "run", r.s.link(), "--quiet", "0.5").says(t, "offsets will differ in 1 topic")
 	r.s.start()

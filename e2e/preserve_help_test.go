@@ -37,11 +37,11 @@ func topicStartingAt(t testing.TB, c kafkatest.Target, start int64) string {
 	return topic
 }
 
-// wantSameOffsets reads both logs from their starts, and wants the same records at the same offsets, and so no padding.
+// wantSameOffsets reads both logs from their starts, and wants the same committed records at the same offsets, and so no padding.
 func wantSameOffsets(t testing.TB, src, dst kafkatest.Target, topic, mirror string) {
 	t.Helper()
 	read := func(c kafkatest.Target, topic string, p int32) (texts []string) {
-		for _, r := range kafkatest.Read(t, c, topic, p, false) {
+		for _, r := range kafkatest.Read(t, c, topic, p, true) {
 			texts = append(texts, fmt.Sprintf("offset %d: %s", r.Offset, recordText(r)))
 		}
 		return texts

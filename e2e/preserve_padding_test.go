@@ -95,7 +95,7 @@ func TestPreserve_ReportsShiftedTopics(t *testing.T) {
 	t.Parallel()
 	const start = 10_000
 	src, dst := pair(t)
-	plain, compacted := topicStartingAt(t, src, start), topicStartingAt(t, src, start)
+	plain, compacted := topicStartingAt(t, src, start), topicStartingAt(t, src, tooLargeAHole)
 	transactional, adopted := topicStartingAt(t, src, start), topicStartingAt(t, src, start)
 	setTopic(t, src, compacted, map[string]string{"cleanup.policy": "compact"})
 	some := sequel()
@@ -109,7 +109,7 @@ func TestPreserve_ReportsShiftedTopics(t *testing.T) {
 	s.flags = []string{"--adopt"}
 	s.start().sameOffsets(src, dst, plain)
 	s.shifted(src, dst, compacted, "not_padded")
-	s.shifted(src, dst, transactional, "holes")
+	s.sameOffsets(src, dst, transactional)
 	s.shifted(src, dst, adopted, "adopted")
 	s.stop()
 }
@@ -149,7 +149,8 @@ func TestPreserve_TargetWithoutARequest(t *testing.T) {
 			kafkatest.Produce(t, src, topic, 0, sequel()(10))
 			s.start()
 			if key == kmsg.DeleteRecords {
-				s.shifted(src, dst, topic, "not_padded")
+				s.equal(src, dst, topic)
+				wantNoShiftBelowZero(t, shiftedCopies(t, src, dst, topic, 0)) // markers take the place of padding
 			} else {
 				s.sameOffsets(src, dst, topic)
 			}
