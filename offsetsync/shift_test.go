@@ -1,3 +1,10 @@
+package offsetsync
+
+import (
+	"testing"
+
+	"lockstep/internal/model"
+)
 
 func TestShift_IsFoundBehindManyEqualSpans(t *testing.T) {
 	t.Parallel()

@@ -26,6 +26,8 @@ type openingState struct {
 	hole             model.ShiftCause // the opening has ended at a hole of this kind, so the next one is ordinary
 	holeSeals        int              // how often an opening of this process has
 
+	unusedSeal *unusedSeal
+
 	groups       int    // how many calls of opener.open are working on the lane
 	termAbove    uint64 // the next opening needs a term above this one; 0: any
 	rejectedSize int32  // a batch of this size was rejected, so read the topic's limits first; 0: none was
@@ -43,6 +45,7 @@ func (s *openingState) resetLocked(o offsetsync.Opening, now time.Time) {
 	s.continued = o.Continued
 	s.fills = o.Fills
 	s.fallback = ""
+	s.unusedSeal = nil
 	s.hole = ""
 	s.local = true
 	s.termAbove = 0

@@ -103,7 +103,8 @@ type entry struct {
 	sealsPadding bool
 	hole         model.ShiftCause // see openingState.hole
 	fallback     model.ShiftCause // see openingState.fallback
-	foreign      bool             // the recovery found another producer's records
+	unusedSeal   *unusedSeal
+	foreign      bool // the recovery found another producer's records
 }
 
 // stage is one step of opening a group of lanes. It returns the entries that continue, and has stopped or queued the other lanes.
@@ -231,7 +232,8 @@ func (op *opener) entries(lanes []*lane) (es []*entry) {
 		l.mu.Lock()
 		if l.mayOpenLocked() {
 			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), termAbove: max(l.opening.termAbove, above), newTopic: l.newTopic,
-				intent: l.control.intent, fenced: l.opening.checkOwner, hole: l.opening.hole, fallback: l.opening.fallback, marker: -1})
+				intent: l.control.intent, fenced: l.opening.checkOwner, hole: l.opening.hole, fallback: l.opening.fallback,
+				unusedSeal: l.opening.unusedSeal, marker: -1})
 			l.opening.groups++
 		}
 		l.mu.Unlock()

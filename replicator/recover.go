@@ -27,6 +27,8 @@ func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 		if recovered[i] {
 			ready = append(ready, e)
 			lanes = append(lanes, e.lane)
+		} else if op.opt.PreserveOffsets && e.sealed.Sealed() {
+			e.keepSeal()
 		}
 	}
 	op.mirrors.storeForeign(ctx, lanes) // no later recovery reads that part of the log again

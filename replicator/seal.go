@@ -26,11 +26,16 @@ func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 	if err != nil {
 		return op.retryOrStopAll(es, "start a term", err)
 	}
-	sealed, err := op.seal(ctx, t, slices.DeleteFunc(slices.Clone(es), op.sparesSeal))
+	sealed, err := op.seal(ctx, t, slices.DeleteFunc(slices.Clone(es), func(e *entry) bool { return op.sparesSeal(e) || e.endsInSeal(t) }))
 	if err != nil {
 		return op.retryOrStopAll(es, "store seals", err)
 	}
 	failpoint.Pass("after_seal")
+	for _, e := range es {
+		if e.endsInSeal(t) {
+			sealed[e.part] = e.unusedSeal.Outcome
+		}
+	}
 	if err := op.confirmOwnership(ctx); err != nil {
 		return op.retryOrStopAll(es, "read the state topic", err)
 	}

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"sync"
 
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/recovery"
+	"lockstep/replicator/term"
 )
 
 // This file keeps the seals of a link that preserves offsets from shifting them, and notes why they are shifted anyway.
@@ -41,6 +43,26 @@ func (op *opener) sparesSeal(e *entry) bool {
 		return e.end > st.Cursor.Dst
 	}
 	return st.Opening.Idle() && e.end >= st.Cursor.Src && e.end >= st.Cursor.Dst
+}
+
+// unusedSeal is a seal whose recovery has failed, as it does while the source partition has no leader. The next attempt needs no other.
+type unusedSeal struct {
+	term.Outcome
+	part  kafka.Part
+	by    model.Term
+	nonce string // of the opening that it ended
+}
+
+func (e *entry) keepSeal() {
+	e.lane.mu.Lock()
+	defer e.lane.mu.Unlock()
+	e.lane.opening.unusedSeal = &unusedSeal{e.sealed, e.part, e.term, e.state.Opening.Nonce}
+}
+
+// endsInSeal reports whether the mirror's last batch is an unused seal of term t, and no election can have replaced it.
+func (e *entry) endsInSeal(t model.Term) bool {
+	s := e.unusedSeal
+	return s != nil && s.by == t && s.part == e.part && s.nonce == e.state.Opening.Nonce && s.Marker+1 == e.end && max(0, s.LeaderEpoch) == e.dstEpoch
 }
 
 // matchSeals queues the lanes of a failback for another seal while their source has a few more markers, and returns the others.

@@ -2,10 +2,13 @@ package replicator
 
 import (
 	"context"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/replicator/term"
 )
 
@@ -61,4 +64,41 @@ func (t *target) fill(m *kafka.Marking) (end int64, err error) {
 		return t.end + rejected, err
 	}
 	return t.end, err
+}
+
+// leaderlessSource is a source whose leader is down.
+type leaderlessSource struct{ sourceSide }
+
+func (leaderlessSource) EpochEnds(_ context.Context, asks map[kafka.Part]int32) map[kafka.Part]kafka.EpochEnd {
+	out := make(map[kafka.Part]kafka.EpochEnd)
+	for p := range asks {
+		out[p] = kafka.EpochEnd{Err: kerr.LeaderNotAvailable}
+	}
+	return out
+}
+
+func (leaderlessSource) ReadAt(context.Context, kafka.Part, int64, int32, bool) (kmsg.FetchResponseTopicPartition, error) {
+	return kmsg.FetchResponseTopicPartition{}, kerr.LeaderNotAvailable
+}
+
+func TestCase_RetriedRecoverySealsOnce(t *testing.T) {
+	t.Parallel()
+	w := preservingWorld(newShared(t), traits{}, 0)
+	t.Cleanup(w.close)
+	s, p := w.sources[0], w.opened("a")
+	s.append(1, 1)
+	s.finish(1, true)
+	s.append(-1, 1)
+	p.m.src = leaderlessSource{sourceSide{p}}
+	for range 3 {
+		p.work(0)
+	}
+	if attempts := p.lane(0).fault.attempts; attempts < 3 {
+		t.Fatalf("the recovery failed %d times", attempts)
+	}
+	p.m.src = sourceSide{p}
+	w.mustRest(t)
+	if got := w.shift(); got != (model.Shift{}) {
+		t.Errorf("shift %+v", got)
+	}
 }

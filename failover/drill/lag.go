@@ -162,5 +162,8 @@ func sourceAt(st offsetsync.LaneState, dst int64) int64 {
 	if dst <= st.Cursor.Dst {
 		return st.Map.Invert(dst).Offset
 	}
+	if st.Opening.Fills { // some of those offsets are markers
+		return max(st.Cursor.Src, dst-max(0, st.Cursor.Dst-st.Cursor.Src))
+	}
 	return st.At(st.Cursor.Count+dst-st.Cursor.Dst, dst).Src
 }
