@@ -6,22 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/api"
 	"lockstep/internal/test/kafkatest"
 )
 
-// The workers stop with two unfinished commits: the second batch is in the table but not in the coordinator's committed offset, and
-// the third is only announced on the control topic.
 func TestConnect_IcebergPlannedFailoverAndReturn(t *testing.T) {
 	kafkatest.Long(t)
 	c := newIcebergScene(t)
-	afterFirst := committedAt(t, c.src, coordinatorGroup, controlTopic, 0)
-	c.sinkBatch()
-	restoreTable := c.saveTable()
-	c.sinkBatch()
-	c.worker.Stop(t)
-	restoreTable()
-	commitAt(t, c.src, coordinatorGroup, controlTopic, 0, afterFirst)
+	c.stopWithUnfinishedCommits()
 	c.wantCopies(1, 1, 0)
 	c.startLinks()
 
@@ -36,20 +27,12 @@ func TestConnect_IcebergPlannedFailoverAndReturn(t *testing.T) {
 	c.wantCopies(1, 1, 1, 1, 1)
 }
 
-// The source dies before the announcements of two batches are copied. The table has only the first of them, which is then repeated.
+// The batch that the table has and the target has no announcement of is repeated.
 func TestConnect_IcebergUnplannedFailoverAndReturn(t *testing.T) {
 	kafkatest.Long(t)
 	c := newIcebergScene(t)
 	c.startLinks()
-	c.s.command("topics", "pause", "dr:"+controlTopic, "--yes").want(t, 0)
-	c.s.awaitLane(controlTopic, 0, copyPatience, func(l api.LaneDetail) bool { return l.State == "paused" })
-	c.sinkBatch()
-	restoreTable := c.saveTable()
-	c.sinkBatch()
-	c.s.copied(c.src, lakeTopic)
-	c.worker.Stop(t)
-	c.src.Kill(t, 1)
-	restoreTable()
+	c.loseSource()
 
 	c.failOver("dr", "")
 	c.translateTable("dr")

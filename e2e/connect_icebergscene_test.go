@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/api"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -33,8 +34,8 @@ type icebergScene struct {
 	produced int
 }
 
-// newIcebergScene returns when the table has the first batch.
-func newIcebergScene(t *testing.T) *icebergScene {
+// newIcebergScene returns when the table has the first batch. Both links get linkKeys.
+func newIcebergScene(t *testing.T, linkKeys ...string) *icebergScene {
 	t.Helper()
 	kafkatest.RequireTool(t, "curl")
 	c := &icebergScene{reader: kafkatest.NewIcebergReader(t)}
@@ -62,8 +63,8 @@ func newIcebergScene(t *testing.T) *icebergScene {
 	c.sinkBatch()
 	all, groups := []string{".*"}, c.runbookLine("groups: .*")
 	c.s = newService(t, conf{primary: c.src.Brokers(), backup: c.dst.Brokers(), links: []linkConf{
-		{name: "dr", include: all, more: []string{groups}},
-		{name: "dr-back", include: all, back: true, more: []string{groups, "reverse_of: dr"}},
+		{name: "dr", include: all, more: append([]string{groups}, linkKeys...)},
+		{name: "dr-back", include: all, back: true, more: append([]string{groups, "reverse_of: dr"}, linkKeys...)},
 	}})
 	c.mustShell(c.runbookLine("curl .* > lake.json"))
 	return c
@@ -166,6 +167,33 @@ func (c *icebergScene) saveTable() (restore func()) {
 			c.t.Fatal(err)
 		}
 	}
+}
+
+// stopWithUnfinishedCommits adds two batches and stops the worker. The first is then in the table but not in the coordinator's
+// committed offset, and the second is only announced on the control topic.
+func (c *icebergScene) stopWithUnfinishedCommits() {
+	c.t.Helper()
+	before := committedAt(c.t, c.src, coordinatorGroup, controlTopic, 0)
+	c.sinkBatch()
+	restoreTable := c.saveTable()
+	c.sinkBatch()
+	c.worker.Stop(c.t)
+	restoreTable()
+	commitAt(c.t, c.src, coordinatorGroup, controlTopic, 0, before)
+}
+
+// loseSource kills the source before the announcements of two batches are copied. The table has only the first of them.
+func (c *icebergScene) loseSource() {
+	c.t.Helper()
+	c.s.command("topics", "pause", "dr:"+controlTopic, "--yes").want(c.t, 0)
+	c.s.awaitLane(controlTopic, 0, copyPatience, func(l api.LaneDetail) bool { return l.State == "paused" })
+	c.sinkBatch()
+	restoreTable := c.saveTable()
+	c.sinkBatch()
+	c.s.copied(c.src, lakeTopic)
+	c.worker.Stop(c.t)
+	c.src.Kill(c.t, 1)
+	restoreTable()
 }
 
 // wantCopies checks how often the table has the records of each batch.

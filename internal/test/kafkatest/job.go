@@ -77,8 +77,48 @@ func FlinkTool(t testing.TB, file string, args ...string) string {
 // startingOffsets. It returns the records' values.
 func RunSpark(t testing.TB, c Target, topic, startingOffsets, checkpoint string) []string {
 	t.Helper()
+	result := RunSparkQueries(t, c, topic, startingOffsets, SparkQuery{Checkpoint: checkpoint, FailOnDataLoss: true})[0]
+	if result.Error != "" {
+		t.Fatalf("the query failed: %s", result.Error)
+	}
+	return result.Values
+}
+
+// SparkQuery is a query's checkpoint directory and its option failOnDataLoss, which Spark turns on by default.
+type SparkQuery struct {
+	Checkpoint     string
+	FailOnDataLoss bool
+}
+
+// SparkResult has the values that a query read, and the error that stopped it, if any.
+type SparkResult struct {
+	Values []string
+	Error  string
+}
+
+// RunSparkQueries is RunSpark for several queries, which may fail. They run one after the other in one JVM.
+func RunSparkQueries(t testing.TB, c Target, topic, startingOffsets string, queries ...SparkQuery) (results []SparkResult) {
+	t.Helper()
+	args := []string{strings.Join(c.Brokers(), ","), topic, startingOffsets}
+	for _, q := range queries {
+		args = append(args, q.Checkpoint, strconv.FormatBool(q.FailOnDataLoss))
+	}
 	j := newJob(t, "spark-4.2.1", ownSource(t, "SparkRead.java"))
-	return j.Run(t, "", "SparkRead", strings.Join(c.Brokers(), ","), topic, startingOffsets, checkpoint)
+	for _, line := range j.Run(t, "", "SparkRead", args...) {
+		last := len(results) - 1
+		switch kind, text, _ := strings.Cut(line, " "); kind {
+		case "query":
+			results = append(results, SparkResult{})
+		case "value":
+			results[last].Values = append(results[last].Values, text)
+		case "error":
+			results[last].Error = text
+		}
+	}
+	if len(results) != len(queries) {
+		t.Fatalf("Spark ran %d of %d queries", len(results), len(queries))
+	}
+	return results
 }
 
 // newJob compiles a program for a stream processor. jars names the directory of its pom under maven.
