@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -157,8 +158,12 @@ func (b *backlog) writeSegment(dir string, partition int32, batches [][]byte) (s
 	for i := range b.batches {
 		raw, timestamp := batches[(i+int(partition))%len(batches)], start+int64(i)*time.Minute.Milliseconds()/int64(b.batches)
 		if b.transactional { // since Kafka 4.0 every commit bumps the producer epoch
-			write(raw, timestamp, int16(i), 0)
-			write(marker, timestamp, int16(i+1), -1)
+			epoch := int16(i % math.MaxInt16)
+			if epoch == 0 && i > 0 { // the producer id has run out of epochs
+				pid += int64(b.partitions)
+			}
+			write(raw, timestamp, epoch, 0)
+			write(marker, timestamp, epoch+1, -1)
 		} else {
 			write(raw, timestamp, 0, int32(offset))
 		}

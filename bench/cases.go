@@ -20,7 +20,12 @@ const (
 	capped           // far, and limited per connection by the broker's default socket buffers
 	encrypted        // near, with TLS
 	replicated       // near, to a target of three brokers with min ISR 2
+	nextZone         // see addedRoundTrips
+	nextRegion
 )
+
+// addedRoundTrips are those of the routes that only add a delay.
+var addedRoundTrips = map[route]time.Duration{far: farRoundTrip, nextZone: time.Millisecond, nextRegion: 30 * time.Millisecond}
 
 func (r route) distant() bool { return r == far || r == capped }
 
@@ -116,7 +121,7 @@ func selectCases(pattern string) ([]string, error) {
 	for _, c := range throughputCases() {
 		all = append(all, c.name)
 	}
-	all = append(all, caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, casePreserveNear, casePreserveFar, caseArchive, caseArchiveSpeed, caseArchiveAge, caseArchiveFar, caseIdle, caseLimits)
+	all = append(all, caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, casePreserveNear, casePreserveFar, caseHoles, caseArchive, caseArchiveSpeed, caseArchiveAge, caseArchiveFar, caseIdle, caseLimits)
 	names := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !re.MatchString(name) || isTCP(name) != isTCP(pattern) })
 	if len(names) == 0 {
 		return nil, fmt.Errorf("no case matches %q; the cases are %s", pattern, strings.Join(all, ", "))

@@ -76,8 +76,10 @@ func (c *cluster) addRoutes(h *host, inNetns bool, n int) (listeners []kafkatest
 	add(near, bind, bind)
 	bind = kafkatest.Address(h)
 	add(encrypted, bind, bind)
-	bind = kafkatest.Address(h)
-	add(far, bind, kafkatest.NewDistanceProxy(h, bind, kafkatest.Distance{RoundTrip: farRoundTrip}))
+	for r, roundTrip := range addedRoundTrips {
+		bind = kafkatest.Address(h)
+		add(r, bind, kafkatest.NewDistanceProxy(h, bind, kafkatest.Distance{RoundTrip: roundTrip}))
+	}
 	bind = kafkatest.Address(h)
 	add(capped, bind, kafkatest.NewDistanceProxy(h, bind, kafkatest.Distance{RoundTrip: farRoundTrip, MaxInFlight: cappedInFlight}))
 	return listeners
