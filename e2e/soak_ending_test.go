@@ -34,6 +34,7 @@ func (s *soak) finish(e soakEnding) {
 	} else {
 		s.failOverUnplanned()
 	}
+	s.each(func(f soakFeature) func(*soak) { return f.afterFailover })
 	s.step("the applications run on the target")
 	s.apps.phase = 1
 	s.apps.start(s.target)
@@ -47,6 +48,7 @@ func (s *soak) finish(e soakEnding) {
 	}
 	s.source.awaitInSync()
 	s.target.awaitInSync()
+	s.each(func(f soakFeature) func(*soak) { return f.beforeFailback })
 	s.failBack(e.planned)
 	s.each(func(f soakFeature) func(*soak) { return f.afterFailback })
 	for _, node := range s.nodes {

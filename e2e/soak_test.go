@@ -30,10 +30,11 @@ type soak struct {
 // soakFeature adds a feature's configuration and checks to the soak. Each function may be nil.
 type soakFeature struct {
 	configure      func(node int, c *conf) // links[0] is the link, and links[1] its reverse link
-	beforeHealthy  func(*soak)             // the nodes have started, and the verdict is not awaited yet
 	afterStart     func(*soak)             // before the first round
 	afterRound     func(*soak)             // everything is healthy again, and traffic runs
 	beforeFailover func(*soak)             // traffic is paused and copied
+	afterFailover  func(*soak)             // the applications have not started on the target
+	beforeFailback func(*soak)             // the old source is back
 	afterFailback  func(*soak)
 }
 
@@ -85,7 +86,6 @@ func startSoak(t *testing.T, seed uint64, more ...soakFeature) *soak {
 	s.apps.start(s.source)
 	s.apps.burst()
 	s.start(0, 1, 2)
-	s.each(func(f soakFeature) func(*soak) { return f.beforeHealthy })
 	s.awaitHealthy()
 	s.each(func(f soakFeature) func(*soak) { return f.afterStart })
 	return s
@@ -180,7 +180,8 @@ func TestSoak_Seed(t *testing.T) {
 	plan := newSoakPlan(seed, faults)
 	ending := plan.ending()
 	if soakSetting(t, "LOCKSTEP_SOAK_PRESERVE", 0) == 1 {
-		features = append(features, withPreservedOffsets(ending))
+		ending.planned = false
+		features = append(features, withPreservedOffsets())
 	}
 	s := startSoak(t, seed, features...)
 	for end := time.Now().Add(time.Duration(minutes) * time.Minute); time.Now().Before(end); {
