@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -35,6 +36,7 @@ type Aftermath struct {
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
 	Unreadable []string
 	uncertain  map[string]uncertainty // by topic
+	unreserved []string               // the partitions whose loss reaches beyond their reserve
 }
 
 // uncertainty is why a topic's loss is not known although the old source responds. A topic has the highest value of its partitions.
@@ -114,6 +116,9 @@ func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[mod
 		l.Extra = l.Extra && (l.Found || frozen[l.Lane].Readable <= 0) // otherwise the source did have the partition
 		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
+			if run.Step(StepReserve) != nil && lost.To != nil && *lost.To > l.State.Cursor.Dst {
+				a.unreserved = append(a.unreserved, fmt.Sprintf("%s/%d", l.Topic, l.Partition))
+			}
 		}
 		why := uncertain[l.Lane]
 		if l.deletedUncopied() && frozen[l.Lane].Readable != 0 {
@@ -302,6 +307,13 @@ func capEnds(ends map[kafka.Part]kafka.Offset, since map[kafka.Part]int64) map[k
 
 // Text says in one line what was lost, or why that is not known.
 func (a Aftermath) Text() string {
+	if len(a.unreserved) == 0 {
+		return a.lossText()
+	}
+	return a.lossText() + "; the old source went beyond the reserve in " + phrase.List(a.unreserved) + ", so offsets that are stored outside Kafka may have skipped new records"
+}
+
+func (a Aftermath) lossText() string {
 	switch {
 	case a.Known && a.Records == 0:
 		return "nothing was lost: the copy had reached the end of the old source's partitions"

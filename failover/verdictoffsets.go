@@ -89,7 +89,7 @@ func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) draft {
 	switch {
 	case v.Source != nil: // the mirror is the only copy
 	case cause == model.ShiftHoles:
-		e.remedy = e.remedy.And(shifts.MarkersAdvice(v.Link.Target))
+		e.remedy = e.remedy.And(shifts.MarkersAdvice(v.Link.Target)).And(model.Say("with those, a restart of the service ends a shift of up to 100,000"))
 	case cause == model.ShiftTakenAhead:
 		e.remedy = e.remedy.And(model.Say("the topic's next holes absorb the shift"))
 	case shifts.Curable(cause):

@@ -100,14 +100,15 @@ func (fs *fetchers) checkOffset(ctx context.Context, l *lane, w sessionEntry, op
 	case f.Split, w.pos.Offset > log.End && w.pos.LastEpoch < 0:
 		l.reopenTruncated(opening)
 	case w.pos.Offset < log.Start:
-		fs.handleGap(ctx, l, opening, w.pos.Offset, log.Start)
+		fs.handleGap(ctx, l, opening, w.pos.Offset, log)
 	default:
 		fs.endOffsetCheck(l, opening, -1)
 	}
 }
 
 // handleGap records the lost range and continues after it, or stops the lane, as the link's on_gap says.
-func (fs *fetchers) handleGap(ctx context.Context, l *lane, opening uint64, from, to int64) {
+func (fs *fetchers) handleGap(ctx context.Context, l *lane, opening uint64, from int64, log logread.Bounds) {
+	to := log.Start
 	if l.sealsBeforeGap(opening) {
 		fs.endOffsetCheck(l, opening, -1)
 		return
@@ -124,7 +125,23 @@ func (fs *fetchers) handleGap(ctx context.Context, l *lane, opening uint64, from
 			return
 		}
 	}
+	if to >= log.End && !l.passGap(opening, to) {
+		to = -1
+	}
 	fs.endOffsetCheck(l, opening, to)
+}
+
+// passGap moves the lane over a gap that no record follows, and so no chunk. It reports false while earlier chunks are not prepared.
+func (l *lane) passGap(opening uint64, to int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.opening.n != opening || !l.mayFetchLocked() || l.prepare.running || len(l.prepare.chunks) > 0 {
+		return false
+	}
+	l.prepare.at.src = to
+	l.prepare.at.srcEpoch = -1
+	l.advanceLocked()
+	return true
 }
 
 // byRetention is the reason of a gap that the source deleted before it was read.

@@ -38,6 +38,10 @@ func offsetWarnings(forth, back config.Link, lanes []*lane, tail string, fills b
 				phrase.Count(len(topics), "topic"), phrase.List(topics), back.Target, back.Source),
 			remedy))
 	}
+	if tail == TailForward && slices.ContainsFunc(lanes, func(l *lane) bool { return l.onOldSource && l.tailOffsets() > 0 }) {
+		out = append(out, finding.OffsetsWillDiffer.New("the forwarded records get new offsets on "+back.Source+", so their topics can be equal only behind them",
+			model.Say("let the jobs that store offsets outside Kafka read past those records before they return")))
+	}
 	return out
 }
 

@@ -166,3 +166,35 @@ func TestReserve_NoneInAnExercise(t *testing.T) {
 		w.await(w.reportsTrueShift(w.appendOne()), w.offsetsAre("2 topics equal"))
 	})
 }
+
+func TestReserve_TooShortIsReportedOnceTheLossIsKnown(t *testing.T) {
+	t.Parallel()
+	for reserve, short := range map[string]bool{"0": true, "1": false} {
+		kafkatest.Simulate(t, func(t *testing.T) {
+			w := withLostTail(t)
+			w.prints("failover plan dr --reserve "+reserve, "failover run dr --reserve "+reserve)
+			w.must("failover", "run", "dr", "--reserve", reserve, "--force", "--yes")
+			if out := strings.Join(strings.Fields(w.must("failover", "status", "dr")), " "); strings.Contains(out, "beyond the reserve in t.trimmed/0") != short {
+				t.Errorf("with --reserve %s:\n%s", reserve, out)
+			}
+			w.prints("failback plan dr --tail forward", "forwarded records get new offsets")
+		})
+	}
+}
+
+func TestGap_UpToTheSourcesEndDoesNotHoldAPlannedFailover(t *testing.T) {
+	t.Parallel()
+	for links, end := range map[string]int64{bothLinks: 2, linksThatPreserve: 9} {
+		kafkatest.Simulate(t, func(t *testing.T) {
+			w := withTrimmed(t)
+			w.links = links
+			w.start().node.Stop()
+			w.src.use(trimmed)
+			w.src.deleteRecords(trimmed, 9)
+			w.node.Run(w.links)
+			w.must("failover", "run", "dr", "--planned", "--force", "--yes", "--timeout", "30s")
+			w.prints("gaps dr", trimmed)
+			w.wantMirrorEnd(end)
+		})
+	}
+}

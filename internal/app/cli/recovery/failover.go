@@ -77,14 +77,30 @@ func addFailoverOptions(cmd *cobra.Command, o *model.FailoverOptions) {
 	flags.Var((*command.Seconds)(&o.Quiet), "quiet", "with --planned: how long the source must be without writes (default 10s)")
 	flags.Var((*command.Patterns)(&o.Topics), "topics", "only these source topics: names or regular expressions")
 	flags.StringVar(&o.Suspect, "suspect", "", "for a suspect committed offset: hold the previous one, or follow it")
-	flags.Func("reserve", "with offsets: preserve, fill `N` offsets beyond each partition's last known end; 0 for none (default: by its rate)", func(text string) error {
-		n, err := strconv.ParseInt(text, 10, 64)
-		if err != nil {
-			return errors.New("want a number of offsets")
-		}
-		o.Reserve = &n
-		return nil
-	})
+	flags.Var(reserveFlag{o}, "reserve", "with offsets: preserve, fill `N` offsets beyond each partition's last known end; 0 for none (default: by its rate)")
+}
+
+// reserveFlag is --reserve, whose 0 differs from its default.
+type reserveFlag struct{ options *model.FailoverOptions }
+
+// Type implements pflag.Value.
+func (reserveFlag) Type() string { return "offsets" }
+
+func (f reserveFlag) String() string {
+	if f.options.Reserve == nil {
+		return ""
+	}
+	return strconv.FormatInt(*f.options.Reserve, 10)
+}
+
+// Set implements pflag.Value.
+func (f reserveFlag) Set(text string) error {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return errors.New("want a number of offsets")
+	}
+	f.options.Reserve = &n
+	return nil
 }
 
 func (a *app) failoverPlanCommand() *cobra.Command {
