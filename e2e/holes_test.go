@@ -182,7 +182,7 @@ func TestHoles_LongBacklogIsMergedAndEndsEqual(t *testing.T) {
 	}
 	relay := kafkatest.NewRelay(t, dst)
 	relay.Edit(func(r kmsg.Response) {
-		if r.Key() == kmsg.WriteTxnMarkers.Int16() {
+		if r.Key() == kmsg.Produce.Int16() {
 			rest(t.Context(), 100*time.Millisecond)
 		}
 	})
