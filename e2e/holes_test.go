@@ -181,11 +181,7 @@ func TestHoles_LongBacklogIsMergedAndEndsEqual(t *testing.T) {
 		}
 	}
 	relay := kafkatest.NewRelay(t, dst)
-	relay.Edit(func(r kmsg.Response) {
-		if r.Key() == kmsg.Produce.Int16() {
-			rest(t.Context(), 100*time.Millisecond)
-		}
-	})
+	relay.Delay(kmsg.WriteTxnMarkers, 100*time.Millisecond)
 	s := newService(t, linkBetween(src, relay, []string{topic}, preserveOffsets)).start()
 	end := kafkatest.End(t, src, topic, 0)
 	s.awaitLane(topic, 0, 2*time.Minute, func(l laneDetail) bool { return l.SourceOffset >= end })

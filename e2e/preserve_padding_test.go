@@ -166,11 +166,7 @@ func TestPreserve_LongPaddingIsNoStall(t *testing.T) {
 	src, dst := pair(t)
 	topic := topicStartingAt(t, src, 10_000_000)
 	relay := kafkatest.NewRelay(t, dst)
-	relay.Edit(func(r kmsg.Response) {
-		if r.Key() == kmsg.Produce.Int16() {
-			rest(t.Context(), 200*time.Millisecond)
-		}
-	})
+	relay.Delay(kmsg.Produce, 200*time.Millisecond)
 	t.Run("run --once", func(t *testing.T) {
 		s := newService(t, linkBetween(src, relay, []string{topic}, preserveOffsets))
 		s.command("run", "--once", "--timeout", "10s").show(t).want(t, 0).says(t, "padding the mirror")

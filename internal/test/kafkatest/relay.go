@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,6 +37,7 @@ type Relay struct {
 	sent          map[kmsg.Key]int
 	transactional int
 	fetched       int64
+	delays        map[kmsg.Key]time.Duration
 	edit          func(kmsg.Response)
 }
 
@@ -43,7 +45,7 @@ type Relay struct {
 func NewRelay(t testing.TB, cluster Target, hidden ...kmsg.Key) *Relay {
 	t.Helper()
 	r := &Relay{t: t, cluster: cluster, hidden: hidden, listeners: map[string]net.Listener{}, conns: map[net.Conn]struct{}{}, sent: map[kmsg.Key]int{},
-		limits: map[int16]int16{}}
+		limits: map[int16]int16{}, delays: map[kmsg.Key]time.Duration{}}
 	t.Cleanup(r.close)
 	return r
 }
@@ -55,7 +57,27 @@ func (r *Relay) Limit(key kmsg.Key, version int16) {
 	r.limits[key.Int16()] = version
 }
 
-// Edit has edit change later responses to Metadata and DescribeConfigs, among others, before the brokers' addresses are replaced.
+// Delay holds back later requests of a kind, and those behind them on their connection.
+func (r *Relay) Delay(key kmsg.Key, d time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.delays[key] = d
+}
+
+func (r *Relay) holdBack(key kmsg.Key) {
+	r.mu.Lock()
+	d := r.delays[key]
+	r.mu.Unlock()
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-r.t.Context().Done():
+		}
+	}
+}
+
+// Edit has edit change later responses to ApiVersions, Metadata, FindCoordinator, DescribeCluster and DescribeConfigs,
+// before the brokers' addresses are replaced.
 func (r *Relay) Edit(edit func(kmsg.Response)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -199,6 +221,7 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 		r.t.Errorf("%s was sent although the cluster does not offer it", key.Name())
 		return nil
 	}
+	r.holdBack(key)
 	req := key.Request()
 	req.SetVersion(version)
 	transactional := key == kmsg.EndTxn

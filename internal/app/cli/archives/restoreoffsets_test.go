@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/app/restore"
 	"lockstep/internal/model"
@@ -31,6 +32,11 @@ func TestRestore_PreservesOffsets(t *testing.T) {
 	v.restore(2, "--offsets", "keep").says("--offsets", "neither map nor preserve")
 	// One topic at a time: unlike Kafka, kfake would fence the lanes of orders with the seal of payments.
 	v.restore(0, "--offsets", "preserve", "--topics", "orders").says("30 empty records", "offsets: equal in orders")
+	v.restore(0, "--offsets", "preserve", "--topics", "payments", "--rename", "{topic}-filled").says("offsets: equal in payments")
+	if got := kafkatest.Read(t, v.dst, "payments-filled", 0, true)[9].Offset; got != 16 {
+		t.Errorf("the last record behind the holes has offset %d, want 16", got)
+	}
+	v.dst = kafkatest.NewRelay(t, v.dst, kmsg.WriteTxnMarkers)
 	v.restore(0, "--offsets", "preserve", "--topics", "payments").says("payments is shifted by -")
 	v.wantRecords("orders", v.held("orders"))
 	v.wantRecords("payments", v.held("payments"))
