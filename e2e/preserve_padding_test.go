@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -43,23 +44,41 @@ func TestPreserve_KilledAtEachStepOfPadding(t *testing.T) {
 func TestPreserve_LookUpByTime(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
+	if right, why := paddedBeforeOldRecords(t, 50, 100_000)(); !right {
+		t.Error(why)
+	}
+}
+
+// No record fits beside the padding, whose segment draws every look-up until the broker's retention check removes it.
+func TestPreserve_LookUpByTimeAfterASegmentOfPadding(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	kafkatest.Eventually(t, time.Minute, paddedBeforeOldRecords(t, 5, 990_000))
+}
+
+// paddedBeforeOldRecords copies n records of a size into segments of 1 MiB, and returns a check that looks up the time of each.
+func paddedBeforeOldRecords(t *testing.T, n, size int) func() (bool, string) {
+	t.Helper()
 	const start = 300_000
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Configs: map[string]string{"segment.bytes": "1048576"}})
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic, Configs: map[string]string{"segment.bytes": "1048576"}})
 	startLogAt(t, src, topic, 0, start)
-	records, first := noisy(50, 100_000, 1), time.Now().Add(-72*time.Hour) // five segments
+	records, first := noisy(n, size, 1), time.Now().Add(-72*time.Hour)
 	for i, r := range records {
 		r.Timestamp = first.Add(time.Duration(i) * time.Hour)
 	}
 	kafkatest.Produce(t, src, topic, 0, records, kafkatest.ProduceOptions{BatchRecords: 1})
-	newService(t, linkBetween(src, dst, []string{topic}, preserveOffsets)).once(0)
+	newService(t, linkBetween(src, dst, []string{topic}, preserveOffsets, "merge: off")).once(0) // the first batch's size decides the case
 	wantSameOffsets(t, src, dst, topic, topic)
-	for i, r := range records {
-		listed, err := dst.Kadm().ListOffsetsAfterMilli(t.Context(), r.Timestamp.Add(-time.Minute).UnixMilli(), topic)
-		if got, _ := listed.Lookup(topic, 0); err != nil || got.Offset != start+int64(i) {
-			t.Errorf("the time before offset %d leads to %+v, %v", start+i, got, err)
+	return func() (bool, string) {
+		for i, r := range records {
+			listed, err := dst.Kadm().ListOffsetsAfterMilli(t.Context(), r.Timestamp.Add(-time.Minute).UnixMilli(), topic)
+			if got, _ := listed.Lookup(topic, 0); err != nil || got.Offset != start+int64(i) {
+				return false, fmt.Sprintf("the time before offset %d leads to %+v, %v", start+i, got, err)
+			}
 		}
+		return true, ""
 	}
 }
 

@@ -2,6 +2,7 @@ package reset
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -102,6 +103,9 @@ func (in Input) planMove(t Target) Move {
 	case t.Kind == Delete:
 	case !ok:
 		m.Refused = fmt.Sprintf("cluster %s has no partition %s", in.Cluster, t.Key)
+		return m
+	case errors.Is(l.Err, errTimeMissed):
+		m.Refused = l.Err.Error()
 		return m
 	case l.Err != nil:
 		m.Refused = fmt.Sprintf("the partition's start and end offsets cannot be read: %v", l.Err)
