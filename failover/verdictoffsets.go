@@ -7,14 +7,16 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/shifts"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
 
 // offsetFacts are the verdict's inputs on a link that preserves offsets.
 type offsetFacts struct {
-	compared *model.Offsets // nil on other links
-	padding  map[model.Lane]bool
-	restore  bool // the source is an archive
+	compared      *model.Offsets // nil on other links
+	padding       map[model.Lane]bool
+	restore       bool            // the source is an archive
+	transactional map[string]bool // by topic
 }
 
 // observeOffsets compares the offsets of p's topics, apart from those that have failed over.
@@ -22,7 +24,7 @@ func (s *Standby) observeOffsets(p *Picture) offsetFacts {
 	if !s.Link.PreservesOffsets() {
 		return offsetFacts{}
 	}
-	f := offsetFacts{padding: make(map[model.Lane]bool), restore: s.Src != nil && s.Src.IsArchive()}
+	f := offsetFacts{padding: make(map[model.Lane]bool), restore: s.Src != nil && s.Src.IsArchive(), transactional: s.Seen.TransactionalTopics()}
 	moved, partitions, lanes := xslices.SetOf(p.FailedOver), make(map[string]int), make(map[model.Lane]shifts.Observed, len(p.Lanes))
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
@@ -61,6 +63,10 @@ func (v *verdict) checkOffsets() {
 		case t.Acknowledged != nil:
 			v.add(draft{kind: finding.OffsetsShifted.At(model.LevelNote), key: string(cause), noun: "topic",
 				text: "because " + shifts.Explain(cause) + ": an operator has acknowledged that"}, t.Topic+" shifted "+shifts.Amount(t))
+		case v.offsets.soonAbsorbed(t):
+			v.add(draft{kind: finding.OffsetsShifted.At(model.LevelWarning), key: "absorbed", noun: "topic",
+				text: "until later transactions absorb the shift: offsets that are stored outside Kafka would repeat up to that many records, and skip none"},
+				t.Topic+" shifted "+shifts.Amount(t))
 		case t.State == model.OffsetsShifted:
 			open[cause] = append(open[cause], t)
 		case t.State == model.OffsetsEqualFrom:
@@ -76,6 +82,21 @@ func (v *verdict) checkOffsets() {
 	}
 }
 
+// maxAbsorbedShift is how far the markers of a backlog, and a few seals after them, put a mirror ahead.
+const maxAbsorbedShift = kafka.MarkersPerRequest + model.MaxMatchedSeals
+
+// soonAbsorbed reports whether a topic is shifted only as a leader change, a crash or a backlog shifts one that keeps getting holes.
+// A stored offset then repeats no more than it will once the topic is equal from an offset on.
+func (f offsetFacts) soonAbsorbed(t model.TopicOffsets) bool {
+	if t.State != model.OffsetsShifted || f.restore || !f.transactional[t.Topic] {
+		return false
+	}
+	byMarkers := []model.ShiftCause{model.ShiftSeal, model.ShiftTakenAhead, model.ShiftHoles, model.ShiftGap}
+	return !slices.ContainsFunc(t.Partitions, func(p model.PartitionShift) bool {
+		return p.Shift < 0 || p.Shift > maxAbsorbedShift || p.Shift > 0 && !slices.Contains(byMarkers, p.Cause)
+	})
+}
+
 func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) draft {
 	e := draft{kind: finding.OffsetsShifted, key: string(cause), noun: "topic", remedy: shifts.AcknowledgeAdvice(v.link, topics),
 		text: "because " + shifts.Explain(cause) + ": offsets that are stored outside Kafka would skip (-) or repeat (+) records"}
@@ -86,11 +107,12 @@ func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) draft {
 	if v.Source != nil || !v.linkRunning() {
 		e.remedy = e.remedy.And(v.forceAdvice("without a running service, "))
 	}
+	plain := func(topic string) bool { return !v.offsets.transactional[topic] }
 	switch {
 	case v.Source != nil: // the mirror is the only copy
 	case cause == model.ShiftHoles:
 		e.remedy = e.remedy.And(shifts.MarkersAdvice(v.Link.Target)).And(model.Say("with those, a restart of the service ends a shift of up to 100,000"))
-	case cause == model.ShiftTakenAhead:
+	case cause == model.ShiftTakenAhead, cause == model.ShiftSeal && !slices.ContainsFunc(topics, plain):
 		e.remedy = e.remedy.And(model.Say("the topic's next holes absorb the shift"))
 	case shifts.Curable(cause):
 		e.remedy = e.remedy.And(shifts.RecreateAdvice(v.link, v.Link.Target))

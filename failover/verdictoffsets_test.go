@@ -11,6 +11,15 @@ import (
 func TestVerdict_Offsets(t *testing.T) {
 	t.Parallel()
 	const deletion = "delete its mirror"
+	transactional := func(cause model.ShiftCause, by ...int64) func(*verdict, *model.TopicOffsets) {
+		return func(v *verdict, t *model.TopicOffsets) {
+			v.offsets.transactional = map[string]bool{t.Topic: true}
+			t.Partitions = nil
+			for i, shift := range by {
+				t.Partitions = append(t.Partitions, model.PartitionShift{Partition: int32(i), Shift: shift, Cause: cause})
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		change     func(v *verdict, t *model.TopicOffsets)
 		level      model.Level
@@ -25,6 +34,14 @@ func TestVerdict_Offsets(t *testing.T) {
 		"equal from": {func(_ *verdict, t *model.TopicOffsets) {
 			t.State, t.Partitions[0] = model.OffsetsEqualFrom, model.PartitionShift{EqualFrom: 17}
 		}, model.LevelWarning, "from offset 17", deletion},
+		"seal in a plain topic": {func(_ *verdict, t *model.TopicOffsets) {
+			t.Partitions[0] = model.PartitionShift{Shift: 1, Cause: model.ShiftSeal}
+		}, model.LevelUnsafe, deletion, "absorb"},
+		"seal between transactions": {transactional(model.ShiftSeal, 0, 1), model.LevelWarning, "skip none", deletion},
+		"seal in a backlog":         {transactional(model.ShiftTakenAhead, 1001), model.LevelWarning, "skip none", deletion},
+		"large reserve":             {transactional(model.ShiftSeal, 1, 50_000), model.LevelUnsafe, "absorb", deletion},
+		"one partition skips":       {transactional(model.ShiftHoles, 1, -1), model.LevelUnsafe, "ALTER", "skip none"},
+		"truncated transactions":    {transactional(model.ShiftTruncated, 1), model.LevelUnsafe, deletion, "skip none"},
 	} {
 		topics := []model.TopicOffsets{{Topic: "orders", State: model.OffsetsShifted, Partitions: []model.PartitionShift{{Shift: -5, Cause: model.ShiftMapped}}}}
 		v := &verdict{Picture: Picture{Running: true, offsets: offsetFacts{compared: &model.Offsets{Topics: topics}}}, link: "dr", index: map[string]int{}}

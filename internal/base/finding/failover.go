@@ -116,7 +116,7 @@ var (
 		Meaning: "A mirror is being [padded](same-offsets.md#padding) up to the source's start offset, and has no copied record yet.",
 		Action:  "Wait. `lockstep status` shows the progress."})
 	OffsetsShifted = Failover.add(Kind{Name: "offsets_shifted", Level: unsafe, Runbook: "same-offsets#shifts",
-		Meaning: "With `offsets: preserve`, a topic has [other offsets](same-offsets.md#shifts) on the target. It is a note once acknowledged, and a warning in a restore.",
+		Meaning: "With `offsets: preserve`, a topic has [other offsets](same-offsets.md#shifts) on the target. It is a note once acknowledged, and a warning in a restore or if the next transactions absorb it.",
 		Action:  "[Make the mirror equal](same-offsets.md#turning-it-on), or accept the shift with `lockstep topics acknowledge`."})
 	ReserveShort = Failover.add(Kind{Name: "reserve_short", Level: warning, Runbook: "same-offsets#the-reserve",
 		Meaning: "With `offsets: preserve`, [the reserve](same-offsets.md#the-reserve) would take too long, or the target refuses markers. Only the plan checks this.",

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -197,4 +198,25 @@ func TestGap_UpToTheSourcesEndDoesNotHoldAPlannedFailover(t *testing.T) {
 			w.wantMirrorEnd(end)
 		})
 	}
+}
+
+func TestHoles_SealBetweenTransactionsOnlyWarns(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := preservingWorld(t)
+		w.transact(trimmed, 2)
+		w.await(w.reportsTrueShift(w.appendOne()), func() error {
+			if plan, _ := w.run("failover", "plan", "dr", "-o", "json"); !strings.Contains(plan, finding.TransactionalTopics.Name) {
+				return fmt.Errorf("the plan knows of no transactions: %s", plan)
+			}
+			return nil
+		})
+		w.node.Stop()
+		w.needSeal(trimmed)
+		w.node.Run(w.links)
+		w.await(w.reportsTrueShift(w.appendOne()), w.offsetsAre("1 topic equal, 1 topic shifted"), w.shows("copying", "yes", "offsets_shifted"))
+		w.prints("failover plan dr", "until later transactions absorb the shift")
+		w.transact(trimmed, 3)
+		w.await(w.reportsTrueShift(w.appendOne()), w.offsetsAre("1 topic equal, 1 topic equal from an offset on"))
+	})
 }

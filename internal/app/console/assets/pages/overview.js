@@ -177,6 +177,12 @@ function answers(link, verdict) {
       : headline({ class: 'panel loss' }, link.staging ? 'What is not copied yet?' : 'What would I lose?', loss, h('p', {}, explanation)));
 }
 
+/** The verdict allows a shift that the next transactions absorb. @param {NonNullable<Link['offsets']>} offsets @param {string} safe */
+function offsetsState(offsets, safe) {
+  if (offsets.shifted && safe !== 'yes') return 'critical';
+  return offsets.shifted || offsets.pending || offsets.equal_from ? 'warning' : 'ok';
+}
+
 /** @param {Link} link */
 function linkFacts(link) {
   /** A link that has the colour of its worst state. @param {string} page @param {string} text @param {string[]} states */
@@ -191,7 +197,7 @@ function linkFacts(link) {
     ['Groups', to('groups', link.groups_unread ? 'unknown' : byState(link.groups) || 'none',
       [...Object.keys(link.groups.by_state), link.groups_unread ? 'warning' : 'ok'])],
     ['Offsets', link.offsets && to('topics', Object.entries(link.offsets).filter(([, n]) => n > 0).map(([state, n]) => `${count(n, 'topic')} ${state}`).join(', ') || 'none',
-      [link.offsets.shifted ? 'critical' : link.offsets.pending || link.offsets.equal_from ? 'warning' : 'ok'])],
+      [offsetsState(link.offsets, link.safe_to_fail_over.answer)])],
     ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never', drill ? [drill.result] : [])],
     ['Last verification', to('verification', v?.open_mismatches ? count(v.open_mismatches, 'open mismatch', 'open mismatches') : verified,
       [v?.open_mismatches ? 'critical' : v?.failed_lanes ? 'warning' : 'ok'])],
