@@ -89,7 +89,7 @@ func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.T
 		out[keys[i]] = l
 	}
 	if !t.IsZero() {
-		confirmNoneAt(ctx, c, out, ceilMillis(t))
+		findMissedTimes(ctx, c, out, ceilMillis(t))
 	}
 	return out
 }
@@ -98,40 +98,4 @@ func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.T
 // ListOffsets.
 func ceilMillis(t time.Time) int64 {
 	return max(0, t.Add(time.Millisecond-1).UnixMilli())
-}
-
-var errTimeMissed = errors.New("the broker finds no record at or after that time")
-
-// confirmNoneAt gives a log an Err if the look-up of a time found nothing, although one of its last records is that new. A broker
-// searches only the first segment whose largest timestamp reaches the time. That can be a deleted record's, or for padding the file's.
-func confirmNoneAt(ctx context.Context, c *kafka.Cluster, logs map[checkpoint.Key]Log, millis int64) {
-	var places []Place
-	for k, l := range logs {
-		if l.Err != nil || l.AtTime >= 0 {
-			continue
-		}
-		for offset := max(l.Start, l.Stable-2); offset < l.Stable; offset++ { // the last may be a marker
-			places = append(places, Place{k, offset})
-		}
-	}
-	missed := make(map[kafka.Part]int64)
-	for p, r := range Peek(ctx, c, places) {
-		if r.Err == nil && !r.End && r.Time.UnixMilli() >= millis {
-			part := kafka.Part{Topic: p.Topic, Partition: p.Partition}
-			missed[part] = max(missed[part], r.Offset)
-		}
-	}
-	if len(missed) == 0 {
-		return
-	}
-	// The record may have arrived after the first look-up.
-	for p, again := range c.ListOffsets(ctx, slices.Collect(maps.Keys(missed)), millis, false) {
-		if again.Err == nil && again.Offset < 0 {
-			k := checkpoint.Key{Topic: p.Topic, Partition: p.Partition}
-			l := logs[k]
-			l.Err = fmt.Errorf("%w, although offset %d is one: retry after its next retention check (every five minutes by default), or give an offset",
-				errTimeMissed, missed[p])
-			logs[k] = l
-		}
-	}
 }
