@@ -65,7 +65,7 @@ func (v *verdict) checkOffsets() {
 				text: "because " + shifts.Explain(cause) + ": an operator has acknowledged that"}, t.Topic+" shifted "+shifts.Amount(t))
 		case v.offsets.soonAbsorbed(t):
 			v.add(draft{kind: finding.OffsetsShifted.At(model.LevelWarning), key: "absorbed", noun: "topic",
-				text: "until later transactions absorb the shift: offsets that are stored outside Kafka would repeat up to that many records, and skip none"},
+				text: "until later transactions absorb the shift: older records may have other shifts, so an offset that is stored outside Kafka needs translation"},
 				t.Topic+" shifted "+shifts.Amount(t))
 		case t.State == model.OffsetsShifted:
 			open[cause] = append(open[cause], t)
@@ -86,7 +86,7 @@ func (v *verdict) checkOffsets() {
 const maxAbsorbedShift = kafka.MarkersPerRequest + model.MaxMatchedSeals
 
 // soonAbsorbed reports whether a topic is shifted only as a leader change, a crash or a backlog shifts one that keeps getting holes.
-// A stored offset then repeats no more than it will once the topic is equal from an offset on.
+// Stored offsets are then as wrong as they will be once it is equal from an offset on, which is a warning too.
 func (f offsetFacts) soonAbsorbed(t model.TopicOffsets) bool {
 	if t.State != model.OffsetsShifted || f.restore || !f.transactional[t.Topic] {
 		return false

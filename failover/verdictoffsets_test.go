@@ -37,11 +37,11 @@ func TestVerdict_Offsets(t *testing.T) {
 		"seal in a plain topic": {func(_ *verdict, t *model.TopicOffsets) {
 			t.Partitions[0] = model.PartitionShift{Shift: 1, Cause: model.ShiftSeal}
 		}, model.LevelUnsafe, deletion, "absorb"},
-		"seal between transactions": {transactional(model.ShiftSeal, 0, 1), model.LevelWarning, "skip none", deletion},
-		"seal in a backlog":         {transactional(model.ShiftTakenAhead, 1001), model.LevelWarning, "skip none", deletion},
+		"seal between transactions": {transactional(model.ShiftSeal, 0, 1), model.LevelWarning, "needs translation", deletion},
+		"seal in a backlog":         {transactional(model.ShiftTakenAhead, 1001), model.LevelWarning, "needs translation", deletion},
 		"large reserve":             {transactional(model.ShiftSeal, 1, 50_000), model.LevelUnsafe, "absorb", deletion},
-		"one partition skips":       {transactional(model.ShiftHoles, 1, -1), model.LevelUnsafe, "ALTER", "skip none"},
-		"truncated transactions":    {transactional(model.ShiftTruncated, 1), model.LevelUnsafe, deletion, "skip none"},
+		"one partition skips":       {transactional(model.ShiftHoles, 1, -1), model.LevelUnsafe, "ALTER", "needs translation"},
+		"truncated transactions":    {transactional(model.ShiftTruncated, 1), model.LevelUnsafe, deletion, "needs translation"},
 	} {
 		topics := []model.TopicOffsets{{Topic: "orders", State: model.OffsetsShifted, Partitions: []model.PartitionShift{{Shift: -5, Cause: model.ShiftMapped}}}}
 		v := &verdict{Picture: Picture{Running: true, offsets: offsetFacts{compared: &model.Offsets{Topics: topics}}}, link: "dr", index: map[string]int{}}

@@ -102,7 +102,7 @@ func (o Options) choose(id string) (model.FailoverRun, error) {
 		case slices.ContainsFunc(runs[i:], reverses):
 			return run, fmt.Errorf("a failback has followed failover %s, so %s is the active cluster; a planned failover of the reverse link returns to %s", run.ID, s.Dst.Name(), s.Src.Name())
 		case stopped && whole.ID != run.ID:
-			return run, fmt.Errorf("the whole link was failed over after that wave: discard failover %s first", whole.ID)
+			return run, fmt.Errorf("another run has failed over the whole link: discard failover %s first", whole.ID)
 		}
 		return run, nil
 	}

@@ -89,16 +89,18 @@ func (j *job) judgePartitions(f *findings) {
 	}
 }
 
-// losesEqualOffsets reports whether a link that preserves offsets will resume an equal mirror after what a seal or a client wrote.
+// losesEqualOffsets reports whether a link that preserves offsets will resume a mirror after what a seal or a client wrote.
+// That includes a mirror that was ahead already, since the verdict allows a small shift above zero.
 func (j *job) losesEqualOffsets(p partition) bool {
 	st, found := j.View.Lane(j.lane(p))
+	shift := st.Shift().By
 	switch {
-	case !j.Link.PreservesOffsets() || !found || p.SrcStart < 0 || p.Missing || st.Shift().By != 0:
+	case !j.Link.PreservesOffsets() || !found || p.SrcStart < 0 || p.Missing || shift < 0:
 		return false
 	case p.Empty:
 		return p.End > p.SrcStart
 	}
-	return p.End > st.Cursor.Src
+	return p.End > st.Cursor.Src+shift
 }
 
 // judgeNeeds checks what the steps need that cannot be undone.

@@ -200,23 +200,43 @@ func TestGap_UpToTheSourcesEndDoesNotHoldAPlannedFailover(t *testing.T) {
 	}
 }
 
+// withAbsorbableShift returns a world whose transactional topic is shifted by +1, and safe to fail over.
+func withAbsorbableShift(t *testing.T) *world {
+	t.Helper()
+	w := preservingWorld(t)
+	w.transact(trimmed, 2)
+	w.await(w.reportsTrueShift(w.appendOne()), func() error {
+		if plan, _ := w.run("failover", "plan", "dr", "-o", "json"); !strings.Contains(plan, finding.TransactionalTopics.Name) {
+			return fmt.Errorf("the plan knows of no transactions: %s", plan)
+		}
+		return nil
+	})
+	w.node.Stop()
+	w.needSeal(trimmed)
+	w.node.Run(w.links)
+	w.await(w.reportsTrueShift(w.appendOne()), w.offsetsAre("1 topic equal, 1 topic shifted"), w.shows("copying", "yes", "offsets_shifted"))
+	return w
+}
+
 func TestHoles_SealBetweenTransactionsOnlyWarns(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := preservingWorld(t)
-		w.transact(trimmed, 2)
-		w.await(w.reportsTrueShift(w.appendOne()), func() error {
-			if plan, _ := w.run("failover", "plan", "dr", "-o", "json"); !strings.Contains(plan, finding.TransactionalTopics.Name) {
-				return fmt.Errorf("the plan knows of no transactions: %s", plan)
-			}
-			return nil
-		})
-		w.node.Stop()
-		w.needSeal(trimmed)
-		w.node.Run(w.links)
-		w.await(w.reportsTrueShift(w.appendOne()), w.offsetsAre("1 topic equal, 1 topic shifted"), w.shows("copying", "yes", "offsets_shifted"))
+		w := withAbsorbableShift(t)
 		w.prints("failover plan dr", "until later transactions absorb the shift")
 		w.transact(trimmed, 3)
 		w.await(w.reportsTrueShift(w.appendOne()), w.offsetsAre("1 topic equal, 1 topic equal from an offset on"))
 	})
+}
+
+func TestHoles_DiscardWarnsIfASmallShiftGrows(t *testing.T) {
+	t.Parallel()
+	for reserve, grows := range map[string]bool{"0": false, "10": true} {
+		kafkatest.Simulate(t, func(t *testing.T) {
+			w := withAbsorbableShift(t)
+			w.must("failover", "run", "dr", "--topics", trimmed, "--reserve", reserve, "--yes")
+			if plan := w.must("failover", "discard", "dr", "--dry-run"); strings.Contains(plan, "will have shifted offsets") != grows {
+				t.Errorf("after --reserve %s:\n%s", reserve, plan)
+			}
+		})
+	}
 }
