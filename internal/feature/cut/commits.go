@@ -1,0 +1,59 @@
+package cut
+
+import "maps"
+
+// Key names a committed offset.
+type Key struct {
+	Group string
+	Partition
+}
+
+// Commit is a committed offset. Offset is negative if it was deleted.
+type Commit struct {
+	Key
+	Offset   int64
+	Metadata string
+}
+
+// storedCommit is a key's newest commit below the limits, and the place of its newest transactional one in OffsetsTopic.
+type storedCommit struct {
+	Commit
+	in Partition
+	at int64
+}
+
+// store applies the commits of an entry. As on a broker, the order of the records decides, not that of the markers.
+func (c *Cutter) store(p Partition, e *entry) {
+	for _, commit := range e.commits {
+		if e.transactional() {
+			c.commits[commit.Key] = storedCommit{commit, p, e.From}
+		} else if stored, ok := c.commits[commit.Key]; ok {
+			stored.Commit = commit
+			c.commits[commit.Key] = stored
+		}
+	}
+}
+
+// includedCommits adds to the stored commits those of included transactions above the limits.
+func (c *Cutter) includedCommits() map[Key]Commit {
+	out := make(map[Key]Commit, len(c.commits))
+	for k, stored := range c.commits {
+		out[k] = stored.Commit
+	}
+	for _, l := range c.logs {
+		for _, e := range l.entries {
+			if !e.transactional() || e.leftOut() {
+				continue
+			}
+			for _, commit := range e.commits {
+				out[commit.Key] = commit
+			}
+		}
+	}
+	return out
+}
+
+// Forget removes from later cuts the keys that no transaction has committed from these offsets of [OffsetsTopic] on.
+func (c *Cutter) Forget(below Offsets) {
+	maps.DeleteFunc(c.commits, func(_ Key, stored storedCommit) bool { return stored.at < below[stored.in] })
+}

@@ -1,0 +1,159 @@
+// Package cut selects, from the batch headers of many partitions, a set of whole transactions: a cut. It has no I/O and no clock.
+// DESIGN.md has the rules and their reasons; read cutter.go first, then rules.go.
+//
+// A partition's end is the offset up to which it has been read, and its limit is its first left-out record, or else its end.
+package cut
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+)
+
+// Partition names a partition of the source, which may be one of [OffsetsTopic].
+type Partition struct {
+	Topic  string
+	Number int32
+}
+
+func (p Partition) String() string { return p.Topic + "/" + strconv.Itoa(int(p.Number)) }
+
+// Offsets has an offset of each partition.
+type Offsets map[Partition]int64
+
+// Reach reports whether no partition has a lower offset than in marks.
+func (o Offsets) Reach(marks Offsets) bool {
+	for p, mark := range marks {
+		if o[p] < mark {
+			return false
+		}
+	}
+	return true
+}
+
+// Observation has the last stable offsets of all partitions, and their high watermarks. The caller lists the former, then
+// refreshes the metadata, and then lists the latter.
+type Observation struct {
+	Stable, High Offsets
+	restarts     int
+}
+
+// Range is the offsets [From, To) of a partition, and the number of committed records in them.
+type Range struct {
+	From    int64 `json:"from"`
+	To      int64 `json:"to"`
+	Records int64 `json:"records"`
+}
+
+// Cut is everything up to the partitions' ends, except for some transactions.
+type Cut struct {
+	Limits  Offsets
+	LeftOut map[Partition][]Range // in order
+	// Commits has the newest commit in the cut of each key that a transaction has committed. See [Cutter.Forget].
+	Commits map[Key]Commit
+}
+
+const (
+	// maxBytes bounds the memory of the kept headers. Slices and the garbage collector can double it.
+	maxBytes = 32 << 20
+	// maxPending bounds the observations that wait for their high watermarks.
+	maxPending = 4
+)
+
+// Cutter makes cuts, each of which includes the one before. It is not safe for concurrent use.
+type Cutter struct {
+	rules    []rule
+	maxBytes int
+
+	logs         map[Partition]*log
+	transactions map[identity]*transaction
+	unmarked     map[writer]int16 // the epoch of the records that await their marker
+	commits      map[Key]storedCommit
+	bytes        int
+
+	restarts int
+	cause    string        // of the last restart
+	floor    *Observation  // the first since then; no cut ends below its high watermarks
+	pending  []Observation // oldest first
+}
+
+// New returns a Cutter. Each partition may be read from any offset.
+func New() *Cutter {
+	return &Cutter{rules: []rule{(*Cutter).followInput, (*Cutter).followEpochs, (*Cutter).followMarkers}, maxBytes: maxBytes,
+		logs: make(map[Partition]*log), transactions: make(map[identity]*transaction), unmarked: make(map[writer]int16), commits: make(map[Key]storedCommit)}
+}
+
+// Restart forgets all headers and observations. Call it when the source has removed records before they were read, and when
+// the set of partitions changes. The next cut then includes everything that the source had by now.
+func (c *Cutter) Restart(cause string) {
+	for p, l := range c.logs {
+		c.trim(p, l, math.MaxInt64)
+	}
+	clear(c.logs)
+	c.transactions = make(map[identity]*transaction)
+	if len(c.unmarked) > maxUnmarked {
+		clear(c.unmarked)
+	}
+	c.bytes = 0
+	c.restarts++
+	c.cause = cause
+	c.floor = nil
+	c.pending = nil
+}
+
+// Cause says why the Cutter last restarted. It is empty if it never has.
+func (c *Cutter) Cause() string { return c.cause }
+
+// Begin returns an empty observation. Call it before the first request.
+func (c *Cutter) Begin() Observation {
+	return Observation{Stable: make(Offsets), High: make(Offsets), restarts: c.restarts}
+}
+
+// Observe takes a finished observation. It ignores one that began before the last restart.
+func (c *Cutter) Observe(o Observation) {
+	if o.restarts != c.restarts {
+		return
+	}
+	if c.floor == nil {
+		c.floor = &o
+	}
+	c.pending = append(c.pending[:min(len(c.pending), maxPending-1)], o)
+}
+
+// Awaited returns the high watermarks that the ends must reach before a cut can include more transactions, or nil.
+func (c *Cutter) Awaited() Offsets {
+	if len(c.pending) == 0 {
+		return nil
+	}
+	return c.pending[0].High
+}
+
+// Cut returns the cut of what was added. There is none for a while after a restart, and the previous one then stays valid with
+// its own ends.
+func (c *Cutter) Cut(ends Offsets) (_ Cut, ok bool) {
+	if c.floor == nil {
+		return Cut{}, false
+	}
+	for len(c.pending) > 0 && ends.Reach(c.pending[0].High) {
+		c.markKnown(c.pending[0].Stable)
+		c.pending = slices.Delete(c.pending, 0, 1)
+	}
+	c.leaveOut()
+	limits := maps.Clone(ends)
+	maps.Copy(limits, c.firstLeftOut())
+	if !limits.Reach(c.floor.High) {
+		return Cut{}, false
+	}
+	out := Cut{Limits: limits, LeftOut: make(map[Partition][]Range)}
+	for p, l := range c.logs {
+		c.trim(p, l, limits[p])
+		if len(l.entries) == 0 {
+			delete(c.logs, p)
+		} else {
+			out.LeftOut[p] = l.leftOut()
+		}
+	}
+	out.Commits = c.includedCommits()
+	return out, true
+}
