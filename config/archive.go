@@ -19,6 +19,12 @@ const (
 	EncryptionNone = "none"
 )
 
+// The values of an archive's transactions.
+const (
+	TransactionsAll   = "all"
+	TransactionsWhole = "whole"
+)
+
 // consoleGroups matches the groups of kafka-console-consumer.sh.
 const consoleGroups = "console-consumer-.*"
 
@@ -34,6 +40,8 @@ type Archive struct {
 	Groups     ArchiveGroups `yaml:"groups" json:"groups"`
 	Every      Duration      `yaml:"every" json:"every"`
 	KeepFor    Duration      `yaml:"keep_for,omitempty" json:"keep_for,omitempty"` // 0 is forever
+
+	Transactions string `yaml:"transactions,omitempty" json:"transactions,omitempty"` // TransactionsAll or "", TransactionsWhole
 }
 
 // ArchiveTopics says which topics are archived, as [Topics] does for a link.
@@ -111,6 +119,9 @@ func archiveKeys() []Key {
 		{Path: "archives[].keep_for", Type: TypeSpan, Default: "0", Min: 0, Max: math.MaxInt64,
 			Help:   "How far back every time stays restorable, such as 30d; 0 is forever.",
 			Advice: "Records that the source keeps for more than half of it are archived again each time that has passed, so give very large compacted topics an archive without expiry."},
+		{Path: "archives[].transactions", Type: TypeEnum, Default: TransactionsAll, Values: []string{TransactionsAll, TransactionsWhole},
+			Help:   "Whether a restore has all archived records, or only whole transactions and the offsets that they committed.",
+			Advice: "Choose whole for exactly-once applications; it needs Kafka 4.0 with transaction.version=2, and READ on __consumer_offsets."},
 	}
 }
 

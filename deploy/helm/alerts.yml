@@ -381,6 +381,16 @@ groups:
           summary: "Archive {{ $labels.archive }} has no recent complete commit"
           description: A restore would lack the newest records. lockstep status has the cause; fix it before the source's retention deletes them. This also fires until a new archive has caught up.
           runbook_url: https://lockstep.example/docs/runbooks/archive-stale.md#an-archive-is-stale-or-has-a-gap
+      - alert: LockstepArchiveCutStale # only while commits are complete; otherwise LockstepArchiveStale fires
+        expr: |
+          min by (archive) (lockstep_archive_cut_age_seconds) - min by (archive) (lockstep_archive_age_seconds)
+            > 3 * max by (archive) (lockstep_archive_interval_seconds) + 60
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Archive {{ $labels.archive }} has no recent cut of whole transactions"
+          description: A restore would end at an old cut, or have partial transactions. lockstep status says what the next cut waits for.
+          runbook_url: https://lockstep.example/docs/runbooks/archive-stale.md#an-old-cut
       - alert: LockstepArchiveGap # the count is stored in the archive, so it outlasts restarts and leader changes
         expr: |
           max by (archive) (lockstep_archive_gaps) > 0

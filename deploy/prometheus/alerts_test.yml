@@ -365,6 +365,26 @@ tests:
           - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="new"}'}
           - {value: 1, labels: '{alertname="LockstepArchiveGap", archive="vault"}'}
 
+  - name: cuts that keep up, one that stalls, and an archive that never had one
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="fine"}', values: 5x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="fine"}', values: 10x70}
+      - {series: 'lockstep_archive_cut_age_seconds{instance="n1", archive="fine"}', values: 6x70}
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="held"}', values: 5x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="held"}', values: 10x70}
+      - {series: 'lockstep_archive_cut_age_seconds{instance="n1", archive="held"}', values: 0+60x70}
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="none"}', values: 5x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="none"}', values: 10x70}
+      - {series: 'lockstep_archive_cut_age_seconds{instance="n1", archive="none"}', values: +Inf+0x70}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: *fired
+        exp_samples:
+          - {value: 1, labels: '{alertname="LockstepArchiveCutStale", archive="held"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveCutStale", archive="none"}'}
+
   # TestAlerts_AnOutageIsOnePage runs the rules on all series of one node. These cases add other nodes, archives and other faults.
   - name: three nodes lose the source from minute 5 to 30
     interval: 1m

@@ -38,6 +38,8 @@ type ArchiveStatus struct {
 	KeepForSeconds float64   `json:"keep_for_seconds"`         // 0 is forever
 	RestorableFrom time.Time `json:"restorable_from,omitzero"` // the earliest time that can be restored
 	ExpiryError    string    `json:"expiry_error,omitempty"`   // why old commits cannot be deleted
+
+	Transactions *ArchiveCut `json:"transactions,omitempty"` // nil unless the newest commit has transactions: whole
 }
 
 // WhyNotTrimmed is what a link reports if it lacks DELETE on a mirror.

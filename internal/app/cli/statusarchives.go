@@ -38,6 +38,9 @@ func writeArchives(w io.Writer, archives []model.ArchiveStatus, follows bool) er
 
 func writeArchiveNotes(w io.Writer, archives []model.ArchiveStatus) {
 	for _, s := range archives {
+		for _, line := range s.Transactions.Lines() {
+			ui.WriteHanging(w, "transactions: ", s.Name+": "+line)
+		}
 		if s.ExpiryError != "" {
 			ui.WriteHanging(w, "note: ", s.Name+": old commits do not expire: "+s.ExpiryError+"; see lockstep runbook archive-stale")
 		}

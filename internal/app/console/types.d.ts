@@ -38,6 +38,7 @@ interface Link extends Advice {
 }
 interface Archive {
   name: string; source: string; url: string; directory?: string; state: string; causes?: Cause[]; notes?: string[];
+  transactions?: { whole: boolean; not_whole?: string; cut_at?: string };
   committed_at?: string; complete_at?: string; restorable_from?: string; keep_for_seconds?: number; expiry_error?: string;
   partitions: number; behind: number; gaps: number; bytes: number;
 }

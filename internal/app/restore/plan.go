@@ -33,6 +33,8 @@ type Plan struct {
 	Skipped []archive.Skipped `json:"skipped,omitempty"`
 	Schemas *Schemas          `json:"schemas,omitempty"` // nil if none are restored
 	Rules   string            `json:"rules,omitempty"`   // the staging link whose rules apply
+
+	Transactions *Transactions `json:"transactions,omitempty"` // nil for a commit without transactions: whole
 }
 
 // Topic is a topic that is restored.
@@ -61,15 +63,12 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// Without an absolute --at, the same command would now select a later commit. Resume with that of the interrupted restore.
-	if at, ok := t.unfinished(r.linkPrefix()); ok && (r.o.At.IsZero() || r.o.At.Relative) {
+	resumed, err := r.selectCommit(ctx, t)
+	if err != nil {
+		return err
+	}
+	if resumed {
 		requested = time.Time{}
-		if !at.Equal(r.state.Time) {
-			r.state, err = r.o.Archive.Salvage(ctx, at)
-		}
-		if err != nil {
-			return err
-		}
 	}
 	r.Plan = Plan{Link: fmt.Sprint(r.linkPrefix(), r.state.Time.UnixMilli()), Target: r.o.Target.Name, Commit: r.state.Number, At: r.state.Time,
 		Groups: []string{}, Notes: []string{}, Lacks: []string{}}
@@ -97,6 +96,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 		return err
 	}
 	r.planLacks(topics, requested)
+	r.planTransactions(topics)
 	r.planPadding()
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
@@ -167,6 +167,9 @@ func (r *Restore) selectTopics() (selected []string, _ error) {
 		_, isName := r.state.Periods[pattern] // dots in an exact topic name are not wildcards
 		before := len(selected)
 		hint := "lockstep archive list shows the topics and their times"
+		if r.state != r.state.Selected() {
+			hint = "that is the last commit with a cut, and --transactions all restores the later ones"
+		}
 		for _, name := range found {
 			_, exists := r.state.Topics[name]
 			switch periods := r.state.Periods[name]; {
@@ -252,8 +255,8 @@ func (r *Restore) planGroups(topics []string) error {
 // planLacks adds the data that the commit is missing to the plan. requested is the time of --at; zero skips the check of the commit's age.
 func (r *Restore) planLacks(topics []string, requested time.Time) {
 	s := r.state
-	if early := requested.Sub(s.Time); early > s.Tolerance() {
-		r.lackf("there is no commit in the %s before %s; to accept that, give --at %s", early.Round(time.Second), archive.TimeText(requested), archive.TimeText(s.Time))
+	if early := requested.Sub(s.Selected().Time); early > s.Tolerance() {
+		r.lackf("there is no commit in the %s before %s; to accept that, give --at %s", early.Round(time.Second), archive.TimeText(requested), archive.TimeText(s.Selected().Time))
 	}
 	if g, ok := s.Unnamed(); ok && r.o.IncludeExpired {
 		r.lackf("%s", g)

@@ -45,6 +45,7 @@ type Options struct {
 	Skips                []Skip
 	IncludeExpired       bool
 	Offsets              string // map or preserve, as in a link; empty is map
+	Transactions         string // see CheckTransactions
 	ReplicationFactor    int
 	NoVerify, Force      bool
 	Reason               string
@@ -70,6 +71,7 @@ type Restore struct {
 	cfg    *config.Config
 
 	recordOptions string          // see Options.describeRecordOptions
+	notWhole      string          // see ApplyCut
 	schemas       *schemas.Backup // nil if the archive has none
 	stopSchemas   func()
 
@@ -83,7 +85,7 @@ type Restore struct {
 
 // New plans a restore, and changes nothing.
 func New(ctx context.Context, o Options) (*Restore, error) {
-	if err := o.checkOffsets(); err != nil {
+	if err := cmp.Or(o.checkOffsets(), CheckTransactions(o.Transactions)); err != nil {
 		return nil, err
 	}
 	if o.Rules != nil && o.NamesOfLink {
@@ -120,8 +122,14 @@ func (r *Restore) Close() {
 var linkName = regexp.MustCompile(`^(restore-[0-9a-f]{8}-)([0-9]{1,15})$`)
 
 // linkPrefix is the same for all restores that differ only in their time, or in options that do not affect records.
-func (r *Restore) linkPrefix() string {
-	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t%s", r.state.Archive, slices.Sorted(slices.Values(r.o.Topics)), r.o.Rename, r.o.IncludeExpired, r.recordOptions))
+func (r *Restore) linkPrefix() string { return r.linkPrefixOf(r.state.IsCut()) }
+
+func (r *Restore) linkPrefixOf(atCut bool) string {
+	options := r.recordOptions
+	if atCut {
+		options += " transactions whole"
+	}
+	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t%s", r.state.Archive, slices.Sorted(slices.Values(r.o.Topics)), r.o.Rename, r.o.IncludeExpired, options))
 	return fmt.Sprintf("restore-%x-", hash[:4])
 }
 

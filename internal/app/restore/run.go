@@ -81,6 +81,9 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	res.Problems = slices.Insert(res.Problems, 0, xslices.Map(damage, error.Error)...)
 	res.Damaged = len(damage) > 0
 	res.Expired = errors.Is(errors.Join(damage...), archive.ErrExpired)
+	if len(res.Problems) > 0 {
+		r.Plan.Transactions.Deny("the restore has problems")
+	}
 	res.Complete = err == nil && res.Finished && len(res.Problems)+len(r.Plan.Lacks) == 0
 	return res, err
 }

@@ -22,11 +22,7 @@ func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, []string{"archive"}, nil), kind, value, s.Name)
 		}
 		out <- prometheus.MustNewConstMetric(source, gauge, 1, s.Name, s.Source)
-		age := math.Inf(1)
-		if !s.CompleteAt.IsZero() {
-			age = time.Since(s.CompleteAt).Abs().Seconds() // a commit from the future must not hide a stale archive
-		}
-		add("lockstep_archive_age_seconds", "Age of the newest complete commit; +Inf if none is known.", gauge, age)
+		add("lockstep_archive_age_seconds", "Age of the newest complete commit; +Inf if none is known.", gauge, archiveAge(s.CompleteAt))
 		add("lockstep_archive_interval_seconds", "Configured interval between commits.", gauge, s.EverySeconds)
 		add("lockstep_archive_failures_total", "Failed attempts to commit.", counter, float64(s.Failures))
 		if s.CommittedAt.IsZero() { // the rest is unknown, and 0 gaps would make the old ones look new
@@ -35,10 +31,20 @@ func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 		add("lockstep_archive_partitions_behind", "Partitions that the newest commit does not hold up to their end.", gauge, float64(s.Behind))
 		add("lockstep_archive_gaps", "Gaps recorded in the archive.", gauge, float64(s.Gaps))
 		add("lockstep_archive_stored_bytes", "Size of the archive.", gauge, float64(s.Bytes))
+		if s.Transactions != nil {
+			add("lockstep_archive_cut_age_seconds", "Age of the newest cut of whole transactions; +Inf if there is none.", gauge, archiveAge(s.Transactions.At))
+		}
 		failing := 0.0
 		if s.ExpiryError != "" {
 			failing = 1
 		}
 		add("lockstep_archive_expiry_failing", "1 while expiry waits for a complete commit, or old commits cannot be read again or deleted.", gauge, failing)
 	}
+}
+
+func archiveAge(at time.Time) float64 {
+	if at.IsZero() {
+		return math.Inf(1)
+	}
+	return time.Since(at).Abs().Seconds() // a commit from the future must not hide a stale archive
 }

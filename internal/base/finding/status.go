@@ -28,6 +28,7 @@ var (
 	OtherShape        = Status.add(Kind{Name: "other_shape", Level: note, Runbook: "masks#shapes", Meaning: "A rule removed a value of [another shape](masks.md#shapes) than it expects."})
 	ArchiveFailing    = Status.add(Kind{Name: "archive_failing", Level: unsafe, Runbook: "archive-stale", Meaning: "An [archive](#archives) is not being written."})
 	ArchiveIncomplete = Status.add(Kind{Name: "archive_incomplete", Level: warning, Runbook: "archive-stale", Meaning: "An archive's newest commit lacks something."})
+	ArchiveCutStale   = Status.add(Kind{Name: "archive_cut_stale", Level: warning, Runbook: "archive-stale", Meaning: "An archive has no recent cut of [whole transactions](whole-transactions.md)."})
 	ArchiveStale      = Status.add(Kind{Name: "archive_stale", Level: unsafe, Runbook: "archive-stale", Meaning: "An archive has no recent complete commit."})
 )
 

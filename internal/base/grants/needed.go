@@ -62,6 +62,9 @@ func NeededByArchive(a config.Archive, existing []string) []Grant {
 	groups, _ := groupsOf(l)
 	n.add(Topic, topics, "archiving its records and configs", Describe, Read, DescribeConfigs)
 	n.add(Group, groups, "archiving its committed offsets", Describe)
+	if a.Transactions == config.TransactionsWhole {
+		n.add(Topic, []Name{{Text: "__consumer_offsets"}}, "finding the offsets that transactions commit", Describe, Read)
+	}
 	n.option(Cluster, cluster, "archiving ACLs", Describe)
 	n.option(Cluster, cluster, "archiving quotas", DescribeConfigs)
 	n.unnamed(existing)

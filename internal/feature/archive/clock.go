@@ -27,6 +27,16 @@ func (c *commit) date(now, previous time.Time) {
 	}
 }
 
+// postpone gives a dated commit a later time, after it has listed offsets again.
+func (c *commit) postpone(now time.Time) {
+	if later := time.UnixMilli(now.UnixMilli() + 1).UTC(); later.After(c.Time) {
+		c.Time = later
+	}
+	if n := len(c.SetBack); n > 0 && c.SetBack[n-1].Commit == c.Number {
+		c.SetBack[n-1].To = c.Time
+	}
+}
+
 // closer chooses between the states that two stretches of commits have for a time; later may be nil. If both are valid for
 // that time it chooses the earlier one, which cannot hold records written afterwards.
 func closer(at time.Time, earlier, later *State) *State {

@@ -31,6 +31,8 @@ type Head struct {
 	ByRepair bool                 `json:"by_repair,omitempty"` // and not by a writer that keeps running
 	SetBack  []ClockStep          `json:"set_back,omitempty"`  // those that have not expired
 	Keys     []string             `json:"keys,omitempty"`      // see KeyPeriod
+
+	Transactions *Transactions `json:"transactions,omitempty"` // nil without transactions: whole
 }
 
 // Tolerance is how long after its time a commit counts as the source's state: three intervals, and at least a minute.

@@ -33,13 +33,16 @@ const (
 )
 
 // read fetches records up to the listed offsets, for at most one interval, and uploads the packs. It returns the blocks that go
-// into the commit.
-func (r *round) read(ctx context.Context, a *Archive, withCopies bool) ([]byte, error) {
+// into the commit. cutPatience is how long it may then wait for open transactions.
+func (r *round) read(ctx context.Context, a *Archive, withCopies bool, cutPatience time.Duration) ([]byte, error) {
 	p, ctx := newPacker(ctx, a, r.commit)
 	deadline := time.Now().Add(min(r.source.every, longestRead))
 	err := r.fetchAll(ctx, p, deadline)
 	if err == nil && !r.backlog && withCopies {
 		err = r.readCopies(ctx, p, deadline)
+	}
+	if err == nil && r.cut != nil && r.cut.tracker != nil {
+		err = r.findCut(ctx, p, cutPatience)
 	}
 	blocks, packErr := p.finish(ctx)
 	return blocks, cmp.Or(packErr, err)
@@ -130,7 +133,16 @@ func (r *round) take(ctx context.Context, p *packer, l *lane, f kmsg.FetchRespon
 		if !r.accept(l, k) {
 			break
 		}
+		if l.tracked {
+			if err := r.track(l, k); err != nil {
+				l.err = err
+				break
+			}
+		}
 		l.add(k.extent)
+		if l.isOffsets() {
+			continue
+		}
 		if err := p.add(ctx, k); err != nil {
 			return err
 		}
@@ -141,7 +153,7 @@ func (r *round) take(ctx context.Context, p *packer, l *lane, f kmsg.FetchRespon
 // accept reports whether an extent can continue its lane.
 func (r *round) accept(l *lane, k kept) bool {
 	l.thinned = l.thinned || k.holes
-	if k.holes && r.tombstonesMayHaveExpired(l) {
+	if k.holes && !l.isOffsets() && r.tombstonesMayHaveExpired(l) {
 		if l.isCopy {
 			l.err = errSlowCopy
 			return false
@@ -177,7 +189,8 @@ type kept struct {
 	extent
 	batches      []byte
 	uncompressed int
-	holes        bool // compaction has removed records
+	holes        bool           // compaction has removed records
+	headers      []batch.Header // of the batches and markers, if the lane is tracked
 }
 
 var errNewLeader = errors.New("the leader changed during the commit")
@@ -221,7 +234,11 @@ func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (extents []kept, err err
 		if l.part.ID.IsZero() {
 			k.CRC = h.CRC
 		}
-		if keep && h.Count != 0 {
+		keep = keep && h.Count != 0
+		if l.tracked && (keep || h.Control()) {
+			k.headers = append(k.headers, h)
+		}
+		if keep {
 			k.append(h, b)
 		}
 	}

@@ -17,9 +17,10 @@ import (
 // lane is a partition during one round.
 type lane struct {
 	Run
-	id     RunID // 0 until a new partition has its run
-	part   kafka.Part
-	isCopy bool // id is that of a Copy, and stable its end
+	id      RunID // 0 until a new partition has its run
+	part    kafka.Part
+	isCopy  bool // id is that of a Copy, and stable its end
+	tracked bool // its headers go to the cutTracker
 
 	leaderEpoch            int32
 	logStart, stable, high int64

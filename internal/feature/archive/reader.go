@@ -242,6 +242,7 @@ func (r *Reader) fill(ctx context.Context, s *segment, pieces []piece) {
 			p.err = l.fault(errShortBlock)
 		default:
 			p.batches = slices.Clip(data[p.at:][:p.size])
+			p.batches = p.without(r.state.leftOut(p.read.Run))
 		}
 	}
 }

@@ -84,6 +84,9 @@ func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, err
 		o.Progress("archiving again", "partitions", int64(copies-left), int64(copies))
 		return len(w.again)+left > 0
 	})
+	if err == nil {
+		err = w.cutAfterRepair(ctx)
+	}
 	result.Copied += copies
 	if err != nil || len(done) == 0 {
 		return result, err

@@ -33,6 +33,7 @@ type source struct {
 	settings    *snapshot.Snapshot
 	settingsDue time.Time
 	held        *heldOffsets
+	cuts        *cutTracker   // nil unless the last round left one
 	waiting     map[RunID]int // the order, below 0, of the lanes for which the last interval was too short
 	copyErrs    map[RunID]copyFailure
 	far         bool // the last shared fetch was slow
@@ -47,14 +48,19 @@ func newSource(cfg config.Archive, cluster *kafka.Cluster) (*source, error) {
 }
 
 // forget drops what may be older than another writer's commits.
-func (s *source) forget() { s.settingsDue, s.held = time.Time{}, nil }
+func (s *source) forget() {
+	s.settingsDue = time.Time{}
+	s.held = nil
+	s.cuts = nil
+}
 
 // round builds one commit. It does not change the state.
 type round struct {
 	source *source
 	state  *State
 	commit *commit
-	aging  *State // see expiry
+	aging  *State    // see expiry
+	cut    *roundCut // nil without transactions: whole
 
 	topics    map[string]Topic
 	settings  Settings
@@ -178,7 +184,12 @@ func (r *round) finish() *commit {
 			c.Behind[l.id] = open.String()
 		}
 	}
-	c.Topics, c.Offsets = changes(r.state.Topics, r.topics), changes(r.state.Offsets, r.offsets())
+	offsets := r.offsets()
+	c.Topics = changes(r.state.Topics, r.topics)
+	c.Offsets = changes(r.state.Offsets, offsets)
+	if r.cut != nil {
+		r.finishCut(offsets)
+	}
 	if !reflect.DeepEqual(r.settings, r.state.Settings) {
 		c.Settings = &r.settings
 	}

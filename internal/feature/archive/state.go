@@ -41,6 +41,7 @@ type State struct {
 
 	oldest *State              // the stored state before the window; only readers have it
 	hidden map[RunID][]offsets // see Skip
+	cutFor *State              // the state that AtCut was given, if this is its result
 
 	loss          *loss         // nil if no commit was left out
 	twin          time.Time     // see Twin

@@ -135,7 +135,8 @@ func (w *Writer) Once(ctx context.Context) error {
 	const attempts = 3 // without a backlog; they outlast a change of leader
 	defer w.close()
 	w.registry.once = true
-	var seen []int64 // the second commit after the first of these was begun during this call, also if another writer made it
+	var seen []int64    // the second commit after the first of these was begun during this call, also if another writer made it
+	var first time.Time // of that commit
 	for left := attempts; ; {
 		backlog, err := w.step(ctx)
 		if err != nil {
@@ -145,7 +146,10 @@ func (w *Writer) Once(ctx context.Context) error {
 			continue
 		}
 		if seen = append(seen, w.state.Number); !w.standsBy() || w.state.Number >= seen[0]+2 {
-			problems := w.state.Problems()
+			if first.IsZero() {
+				first = w.state.Time
+			}
+			problems := append(w.state.Problems(), w.cutProblems(first)...)
 			if why := w.expiryError(); len(problems) == 0 && why != "" {
 				return model.Partial(fmt.Errorf("archive %s is complete, but cannot expire old commits: %s", w.cfg.Name, why))
 			} else if len(problems) == 0 {
@@ -277,13 +281,17 @@ func (w *Writer) write(ctx context.Context) (backlog bool, err error) {
 }
 
 func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err error) {
-	r, err := w.source.begin(ctx, w.state, w.expiry)
+	begin := w.source.begin
+	if w.makesCuts() {
+		begin = w.source.beginCut
+	}
+	r, err := begin(ctx, w.state, w.expiry)
 	if err != nil {
 		return false, err
 	}
 	r.commit.Keys, r.commit.ByRepair = w.key.names, w.repairs
 	r.markCopies(w.again)
-	blocks, err := r.read(ctx, w.archive, withCopies)
+	blocks, err := r.read(ctx, w.archive, withCopies, w.cutPatience(!withCopies))
 	if err != nil {
 		return false, err
 	}
@@ -398,6 +406,7 @@ func (w *Writer) report(err error) {
 	if st.ExpiryError != "" && was.ExpiryError == "" {
 		w.log.Warn("archive cannot expire old commits", "error", st.ExpiryError)
 	}
+	w.logCut(was.Transactions, st.Transactions)
 	if len(st.Problems) > 0 && len(was.Problems) == 0 {
 		w.log.Info("commits are not complete yet", "detail", st.Problems[0])
 	}
@@ -407,6 +416,7 @@ func (s *State) describe(st *model.ArchiveStatus) {
 	problems := s.Problems()
 	st.Commit, st.CommittedAt, st.CompleteAt, st.Bytes = s.Number, s.Time, s.CompleteAt, s.StoredBytes()
 	st.RestorableFrom = s.RestorableFrom()
+	st.Transactions = s.Cut()
 	st.Topics, st.Partitions, st.Behind = len(s.Topics), len(s.Runs), len(s.Behind)
 	for id := range s.Open {
 		if s.Behind[id] == "" && s.Lacks(id) != "" {

@@ -49,3 +49,12 @@ func (j *Java) StartTransfers(t testing.TB, c Target, count int, first, second s
 	}
 	return kill
 }
+
+// NewJavaExactCounter is NewJavaCounter for an application with exactly_once_v2 and four threads, which counts the records of each
+// value. Every second it deletes what it has processed from <application>-counts-repartition.
+func NewJavaExactCounter(t testing.TB) *Java {
+	t.Helper()
+	const line = `p.put("state.dir", args[4]);`
+	return NewJava(t, ownSource(t, "Count.java", "groupByKey()", "groupBy((key, value) -> value)", line,
+		line+` p.put("processing.guarantee", "exactly_once_v2"); p.put("num.stream.threads", "4"); p.put("repartition.purge.interval.ms", "1000");`))
+}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/when"
 )
 
 // app holds the commands of this package.
@@ -129,6 +131,18 @@ func rejectEmpty(cmd *cobra.Command, values map[string]string) error {
 		}
 	}
 	return nil
+}
+
+// parseAt returns the time of --at, which is zero without the flag.
+func parseAt(text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	m, err := when.ParseMoment(text, time.Now())
+	if err != nil {
+		return time.Time{}, ui.Usage(fmt.Errorf("--at: %w", err))
+	}
+	return m.From(time.Now()), nil
 }
 
 // matchTopics returns the sorted names that --topics selects. A pattern that is a name selects only that one.

@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/model"
 )
 
 type listing struct {
@@ -30,7 +32,8 @@ type listing struct {
 	Gaps           []archive.Gap       `json:"gaps"`
 	Notes          []string            `json:"notes"`
 	KeyPeriods     []archive.KeyPeriod `json:"key_periods"`
-	Access         *archive.Access     `json:"access,omitempty"` // absent if the key opens the oldest commit
+	Access         *archive.Access     `json:"access,omitempty"`       // absent if the key opens the oldest commit
+	Transactions   *model.ArchiveCut   `json:"transactions,omitempty"` // of the newest commit
 }
 
 type listedTopic struct {
@@ -39,14 +42,20 @@ type listedTopic struct {
 }
 
 func (a app) listCommand() *cobra.Command {
-	return a.reading(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "list URL",
 		Short: "Show the topics, the times that can be restored, and gaps",
 		Long: `Show the topics, the times that can be restored, and gaps. A topic's row ends when it is deleted,
 excluded, recreated or truncated; it can still be restored to a time from FROM to UNTIL.`,
 		Example: `  lockstep archive list s3://bucket/kafka --key vault.key`,
-	}, func(cmd *cobra.Command, from *archive.Archive) error {
-		s, err := from.Salvage(cmd.Context(), time.Time{})
+	}
+	atFlag := cmd.Flags().String("at", "", "show the archive as it was at this `time`, such as -2h (default: the newest commit)")
+	return a.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
+		at, err := parseAt(*atFlag)
+		if err := cmp.Or(rejectEmpty(cmd, map[string]string{"at": *atFlag}), err); err != nil {
+			return err
+		}
+		s, err := from.Salvage(cmd.Context(), at)
 		if err != nil {
 			return err
 		}
@@ -55,7 +64,7 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 		if err != nil {
 			return err
 		}
-		if err := a.Print(l, l.table(a.Output == "csv")); err != nil || a.Output != "table" {
+		if err := a.Print(l, l.table(a.Output == "csv", at.IsZero())); err != nil || a.Output != "table" {
 			return err
 		}
 		fmt.Fprintln(a.Stdout)
@@ -65,11 +74,15 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 		}
 		writeLines(a.Stdout, "gap", gaps)
 		writeLines(a.Stdout, "keys", l.keyLines())
+		writeLines(a.Stdout, "transactions", l.Transactions.Lines())
 		writeLines(a.Stdout, "note", l.Notes)
 		writeLines(a.Stdout, "incomplete", l.Problems)
 		complete := "no commit is complete"
 		if !l.CompleteAt.IsZero() {
 			complete = "the newest complete commit is of " + timeAndAge(l.CompleteAt)
+		}
+		if !at.IsZero() {
+			complete = "up to that time, " + complete
 		}
 		ui.WriteResult(a.Stdout, fmt.Sprintf("%s in %s, %s, %s; %s", ui.HumanBytes(float64(l.Bytes)), phrase.GroupedCount(l.Commit-s.Kept.After, "commit"),
 			phrase.GroupedCount(l.Groups, "group"), phrase.GroupedCount(len(l.Gaps), "gap"), complete))
@@ -114,6 +127,7 @@ func listingOf(s *archive.State) listing {
 	l := listing{Schema: api.Schema, ClusterID: s.ClusterID, Commit: s.Number, CommittedAt: s.Time, CompleteAt: s.CompleteAt, Bytes: s.StoredBytes(), Groups: len(groups),
 		RestorableFrom: s.RestorableFrom(), KeepForSeconds: s.KeepFor.Seconds(), Problems: append([]string{}, s.Problems()...), Topics: []listedTopic{}, Gaps: append([]archive.Gap{}, s.Gaps...)}
 	l.KeyPeriods, l.Notes = append([]archive.KeyPeriod{}, s.KeyPeriods...), append([]string{}, s.ClockNotes(time.Time{})...)
+	l.Transactions = s.Cut()
 	if err := s.Loss(); err != nil {
 		l.Problems = slices.Insert(l.Problems, 0, lossText(err))
 	}
@@ -127,7 +141,7 @@ func listingOf(s *archive.State) listing {
 }
 
 // table fits 80 columns, so it leaves some to CSV.
-func (l listing) table(csv bool) *ui.Table {
+func (l listing) table(csv, newest bool) *ui.Table {
 	t := &ui.Table{Head: []string{"TOPIC", "FROM", "UNTIL", "SIZE"}}
 	if csv {
 		t.Head = []string{"TOPIC", "FROM", "UNTIL", "ENDED", "PARTITIONS", "RECORDS", "BYTES"}
@@ -141,7 +155,7 @@ func (l listing) table(csv bool) *ui.Table {
 			t.Add(topic.Name, from, until, strconv.FormatBool(topic.Ended), strconv.Itoa(topic.Partitions), strconv.FormatInt(topic.Records, 10), strconv.FormatInt(topic.Bytes, 10))
 			continue
 		}
-		if topic.Until.Equal(l.CommittedAt) {
+		if newest && topic.Until.Equal(l.CommittedAt) {
 			until = "newest commit"
 		}
 		t.Add(topic.Name, from, until, ui.HumanBytes(float64(topic.Bytes)))

@@ -27,6 +27,8 @@ import (
 // restoreTimeout has to outlast the restart of a broker.
 const restoreTimeout = 10 * time.Minute
 
+const transactionsUsage = "`mode`: whole ends at the commit's cut, all has every archived record (default: as the archive was written)"
+
 type restoreFlags struct {
 	options        restore.Options
 	consent        ui.Consent
@@ -68,6 +70,7 @@ records or a schema id that is taken; 5 incomplete.`,
 	f.StringArrayVar(&r.skips, "skip", nil, "leave out the records that were archived in `FROM..TO`; may be repeated")
 	f.BoolVar(&o.IncludeExpired, "include-expired", false, "add the records that the source had deleted by that time")
 	f.StringVar(&o.Offsets, "offsets", "map", "`mode`: map gives records new offsets, preserve keeps theirs where possible")
+	f.StringVar(&o.Transactions, "transactions", "", transactionsUsage)
 	f.StringArrayVar(&r.configs, "topic-config", nil, "`[TOPICS:]key=value` that replaces an archived config; may be repeated")
 	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived)")
 	f.BoolVar(&o.NoVerify, "no-verify", false, "do not read the records again to compare them")
@@ -144,7 +147,7 @@ func (h withoutStops) WithAttrs(attrs []slog.Attr) slog.Handler {
 func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 	o := &f.options
 	if err := rejectEmpty(cmd, map[string]string{"at": f.at, "topics": strings.Join(o.Topics, ""), "groups": strings.Join(o.Groups, ""),
-		"rename": o.Rename, "rename-groups": o.RenameGroups, "offsets": o.Offsets, "rules": f.rules, "schema-registry": f.registry}); err != nil {
+		"rename": o.Rename, "rename-groups": o.RenameGroups, "offsets": o.Offsets, "transactions": o.Transactions, "rules": f.rules, "schema-registry": f.registry}); err != nil {
 		return err
 	}
 	for _, text := range f.configs {

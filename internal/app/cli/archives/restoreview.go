@@ -67,6 +67,7 @@ func writePlan(w io.Writer, p restore.Plan) error {
 		}
 		ui.WriteHanging(w, "skips: ", fmt.Sprintf("%s, archived after %s and up to %s", what, archive.TimeText(s.From), archive.TimeText(s.Until)))
 	}
+	writeTransactions(w, p.Transactions)
 	writeLines(w, "note", p.Notes)
 	writeLines(w, "lacks", p.Lacks)
 	verb := "restores"
@@ -95,6 +96,7 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 		ui.WriteHanging(w, "schemas: ", fmt.Sprintf("%s has %s", p.Schemas.Registry, phrase.GroupedCount(res.SchemaVersions, "restored version")))
 	}
 	writeOffsets(w, res.Offsets)
+	writeTransactions(w, p.Transactions)
 	ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s copied, %s verified", outcome, contents(p), archive.TimeText(p.At),
 		phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified)))
 	if !res.Finished {
@@ -115,6 +117,17 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 			phrase.ShellWord(target.Brokers[0]), phrase.ShellWord(t.As), phrase.ShellWord(strings.Join(settings, ",")))
 	}
 	return nil
+}
+
+func writeTransactions(w io.Writer, t *restore.Transactions) {
+	if t == nil {
+		return
+	}
+	lines := t.Lines()
+	if t.LeftOut > 0 {
+		lines = append(lines, fmt.Sprintf("the cut leaves out %s, which --transactions all adds", phrase.GroupedCount(t.LeftOut, "archived record")))
+	}
+	writeLines(w, "transactions", lines)
 }
 
 func writeOffsets(w io.Writer, offsets *model.Offsets) {

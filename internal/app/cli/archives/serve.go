@@ -13,6 +13,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/restore"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
@@ -20,11 +21,11 @@ import (
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/feature/archive/serve"
 	"lockstep/internal/model"
-	"lockstep/internal/when"
 )
 
 type serveFlags struct {
 	listen, at     string
+	transactions   string
 	topics         command.Patterns
 	includeExpired bool
 }
@@ -37,6 +38,8 @@ type served struct {
 	At      time.Time `json:"at"`
 	Topics  []string  `json:"topics"`
 	Lacks   []string  `json:"lacks"`
+
+	Transactions *restore.Transactions `json:"transactions,omitempty"`
 }
 
 func (a app) serveCommand() *cobra.Command {
@@ -55,22 +58,30 @@ the records, and --listen takes only a loopback address.`,
 	f.StringVar(&s.at, "at", "", "`time`, as 2026-12-24T09:00:00Z or -2h (default: the newest commit)")
 	f.Var(&s.topics, "topics", "only these topics: names or regular expressions")
 	f.BoolVar(&s.includeExpired, "include-expired", false, "add the records that the source had deleted by that time")
+	f.StringVar(&s.transactions, "transactions", "", transactionsUsage)
 	return a.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
-		if err := errors.Join(a.CheckOutput("table", "json"), rejectEmpty(cmd, map[string]string{"at": s.at, "topics": strings.Join(s.topics, "")})); err != nil {
+		if err := errors.Join(a.CheckOutput("table", "json"), rejectEmpty(cmd, map[string]string{"at": s.at, "transactions": s.transactions, "topics": strings.Join(s.topics, "")})); err != nil {
 			return err
+		}
+		if err := restore.CheckTransactions(s.transactions); err != nil {
+			return ui.Usage(err)
 		}
 		address, err := serve.ParseLoopback(s.listen)
 		if err != nil {
 			return ui.Usage(fmt.Errorf("--listen: %w", err))
 		}
-		o, err := s.options(cmd.Context(), from)
+		state, notWhole, err := s.state(cmd.Context(), from)
+		if err != nil {
+			return err
+		}
+		o, err := s.options(cmd.Context(), from, state)
 		if err != nil {
 			return err
 		}
 		o.Log = slog.New(slog.NewTextHandler(a.Stderr, nil))
 		server := serve.New(waiting.Untracked(cmd.Context()), o) // clients retry while the store is unreachable
 		defer server.Close()
-		if err := server.Listen(cmd.Context(), address, func(address string) error { return a.showServed(address, o) }); err != nil {
+		if err := server.Listen(cmd.Context(), address, func(address string) error { return a.showServed(address, o, notWhole) }); err != nil {
 			return fmt.Errorf("--listen: %w", err)
 		}
 		if damage := server.Damage(); len(damage) > 0 {
@@ -80,19 +91,20 @@ the records, and --listen takes only a loopback address.`,
 	})
 }
 
-func (f serveFlags) options(ctx context.Context, from *archive.Archive) (o serve.Options, err error) {
-	var at time.Time
-	if f.at != "" {
-		m, err := when.ParseMoment(f.at, time.Now())
-		if err != nil {
-			return o, ui.Usage(fmt.Errorf("--at: %w", err))
-		}
-		at = m.From(time.Now())
-	}
-	o.State, err = from.Salvage(ctx, at)
+func (f serveFlags) state(ctx context.Context, from *archive.Archive) (_ *archive.State, notWhole string, _ error) {
+	at, err := parseAt(f.at)
 	if err != nil {
-		return o, err
+		return nil, "", err
 	}
+	s, err := from.Salvage(ctx, at)
+	if err != nil {
+		return nil, "", err
+	}
+	return restore.ApplyCut(ctx, from, s, f.transactions)
+}
+
+func (f serveFlags) options(ctx context.Context, from *archive.Archive, s *archive.State) (o serve.Options, err error) {
+	o.State = s
 	o.Topics, err = matchTopics(f.topics, command.SortedKeys(o.State.Topics), "the commit of "+archive.TimeText(o.State.Time))
 	if err != nil {
 		return o, err
@@ -108,8 +120,8 @@ func (f serveFlags) options(ctx context.Context, from *archive.Archive) (o serve
 	return o, err
 }
 
-func (a app) showServed(address string, o serve.Options) error {
-	s := served{api.Schema, address, o.State.Number, o.State.Time, append([]string{}, o.Topics...), []string{}}
+func (a app) showServed(address string, o serve.Options, notWhole string) error {
+	s := served{api.Schema, address, o.State.Number, o.State.Time, append([]string{}, o.Topics...), []string{}, restore.DescribeCut(o.State, o.Topics, notWhole)}
 	if err := o.State.Loss(); err != nil {
 		s.Lacks = append(s.Lacks, lossText(err))
 	}
@@ -119,11 +131,13 @@ func (a app) showServed(address string, o serve.Options) error {
 	for _, g := range o.State.GapsOf(o.Topics) {
 		if g.To > o.Start(o.State.Runs[g.Run]) {
 			s.Lacks = append(s.Lacks, g.String())
+			s.Transactions.Deny("the records have a gap")
 		}
 	}
 	if a.Output == "json" {
 		return a.Print(s, nil)
 	}
+	writeTransactions(a.Stdout, s.Transactions)
 	writeLines(a.Stdout, "incomplete", s.Lacks)
 	ui.WriteResult(a.Stdout, fmt.Sprintf("serving %s at %s, as of %s; Ctrl-C stops", phrase.GroupedCount(len(s.Topics), "topic"), address, timeAndAge(s.At)))
 	if len(s.Topics) > 0 {

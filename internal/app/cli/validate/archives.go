@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/feature/cut"
 	"lockstep/internal/kafka"
 )
 
@@ -37,6 +38,9 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 	topics := v.archiveTopics(a, src)
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
+	if a.Transactions == config.TransactionsWhole {
+		v.archiveTransactions(ctx, a, src)
+	}
 	f := finding{What: fmt.Sprintf("permissions on cluster %s for %s", a.Source, what), Result: resultOK}
 	r, err := grants.Look(ctx, v.clusters[a.Source], grants.NeededByArchive(a, topics), topics)
 	if err == nil {
@@ -46,6 +50,24 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
 	}
 	v.found = append(v.found, f)
+}
+
+// archiveTransactions checks that the source allows cuts of whole transactions. Their ACL is checked with the others.
+func (v *validator) archiveTransactions(ctx context.Context, a config.Archive, src kafka.Meta) {
+	what := "archive " + a.Name + " transactions"
+	switch version, err := kafka.TransactionVersion(ctx, v.clusters[a.Source]); {
+	case err != nil:
+		v.add(what, resultWarning, "not checked: "+err.Error(), "make sure that the source is Kafka 4.0 or newer, with transaction.version=2")
+	case version < 2:
+		v.add(what, resultFailed, fmt.Sprintf("cluster %s has transaction.version=%d, with which no transaction can be kept whole", a.Source, version),
+			"on Kafka 4.0 or newer, run kafka-features.sh upgrade --feature transaction.version=2; or remove transactions: whole")
+	case len(src.Topics[cut.OffsetsTopic].Parts) == 0:
+		v.add(what, resultWarning, fmt.Sprintf("cluster %s does not show %s; that is normal only until it has a group", a.Source, cut.OffsetsTopic),
+			"grant READ on that topic; if the service hides it, remove transactions: whole")
+	default:
+		v.found = append(v.found, finding{What: what, Result: resultOK, main: true,
+			Detail: fmt.Sprintf("transaction.version=%d; status names the producers that do not use it", version)})
+	}
 }
 
 // archiveTopics reports and returns the topics that an archive selects.

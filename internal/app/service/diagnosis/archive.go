@@ -31,6 +31,13 @@ func Archive(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 		if a.CompleteAt.After(now) {
 			c.Detail = "its newest commit is dated in the future: check the writer's clock"
 		}
+	case a.Transactions != nil && (a.Transactions.Stale || a.Transactions.At.IsZero()):
+		kind = finding.ArchiveCutStale
+		c.Summary = "the archive has no recent cut of whole transactions"
+		c.Detail = a.Transactions.HeldBy
+		c.Since = a.Transactions.At
+		c.Cost = "a restore of the newest records may have partial transactions"
+		c.Next[0].Text = "wait if a transaction is open; otherwise check the source and its ACLs"
 	}
 	if stale {
 		kind.Level = finding.ArchiveStale.Level

@@ -16,6 +16,7 @@ export function archiveCard(archiveName) {
     causeCards(archive.name, archive.causes),
     archive.expiry_error && notice('warn', h('strong', {}, 'Old commits do not expire: '), archive.expiry_error),
     archiveFacts(archive),
+    archive.transactions && muted(cutText(archive.transactions)),
     archive.state === 'standing_by' && muted('Another process writes this archive. This one takes over if it stops.'),
     archive.notes?.map((note) => muted(`Note: ${note}.`)));
   return { element, update };
@@ -33,6 +34,12 @@ function stateBadge({ state, causes }, label = '') {
 
 /** @param {Archive} archive */
 const complete = (archive) => (archive.complete_at ? live.ago(archive.complete_at) : 'not yet');
+
+/** @param {NonNullable<Archive['transactions']>} cut */
+function cutText(cut) {
+  if (cut.not_whole || !cut.cut_at) return `Transactions are not whole: ${cut.not_whole}.`;
+  return `Transactions are whole up to ${time(cut.cut_at)}${cut.whole ? '' : ', except those of the producers that lockstep status names'}.`;
+}
 
 /** Times are shown in whole seconds, and the second before the earliest commit cannot be restored. @param {string} at */
 const roundUp = (at) => new Date(Math.ceil(Date.parse(at) / 1000) * 1000).toISOString();

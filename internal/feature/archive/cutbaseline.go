@@ -1,0 +1,144 @@
+package archive
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/feature/cut"
+)
+
+// baseline is what a round has read besides records, and the high watermarks after that. It is safe to restore with a cut whose
+// limits reach those: the cut then has all that the groups had written, and the transactions after which the source deleted records.
+type baseline struct {
+	at       time.Time
+	readFrom cut.Offsets // of __consumer_offsets; groups has the commits below
+	groups   checkpoint.Picture
+	starts   map[RunID]int64
+	high     cut.Offsets // nil without an observation
+
+	offsets map[OffsetKey]Committed // set by resolve
+}
+
+// takeCut finds the cut for the lanes as they are, and its newest baseline.
+func (c *roundCut) takeCut() {
+	t := c.tracker
+	c.found = nil
+	found, ok := t.cutter.Cut(endsOf(c.lanes))
+	if !ok {
+		return
+	}
+	for _, b := range []*baseline{t.awaited, c.baseline} {
+		if b == nil || b.high == nil || !found.Limits.Reach(b.high) {
+			continue
+		}
+		t.awaited = nil
+		if b.resolve(found, t.reached) {
+			t.reached = b
+			t.cutter.Forget(b.readFrom)
+			found, _ = t.cutter.Cut(endsOf(c.lanes)) // the same, without the commits that b replaces
+		}
+	}
+	if t.reached != nil {
+		c.found = &found
+	}
+}
+
+// fresh reports whether the cut has everything from before its round.
+func (c *roundCut) fresh() bool { return c.found != nil && c.tracker.reached == c.baseline }
+
+// resolve sets the baseline's offsets, and reports whether all are known. A coordinator withholds an offset that an open
+// transaction is about to change. If that one was aborted, only an earlier baseline has the offset.
+func (b *baseline) resolve(found cut.Cut, earlier *baseline) bool {
+	b.offsets = make(map[OffsetKey]Committed)
+	for group, g := range b.groups.Groups {
+		for k, c := range g.Offsets {
+			b.offsets[OffsetKey{group, k.Topic, k.Partition}] = Committed{c.Offset, c.Metadata}
+		}
+		for k := range g.Unstable {
+			key := OffsetKey{group, k.Topic, k.Partition}
+			if c, ok := found.Commits[cut.Key{Group: group, Partition: cut.Partition{Topic: k.Topic, Number: k.Partition}}]; ok {
+				b.offsets[key] = Committed{c.Offset, c.Metadata}
+			} else if earlier == nil {
+				return false
+			} else if was, ok := earlier.offsets[key]; ok {
+				b.offsets[key] = was
+			}
+		}
+	}
+	return true
+}
+
+// finishCut puts the cut into the commit, which has these committed offsets without it.
+func (r *round) finishCut(offsets map[OffsetKey]Committed) {
+	c, t, out := r.cut, r.cut.tracker, r.commit.Transactions
+	if !c.fresh() {
+		out.HeldBy = c.heldBy()
+	}
+	if t == nil {
+		return
+	}
+	if firstError(t.offsetLanes) == nil {
+		r.source.cuts = t
+	}
+	c.baseline.starts = make(map[RunID]int64, len(r.lanes))
+	for _, l := range r.lanes {
+		c.baseline.starts[l.id] = l.Start
+	}
+	if !c.fresh() && t.awaited == nil && c.baseline.high != nil {
+		t.awaited = c.baseline
+	}
+	if c.found == nil {
+		return
+	}
+	out.CutIn = r.commit.Time
+	out.CutAt = t.reached.at
+	out.Offsets = changes(offsets, r.offsetsOfCut())
+	out.LeftOut = make(map[RunID][]cut.Range)
+	out.Starts = make(map[RunID]int64)
+	for _, l := range r.lanes {
+		if ranges := c.found.LeftOut[l.partition()]; len(ranges) > 0 {
+			out.LeftOut[l.id] = ranges
+		}
+		if start := t.reached.starts[l.id]; start != l.Start {
+			out.Starts[l.id] = start
+		}
+	}
+}
+
+func (r *round) offsetsOfCut() map[OffsetKey]Committed {
+	out := maps.Clone(r.cut.tracker.reached.offsets)
+	for k, c := range r.cut.found.Commits {
+		if r.source.groups.Excludes(k.Group) == "" {
+			out[OffsetKey{k.Group, k.Topic, k.Number}] = Committed{c.Offset, c.Metadata}
+		}
+	}
+	maps.DeleteFunc(out, func(k OffsetKey, c Committed) bool {
+		return c.Offset < 0 || k.Partition < 0 || int(k.Partition) >= len(r.topics[k.Topic].Runs)
+	})
+	return out
+}
+
+// heldBy says why the cut is older than its round.
+func (c *roundCut) heldBy() string {
+	if c.err != nil {
+		return c.err.Error()
+	}
+	if err := firstError(c.lanes); err != nil {
+		return err.Error()
+	}
+	why, awaited := "the newest transactions are not read yet", c.tracker.cutter.Awaited()
+	for _, l := range c.lanes {
+		if !l.done() {
+			return fmt.Sprintf("%s is read only up to offset %d", l.part, l.Next)
+		}
+		if l.Next < min(awaited[l.partition()], l.high) {
+			why = fmt.Sprintf("a transaction is open in %s at offset %d", l.part, l.Next)
+		}
+	}
+	if c.found == nil {
+		why += ", and there was no cut since " + c.tracker.cutter.Cause()
+	}
+	return why
+}
