@@ -38,6 +38,8 @@ func (s *stage) archiveCase(ctx context.Context, name string) (checks []check, e
 	switch name {
 	case caseArchiveSpeed:
 		return s.archiveSpeed(ctx, store)
+	case caseArchiveWhole:
+		return s.archiveWhole(ctx, store)
 	case caseArchiveAge:
 		return s.archiveAge(ctx, store)
 	case caseArchiveFar:

@@ -158,7 +158,7 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 			checks, err = s.holes(ctx)
 			res.Checks = append(res.Checks, checks...)
 		}
-	case caseArchive, caseArchiveSpeed, caseArchiveAge, caseArchiveFar:
+	case caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar:
 		if slices.Contains(s.copiers, lockstep) {
 			var checks []check
 			checks, err = s.archiveCase(ctx, name)

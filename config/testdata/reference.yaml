@@ -1448,6 +1448,12 @@ hooks:
     # # Default: 0. Variable: LOCKSTEP_ARCHIVES__<N>__KEEP_FOR.
     # # Reload: immediately.
     # keep_for: "0"
+    # # Whether a restore has all archived records, or only whole transactions and the offsets that they committed.
+    # # Choose whole for exactly-once applications; it needs Kafka 4.0 with transaction.version=2, and READ on __consumer_offsets.
+    # # Allowed: all, whole.
+    # # Default: all. Variable: LOCKSTEP_ARCHIVES__<N>__TRANSACTIONS.
+    # # Reload: immediately.
+    # transactions: all
 
 # Dated copies of committed offsets, topic configs, ACLs and quotas.
 snapshots:

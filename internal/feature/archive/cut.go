@@ -46,10 +46,8 @@ func (a *Archive) AtCut(ctx context.Context, s *State) (*State, error) {
 			return nil, fmt.Errorf("%w: records that it needs have expired", ErrNoCut)
 		}
 	}
-	for id, start := range t.Starts {
-		if run := at.Runs[id]; run != nil {
-			run.Start = min(run.Start, start)
-		}
+	for id := range at.Runs {
+		at.Runs[id] = at.withStartOfCut(id)
 	}
 	applyChanges(at.Offsets, t.Offsets)
 	at.cutFor = s
@@ -82,6 +80,15 @@ func (a *Archive) withCut(ctx context.Context, s *State) (*State, error) {
 }
 
 func (s *State) hasCut() bool { return s.Transactions != nil && s.Transactions.CutIn.Equal(s.Time) }
+
+// withStartOfCut returns a copy of a run, with the log start offset that the commit's cut has.
+func (s *State) withStartOfCut(id RunID) *Run {
+	run := *s.Runs[id]
+	if start, ok := cmp.Or(s.Transactions, &Transactions{}).Starts[id]; ok {
+		run.Start = min(run.Start, start)
+	}
+	return &run
+}
 
 // IsCut reports whether the state is a result of AtCut.
 func (s *State) IsCut() bool { return s.cutFor != nil }

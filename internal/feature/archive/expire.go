@@ -49,7 +49,7 @@ func (r *Run) reads(lastRun RunID, next int64) bool {
 // needs reports whether a restore of this or any later state reads a commit up to that of an earlier state.
 func (s *State) needs(earlier *State) bool {
 	for id, r := range s.Runs {
-		if open := r.Copies.Open.ID; r.needs(id, earlier) || open != 0 && open <= earlier.LastRun {
+		if open := r.Copies.Open.ID; s.withStartOfCut(id).needs(id, earlier) || open != 0 && open <= earlier.LastRun {
 			return true
 		}
 	}

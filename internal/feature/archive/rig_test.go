@@ -52,7 +52,11 @@ func (r *rig) must(err error) {
 
 func (r *rig) writer() *Writer {
 	r.Helper()
-	c := linktest.Dial(r.T, "primary", r.src)
+	var src kafkatest.Target = r.src
+	if r.cfg.Transactions == config.TransactionsWhole {
+		src = kafkatest.WithVersion2Markers(r, r.src)
+	}
+	c := linktest.Dial(r.T, "primary", src)
 	w, err := NewWriter(r.cfg, c, slog.New(slog.DiscardHandler))
 	r.must(err)
 	r.Cleanup(w.close)

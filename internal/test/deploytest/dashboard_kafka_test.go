@@ -205,7 +205,7 @@ links:
   - {name: dr, source: %[1]s, target: %[2]s, topics: {include: [%[3]s]}, groups: {include: [%[3]s-reader]}, limits: {bytes_per_second: 200KB}}
   - {name: %[3]s-back, source: %[2]s, target: %[1]s, topics: {include: [%[3]s]}, groups: {include: [%[3]s-reader]}, reverse_of: dr}
 archives:
-  - {name: vault, source: %[1]s, url: %[4]q, encryption: none, topics: {include: [%[3]s]}}
+  - {name: vault, source: %[1]s, url: %[4]q, encryption: none, transactions: whole, topics: {include: [%[3]s]}}
 snapshots: {store: %[5]q, every: 1h, clusters: [%[1]s]}
 `, source, target, m.topic, m.t.TempDir(), m.t.TempDir())
 	for _, c := range m.nodes {

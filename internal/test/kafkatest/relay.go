@@ -28,6 +28,8 @@ type Relay struct {
 	hidden  []kmsg.Key
 	wg      sync.WaitGroup
 
+	raisesMarkers bool // see WithVersion2Markers
+
 	// mu guards the fields below.
 	mu            sync.Mutex
 	listeners     map[string]net.Listener // by the address of the broker
@@ -247,9 +249,11 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 func (r *Relay) response(req kmsg.Request, frame []byte) []byte {
 	if req.Key() == kmsg.Fetch.Int16() {
 		r.mu.Lock()
-		defer r.mu.Unlock()
 		r.fetched += int64(len(frame))
-		return frame
+		r.mu.Unlock()
+		if !r.raisesMarkers {
+			return frame
+		}
 	}
 	b := kbin.Reader{Src: frame[4:]}
 	if req.Key() == kmsg.ApiVersions.Int16() { // its header never has tags
@@ -274,6 +278,8 @@ func (r *Relay) response(req kmsg.Request, frame []byte) []byte {
 	case *kmsg.ApiVersionsResponse:
 		resp.ApiKeys = slices.DeleteFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return slices.Contains(r.hidden, kmsg.Key(k.ApiKey)) })
 		r.limit(resp.ApiKeys)
+	case *kmsg.FetchResponse:
+		raiseMarkerEpochs(resp)
 	case *kmsg.MetadataResponse:
 		for i := range resp.Brokers {
 			r.redirect(&resp.Brokers[i].Host, &resp.Brokers[i].Port)

@@ -20,6 +20,9 @@ func TestArchive(t *testing.T) {
 		"stale":         {model.ArchiveStatus{CompleteAt: old, EverySeconds: 10}, "critical archive_stale"},
 		"first backlog": {model.ArchiveStatus{Behind: 3}, "warning archive_incomplete"},
 		"old problem":   {model.ArchiveStatus{CompleteAt: old, Problems: []string{"no leader"}}, "critical archive_incomplete"},
+		"recent cut":    {model.ArchiveStatus{CompleteAt: now, Transactions: &model.ArchiveCut{At: now, HeldBy: "a transaction"}}, ""},
+		"old cut":       {model.ArchiveStatus{CompleteAt: now, Transactions: &model.ArchiveCut{At: old, Stale: true}}, "warning archive_cut_stale"},
+		"no cut":        {model.ArchiveStatus{CompleteAt: now, Transactions: &model.ArchiveCut{}}, "warning archive_cut_stale"},
 		"failing":       {model.ArchiveStatus{CompleteAt: now, Error: "denied"}, "critical archive_failing"},
 	} {
 		got := ""

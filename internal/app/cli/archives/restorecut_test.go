@@ -1,0 +1,107 @@
+package archives_test
+
+import (
+	"bytes"
+	"os"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+func (v *vault) keepTransactionsWhole() {
+	v.Helper()
+	text, err := os.ReadFile(v.config)
+	v.must(err)
+	v.must(os.WriteFile(v.config, bytes.Replace(text, []byte("every:"), []byte("transactions: whole, every:"), 1), 0o600))
+}
+
+// Like some services, kfake does not show __consumer_offsets. So its first group ends the cuts.
+func TestRestore_TakesTheLastCommitWithACut(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	v := newVault(t, kafkatest.WithVersion2Markers(t, src), dst, ".*")
+	v.topic("orders", 1)
+	without := v.archive()
+	v.keepTransactionsWhole()
+	v.run(0, "validate", "-c", v.config).says("does not show")
+	v.produce("orders", 10, 1, kafkatest.ProduceOptions{Txn: kafkatest.Commit})
+	withCut, want := v.archive(), v.held("orders")
+	v.commit(src, "billing", "orders", 4)
+	v.produce("orders", 5, 2)
+	v.topic("late", 1)
+	v.run(5, "run", "--once", "-c", v.config).endsWith("the source has groups, but does not show __consumer_offsets")
+	v.read(0, "list").says("transactions: whole;", "the next cut waits")
+	v.read(0, "list", "--at", withCut, "-o", "json").says(`"whole": true`, `"committed_at": "`+withCut)
+
+	v.restore(2, "--transactions", "hole").endsWith("neither whole nor all")
+	v.restore(3, "--transactions", "whole", "--at", without).endsWith("was written without transactions: whole")
+	v.restore(3, "--topics", "late").endsWith("--transactions all restores the later ones")
+	v.restore(0, "--dry-run", "--skip", without+".."+withCut).says("not whole: --skip")
+	v.restore(0).says("leaves out 5 archived records", "has no cut")
+	v.wantRecords("orders", want)
+	v.restore(0, "--transactions", "all", "--rename", "all.{topic}").says("not whole")
+	v.wantRecords("all.orders", v.held("orders"))
+}
+
+func TestRestore_WithoutAnyCutIsIncomplete(t *testing.T) {
+	t.Parallel()
+	v, src, _ := fakeVault(t)
+	v.keepTransactionsWhole()
+	v.topic("orders", 1)
+	v.produce("orders", 10, 1)
+	v.commit(src, "billing", "orders", 4)
+	v.run(5, "run", "--once", "-c", v.config)
+	v.restore(3, "--transactions", "whole").endsWith("there is no cut yet")
+	v.restore(5, "-o", "json").says(`"whole": false`, `"finished": true`)
+	v.wantRecords("orders", v.held("orders"))
+	v.restore(0, "--transactions", "all")
+}
+
+func TestRestore_ResumesWithOrWithoutItsCut(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		begun, other string
+		exit         int
+		says         string
+	}{{"whole", "all", 0, "transactions: whole;"}, {"all", "whole", 5, "begun without a cut"}} {
+		v, _, _ := fakeVault(t)
+		v.keepTransactionsWhole()
+		v.topic("orders", 1)
+		for seed := range uint64(2) {
+			v.produce("orders", 10, seed)
+			v.archive()
+		}
+		want, repair := v.held("orders"), v.damage(2)
+		v.restore(5, "--transactions", c.begun, "-o", "json").says(`"whole": false`)
+		repair()
+		v.produce("orders", 5, 9)
+		v.archive()
+		v.restore(3, "--transactions", c.other).says("an unfinished restore")
+		v.restore(c.exit).says("resumes", c.says)
+		v.wantRecords("orders", want)
+	}
+}
+
+func TestRestore_NamesProducersOfVersion1(t *testing.T) {
+	t.Parallel()
+	v, src, _ := fakeVault(t)
+	v.keepTransactionsWhole()
+	v.topic("orders", 1)
+	v.topic("other", 1)
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 11)
+	versions.SetMaxKeyVersion(kmsg.EndTxn.Int16(), 4)
+	cl := kafkatest.NewClient(t, src, kgo.TransactionalID("old"), kgo.MaxVersions(versions))
+	v.must(cl.BeginTransaction())
+	v.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	v.must(cl.EndTransaction(t.Context(), kgo.TryCommit))
+	v.archive()
+	v.archive()
+	v.restore(0, "--dry-run", "--topics", "other").says("transactions: whole;", "only within the restored topics")
+	v.restore(0, "-o", "json").says(`"whole": false`, `"producer_id"`, "not covered")
+	v.wantRecords("orders", v.held("orders"))
+}
