@@ -186,7 +186,7 @@ func TestCuts_LibrdkafkaIsNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	named := fmt.Sprintf("version 1: producer %d (credits and debits)", listed["python-debits-10000"].ProducerID)
+	named := fmt.Sprintf("version 1: producer %d (credits, debits)", listed["python-debits-10000"].ProducerID)
 	for _, r := range []result{w.command("status"), a.command("archive", "list"), a.restore(c, point, renamedTo("r.")...)} {
 		r.want(t, 0).says(t, "whole only for covered producers", named)
 	}
@@ -205,6 +205,7 @@ func TestCuts_NeedTheACLAndTheVersion(t *testing.T) {
 	allow(aclOf().Groups("*").Operations(kadm.OpDescribe))
 	a := wholeArchive(t, c, topic)
 	a.conf.primaryMore = sasl("archiver")
+	a.conf.backupUser = "admin"
 	w := a.writer()
 	w.command("validate").want(t, 1).says(t, "--topic __consumer_offsets")
 	w.once(5).says(t, "not whole", "__consumer_offsets: TOPIC_AUTHORIZATION_FAILED")

@@ -1,14 +1,6 @@
 package model
 
-import (
-	"fmt"
-	"maps"
-	"slices"
-	"strconv"
-	"time"
-
-	"lockstep/internal/base/phrase"
-)
+import "time"
 
 // ArchiveCut says whether a commit of an archive with transactions: whole is restored with whole transactions.
 type ArchiveCut struct {
@@ -36,41 +28,4 @@ func (c *ArchiveCut) Age() time.Duration {
 		return age.Round(time.Millisecond)
 	}
 	return age.Round(time.Second)
-}
-
-// Lines returns sentences for the label "transactions". c may be nil.
-func (c *ArchiveCut) Lines() (lines []string) {
-	if c == nil {
-		return nil
-	}
-	when := fmt.Sprintf("the cut is of %s, %s before the commit", c.At.UTC().Format("2006-01-02T15:04:05.000Z"), c.Age())
-	switch {
-	case c.NotWhole != "":
-		lines = append(lines, "not whole: "+c.NotWhole)
-	case c.Whole:
-		lines = append(lines, "whole; "+when)
-	default:
-		lines = append(lines, "whole only for covered producers; "+when)
-	}
-	if c.HeldBy != "" {
-		lines = append(lines, "the next cut waits: "+c.HeldBy)
-	}
-	if len(c.Uncovered) > 0 {
-		lines = append(lines, "not covered, because of transaction version 1: "+c.uncoveredText())
-	}
-	return lines
-}
-
-func (c *ArchiveCut) uncoveredText() string {
-	topics := make(map[int64][]string)
-	for _, topic := range slices.Sorted(maps.Keys(c.Uncovered)) {
-		for _, p := range c.Uncovered[topic] {
-			topics[p.ID] = append(topics[p.ID], topic)
-		}
-	}
-	var producers []string
-	for _, id := range slices.Sorted(maps.Keys(topics)) {
-		producers = append(producers, "producer "+strconv.FormatInt(id, 10)+" ("+phrase.List(topics[id])+")")
-	}
-	return phrase.List(producers)
 }

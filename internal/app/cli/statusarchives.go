@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"lockstep/internal/app/ui"
+	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
 )
 
@@ -38,7 +39,7 @@ func writeArchives(w io.Writer, archives []model.ArchiveStatus, follows bool) er
 
 func writeArchiveNotes(w io.Writer, archives []model.ArchiveStatus) {
 	for _, s := range archives {
-		for _, line := range s.Transactions.Lines() {
+		for _, line := range archive.CutLines(s.Transactions) {
 			ui.WriteHanging(w, "transactions: ", s.Name+": "+line)
 		}
 		if s.ExpiryError != "" {

@@ -121,7 +121,7 @@ func TestCut_StartsOver(t *testing.T) {
 			r.beforeListing(func() { r.must(r.src.DeleteRecords("app-repartition", 0, 2)) })
 		}, "deleted records of app-repartition/0"},
 		"compaction": {func(r *rig) {
-			r.set("k", "1", "k", "2", "k", "3")
+			r.set("first", "0", "k", "1", "k", "2", "k", "3")
 			r.src.Compact()
 		}, "compacted records of users/0"},
 		"a copy": {func(r *rig) {

@@ -59,6 +59,6 @@ func (w *Writer) logCut(was, now *model.ArchiveCut) {
 		w.log.Warn("archive has no recent cut of whole transactions", "detail", now.HeldBy)
 	}
 	if uncovered(now) && !uncovered(was) {
-		w.log.Warn("some producers' transactions may be partial in a restore", "detail", strings.Join(now.Lines(), "; "))
+		w.log.Warn("some producers' transactions may be partial in a restore", "detail", strings.Join(CutLines(now), "; "))
 	}
 }

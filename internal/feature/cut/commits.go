@@ -27,7 +27,7 @@ func (c *Cutter) store(p Partition, e *entry) {
 	for _, commit := range e.commits {
 		if e.transactional() {
 			c.commits[commit.Key] = storedCommit{commit, p, e.From}
-		} else if stored, ok := c.commits[commit.Key]; ok {
+		} else if stored, ok := c.commits[commit.Key]; ok && e.of == nil { // a transaction of version 1 may have unread records
 			stored.Commit = commit
 			c.commits[commit.Key] = stored
 		}

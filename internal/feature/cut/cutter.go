@@ -59,7 +59,11 @@ const (
 	maxBytes = 32 << 20
 	// maxPending bounds the observations that wait for their high watermarks.
 	maxPending = 4
+	// maxRanges bounds the size of a cut.
+	maxRanges = 50_000
 )
+
+const causeTooMany = "too many transactions waited for a cut"
 
 // Cutter makes cuts, each of which includes the one before. It is not safe for concurrent use.
 type Cutter struct {
@@ -146,13 +150,19 @@ func (c *Cutter) Cut(ends Offsets) (_ Cut, ok bool) {
 		return Cut{}, false
 	}
 	out := Cut{Limits: limits, LeftOut: make(map[Partition][]Range)}
+	ranges := 0
 	for p, l := range c.logs {
 		c.trim(p, l, limits[p])
 		if len(l.entries) == 0 {
 			delete(c.logs, p)
 		} else {
 			out.LeftOut[p] = l.leftOut()
+			ranges += len(out.LeftOut[p])
 		}
+	}
+	if ranges > maxRanges {
+		c.Restart(causeTooMany)
+		return Cut{}, false
 	}
 	out.Commits = c.includedCommits()
 	return out, true

@@ -80,7 +80,7 @@ func (c *Cutter) Add(p Partition, h batch.Header, commits []Commit) (uncovered b
 		l.plainLast = true
 	}
 	if c.bytes > c.maxBytes {
-		c.Restart("too many transactions waited for a cut")
+		c.Restart(causeTooMany)
 	}
 	return uncovered
 }

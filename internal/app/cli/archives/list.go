@@ -74,7 +74,7 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 		}
 		writeLines(a.Stdout, "gap", gaps)
 		writeLines(a.Stdout, "keys", l.keyLines())
-		writeLines(a.Stdout, "transactions", l.Transactions.Lines())
+		writeLines(a.Stdout, "transactions", archive.CutLines(l.Transactions))
 		writeLines(a.Stdout, "note", l.Notes)
 		writeLines(a.Stdout, "incomplete", l.Problems)
 		complete := "no commit is complete"

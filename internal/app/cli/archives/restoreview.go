@@ -123,7 +123,7 @@ func writeTransactions(w io.Writer, t *restore.Transactions) {
 	if t == nil {
 		return
 	}
-	lines := t.Lines()
+	lines := archive.CutLines(&t.ArchiveCut)
 	if t.LeftOut > 0 {
 		lines = append(lines, fmt.Sprintf("the cut leaves out %s, which --transactions all adds", phrase.GroupedCount(t.LeftOut, "archived record")))
 	}
