@@ -199,6 +199,10 @@ func TestCuts_NeedTheACLAndTheVersion(t *testing.T) {
 		Security: kafkatest.Security{SASL: "PLAIN", Users: map[string]string{"admin": "admin", "archiver": "archiver"}}})
 	topic := kafkatest.Topic(t, c)
 	kafkatest.Produce(t, c, topic, 0, kafkatest.Records(10, 1))
+	first := wholeArchive(t, c, ".*")
+	first.conf.primaryMore = sasl("admin")
+	first.conf.backupUser = "admin"
+	first.writer().command("validate").want(t, 0) // the cluster has no group yet
 	stand(t, c, "billing", at(topic, 0, 4))
 	allow := func(b *kadm.ACLBuilder) { grant(t, c, b.Allow("User:archiver").AllowHosts("*")) }
 	allow(aclOf().Topics(topic).Operations(kadm.OpRead, kadm.OpDescribeConfigs))
@@ -213,6 +217,14 @@ func TestCuts_NeedTheACLAndTheVersion(t *testing.T) {
 	allow(aclOf().Topics("__consumer_offsets").Operations(kadm.OpRead))
 	w.command("validate").want(t, 0).says(t, "transaction.version=2")
 	w.once(0).says(t, "vault: whole;")
+
+	allow(aclOf().Topics("*").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
+	a.conf.more = wholeArchive(t, c, ".*").conf.more
+	a.writer().command("validate").want(t, 0)
+	for _, denied := range []kadm.ACLOperation{kadm.OpRead, kadm.OpDescribe} {
+		grant(t, c, aclOf().Topics("__consumer_offsets").Operations(denied).Deny("User:archiver").DenyHosts("*"))
+		a.writer().command("validate").show(t).want(t, 1).says(t, "__consumer_offsets")
+	}
 
 	old := kafkatest.Start(t, kafkatest.Options{Version: "3.9.1"})
 	wholeArchive(t, old, ".*").writer().command("validate").want(t, 1).says(t, "transaction.version=0")

@@ -33,8 +33,19 @@ func (c *Cluster) coordinator(ctx context.Context, cl *kgo.Client, broker int32)
 // transaction is about to change have UNSTABLE_OFFSET_COMMIT. A broker older than Kafka 3.0 responds for the first group only,
 // so there is one result. groups must not be empty.
 func (c *Cluster) FetchOffsets(ctx context.Context, broker int32, groups []string) ([]kmsg.OffsetFetchResponseGroup, error) {
+	return c.fetchOffsets(ctx, broker, groups, true)
+}
+
+// FetchLastOffsets is [Cluster.FetchOffsets] that passes over open transactions.
+func FetchLastOffsets(ctx context.Context, c *Cluster, broker int32, groups []string) ([]kmsg.OffsetFetchResponseGroup, error) {
+	ctx, cancel := c.deadline(ctx)
+	defer cancel()
+	return c.fetchOffsets(ctx, broker, groups, false)
+}
+
+func (c *Cluster) fetchOffsets(ctx context.Context, broker int32, groups []string, stable bool) ([]kmsg.OffsetFetchResponseGroup, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.RequireStable = true
+	req.RequireStable = stable
 	req.Group = groups[0]
 	req.Groups = make([]kmsg.OffsetFetchRequestGroup, len(groups))
 	for i, g := range groups {

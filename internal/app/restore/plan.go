@@ -96,7 +96,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 		return err
 	}
 	r.planLacks(topics, requested)
-	r.planTransactions(topics)
+	r.planTransactions(ctx, topics)
 	r.planPadding()
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
@@ -269,7 +269,11 @@ func (r *Restore) planLacks(topics []string, requested time.Time) {
 	}
 	for _, t := range r.Plan.Topics {
 		r.Plan.Notes = append(r.Plan.Notes, s.Waiting(t.Name)...)
-		r.Plan.Lacks = append(r.Plan.Lacks, s.Lacking(t.Name)...)
+		if r.acceptsOldCut() {
+			r.Plan.Notes = append(r.Plan.Notes, s.Lacking(t.Name)...)
+		} else {
+			r.Plan.Lacks = append(r.Plan.Lacks, s.Lacking(t.Name)...)
+		}
 		if s.Topics[t.Name].Configs == nil {
 			r.lackf("%s: its configs were never read, so it gets the target's defaults and unlimited retention", t.Name)
 		}

@@ -162,7 +162,7 @@ func (t targetState) staleRestores(p Plan, ownPrefix string) (stale []string, _ 
 		case len(e.nonEmpty) == 0 && (overlaps || e.schemaConflict || earlierAttempt):
 			stale = append(stale, link)
 		case overlaps && !e.finished && link != p.Link:
-			return stale, refusedf("an unfinished restore to %s uses these topics: repeat its command and rules with that time as --at, or delete %s on %s",
+			return stale, refusedf("an unfinished restore to %s uses these topics: repeat its command, with the same flags and rules and that time as --at, or delete %s on %s",
 				archive.TimeText(at), phrase.List(e.nonEmpty), p.Target)
 		}
 	}

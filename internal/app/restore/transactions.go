@@ -4,9 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
 )
@@ -95,11 +100,14 @@ func (r *Restore) interrupted(t targetState, atCut bool) (time.Time, bool) {
 	return t.unfinished(r.linkPrefixOf(atCut))
 }
 
-func (r *Restore) planTransactions(topics []string) {
+func (r *Restore) planTransactions(ctx context.Context, topics []string) {
 	s, t := r.state, DescribeCut(r.state, topics, r.notWhole)
 	r.Plan.Transactions = t
 	switch {
-	case t == nil || r.o.Transactions == config.TransactionsAll:
+	case t == nil:
+		return
+	case r.o.Transactions == config.TransactionsAll:
+		t.HeldBy = ""
 		return
 	case !s.IsCut():
 		r.lackf("whole transactions; to accept partial ones, give --transactions all")
@@ -120,5 +128,52 @@ func (r *Restore) planTransactions(topics []string) {
 		t.Deny("the records have a gap")
 	case len(topics) < len(s.Topics) && len(r.o.Topics) > 0 || r.o.NoGroups || len(r.o.Groups) > 0:
 		r.notef("transactions are whole only within the restored topics and groups")
+	}
+	r.planNewerThanCut(topics)
+	if r.o.Transactions == "" {
+		r.planEndedTopics(ctx, topics)
+	} else if !t.Whole {
+		r.lackf("some transactions may be partial, although --transactions whole is given")
+	}
+}
+
+// acceptsOldCut reports whether records may be missing at the ends of partitions. Damage can cost earlier ones.
+func (r *Restore) acceptsOldCut() bool {
+	return r.o.Transactions == config.TransactionsWhole && len(r.state.Again) == 0
+}
+
+// planNewerThanCut names the topics and groups that only --transactions all would restore.
+func (r *Restore) planNewerThanCut(topics []string) {
+	newer := xslices.Filter(slices.Sorted(maps.Keys(r.state.Selected().Topics)), func(name string) bool {
+		return len(r.state.Topics[name].Runs) == 0 && (len(r.o.Topics) == 0 || slices.ContainsFunc(r.o.Topics, func(pattern string) bool {
+			found, _ := input.Matching(pattern, []string{name}) // selectTopics has checked it
+			return len(found) > 0
+		}))
+	})
+	if len(newer) > 0 {
+		r.notef("topics that are newer than the cut are left out: %s", phrase.List(newer))
+	}
+	if groups := r.state.LeftOutGroups(slices.Concat(topics, newer)); len(groups) > 0 && !r.o.NoGroups {
+		r.notef("groups whose first offsets are newer than the cut are left out: %s", phrase.List(groups))
+	}
+}
+
+// planEndedTopics reports the left-out records that no later cut has, because this is their topic's last commit.
+func (r *Restore) planEndedTopics(ctx context.Context, topics []string) {
+	if r.o.At.IsZero() || r.Plan.Transactions.LeftOut == 0 {
+		return
+	}
+	newest, err := r.o.Archive.Salvage(ctx, time.Time{})
+	if err != nil {
+		r.notef("it is not known whether a later cut has the left-out records: %v", err)
+		return
+	}
+	at := r.state.Selected().Time
+	for _, name := range topics {
+		ends := slices.ContainsFunc(newest.Periods[name], func(p archive.Period) bool { return p.Ended && (p.Until.Equal(at) || p.Last.Equal(at)) })
+		if n := r.state.LeftOut([]string{name}); ends && n > 0 {
+			r.lackf("%s ends with this commit, and the cut leaves out %s of it; --transactions all adds them, and --transactions whole accepts that",
+				name, phrase.GroupedCount(n, "record"))
+		}
 	}
 }

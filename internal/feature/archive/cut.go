@@ -10,6 +10,7 @@ import (
 	"sort"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -49,6 +50,7 @@ func (a *Archive) AtCut(ctx context.Context, s *State) (*State, error) {
 	for id := range at.Runs {
 		at.Runs[id] = at.withStartOfCut(id)
 	}
+	at.uncut = slices.Collect(maps.Keys(s.Offsets))
 	applyChanges(at.Offsets, t.Offsets)
 	at.cutFor = s
 	at.loss = s.loss
@@ -63,7 +65,7 @@ func (a *Archive) withCut(ctx context.Context, s *State) (*State, error) {
 	case t == nil:
 		return nil, fmt.Errorf("%w: the commit of %s was written without transactions: whole", ErrNoCut, TimeText(s.Time))
 	case t.CutIn.IsZero():
-		return nil, fmt.Errorf("%w yet", ErrNoCut)
+		return nil, fmt.Errorf("%w since the option was turned on", ErrNoCut)
 	case s.hasCut():
 		return s, nil
 	}
@@ -124,7 +126,7 @@ func (s *State) CutOf(topics []string) *model.ArchiveCut {
 func (s *State) whyNotWhole(topics []string) string {
 	switch t := s.Transactions; {
 	case t.CutIn.IsZero():
-		return "there is no cut yet"
+		return "there is no cut since the option was turned on"
 	case !s.hasCut() && t.CutIn.Before(s.Kept.From):
 		return "the last cut has expired"
 	case s.loss != nil:
@@ -147,6 +149,22 @@ func (s *State) LeftOut(topics []string) (records int64) {
 		}
 	}
 	return records
+}
+
+// LeftOutGroups returns the groups from which AtCut has taken all offsets in some topics.
+func (s *State) LeftOutGroups(topics []string) []string {
+	selected, groups := xslices.SetOf(topics), make(map[string]bool)
+	for _, k := range s.uncut {
+		if selected[k.Topic] {
+			groups[k.Group] = true
+		}
+	}
+	for k := range s.Offsets {
+		if selected[k.Topic] {
+			delete(groups, k.Group)
+		}
+	}
+	return slices.Sorted(maps.Keys(groups))
 }
 
 func (s *State) leftOut(id RunID) []cut.Range {

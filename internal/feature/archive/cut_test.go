@@ -9,10 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/checkpoint"
 	"lockstep/config"
-	"lockstep/internal/feature/cut"
 )
 
 func TestCut_LeavesOutAPartialTransactionAndItsOffsets(t *testing.T) {
@@ -107,7 +106,7 @@ func TestCut_StartsOver(t *testing.T) {
 		cause string
 	}{
 		"a new writer": {func(r *rig) { r.w = r.writer() }, "the writer started"},
-		"a new topic":  {func(r *rig) { r.must(r.src.CreateTopic("new", 1, nil)) }, "the partitions changed"},
+		"a new topic":  {func(r *rig) { r.must(r.src.CreateTopic("new", 1, nil)) }, "new/0 was added"},
 		"a deleted topic": {func(r *rig) {
 			_, err := kadm.NewClient(r.src.Admin()).DeleteTopic(r.Context(), "in")
 			r.must(err)
@@ -209,23 +208,22 @@ func TestCut_AfterARepair(t *testing.T) {
 	r.want(s, "users", r.held("users"))
 }
 
-func TestBaseline_OffsetsThatTheCoordinatorWithholds(t *testing.T) {
+// A busy group nearly always has an open transaction. If that is aborted or of version 1, the cut takes no offset from it.
+func TestCut_HasTheOffsetsThatAStableReadWithholds(t *testing.T) {
 	t.Parallel()
-	key := OffsetKey{"app", "in", 0}
-	committed := cut.Cut{Commits: map[cut.Key]cut.Commit{{Group: "app", Partition: cut.Partition{Topic: "in"}}: {Offset: 7}}}
-	earlier := &baseline{offsets: map[OffsetKey]Committed{key: {Offset: 3}}}
-	for name, c := range map[string]struct {
-		found   cut.Cut
-		earlier *baseline
-		want    int64
-	}{
-		"committed":             {committed, earlier, 7},
-		"aborted":               {cut.Cut{}, earlier, 3},
-		"aborted after a start": {cut.Cut{}, nil, 0},
-	} {
-		b := baseline{groups: checkpoint.Picture{Groups: map[string]checkpoint.Group{"app": {Unstable: map[checkpoint.Key]error{{Topic: "in"}: kerr.UnstableOffsetCommit}}}}}
-		if ok := b.resolve(c.found, c.earlier); ok != (c.want > 0) || b.offsets[key].Offset != c.want {
-			t.Errorf("%s: %t, %v", name, ok, b.offsets)
-		}
+	r := newCutRig(t)
+	r.src.ControlKey(kmsg.OffsetFetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		r.src.KeepControl()
+		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
+		resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "app", Topics: []kmsg.OffsetFetchResponseGroupTopic{{Topic: "in",
+			Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: -1, ErrorCode: kerr.UnstableOffsetCommit.Code}}}}}}
+		return resp, nil, req.(*kmsg.OffsetFetchRequest).RequireStable
+	})
+	r.w = r.writer()
+	for _, offset := range []int64{3, 7} {
+		r.commit("app", "in", offset)
+		s := r.cutStep()
+		r.wantFresh(s)
+		r.wantOffset(s, "in", offset)
 	}
 }

@@ -1,24 +1,28 @@
 package archive
 
 import (
+	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
-	"lockstep/checkpoint"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
+	"lockstep/internal/kafka"
 )
 
 // baseline is what a round has read besides records, and the high watermarks after that. It is safe to restore with a cut whose
 // limits reach those: the cut then has all that the groups had written, and the transactions after which the source deleted records.
 type baseline struct {
 	at       time.Time
-	readFrom cut.Offsets // of __consumer_offsets; groups has the commits below
-	groups   checkpoint.Picture
+	readFrom cut.Offsets // of __consumer_offsets; offsets has the commits below
+	offsets  map[OffsetKey]Committed
 	starts   map[RunID]int64
 	high     cut.Offsets // nil without an observation
-
-	offsets map[OffsetKey]Committed // set by resolve
 }
 
 // takeCut finds the cut for the lanes as they are, and its newest baseline.
@@ -34,11 +38,9 @@ func (c *roundCut) takeCut() {
 			continue
 		}
 		t.awaited = nil
-		if b.resolve(found, t.reached) {
-			t.reached = b
-			t.cutter.Forget(b.readFrom)
-			found, _ = t.cutter.Cut(endsOf(c.lanes)) // the same, without the commits that b replaces
-		}
+		t.reached = b
+		t.cutter.Forget(b.readFrom)
+		found, _ = t.cutter.Cut(endsOf(c.lanes)) // the same, without the commits that b replaces
 	}
 	if t.reached != nil {
 		c.found = &found
@@ -48,26 +50,69 @@ func (c *roundCut) takeCut() {
 // fresh reports whether the cut has everything from before its round.
 func (c *roundCut) fresh() bool { return c.found != nil && c.tracker.reached == c.baseline }
 
-// resolve sets the baseline's offsets, and reports whether all are known. A coordinator withholds an offset that an open
-// transaction is about to change. If that one was aborted, only an earlier baseline has the offset.
-func (b *baseline) resolve(found cut.Cut, earlier *baseline) bool {
-	b.offsets = make(map[OffsetKey]Committed)
-	for group, g := range b.groups.Groups {
+// lastOffsets returns all committed offsets, also those that the round could not read because of an open transaction.
+func (r *round) lastOffsets(ctx context.Context) (map[OffsetKey]Committed, error) {
+	if err := r.groups.Incomplete(); err != nil {
+		return nil, err
+	}
+	if len(r.cut.tracker.offsetLanes) == 0 && len(r.groups.Groups) > 0 {
+		return nil, fmt.Errorf("the source has groups, but does not show %s", cut.OffsetsTopic)
+	}
+	out := make(map[OffsetKey]Committed)
+	var unstable []string
+	for name, g := range r.groups.Groups {
 		for k, c := range g.Offsets {
-			b.offsets[OffsetKey{group, k.Topic, k.Partition}] = Committed{c.Offset, c.Metadata}
+			out[OffsetKey{name, k.Topic, k.Partition}] = Committed{c.Offset, c.Metadata}
 		}
-		for k := range g.Unstable {
-			key := OffsetKey{group, k.Topic, k.Partition}
-			if c, ok := found.Commits[cut.Key{Group: group, Partition: cut.Partition{Topic: k.Topic, Number: k.Partition}}]; ok {
-				b.offsets[key] = Committed{c.Offset, c.Metadata}
-			} else if earlier == nil {
-				return false
-			} else if was, ok := earlier.offsets[key]; ok {
-				b.offsets[key] = was
-			}
+		if len(g.Unstable) > 0 {
+			unstable = append(unstable, name)
 		}
 	}
-	return true
+	if len(unstable) == 0 {
+		return out, nil
+	}
+	return out, r.source.fetchLastOffsets(ctx, unstable, out)
+}
+
+func (s *source) fetchLastOffsets(ctx context.Context, groups []string, into map[OffsetKey]Committed) error {
+	coordinators, failed := s.cluster.Coordinators(ctx, groups)
+	if len(failed) > 0 {
+		return failed[slices.Min(slices.Collect(maps.Keys(failed)))]
+	}
+	for broker, left := range xslices.Group(groups, func(name string) int32 { return coordinators[name] }) {
+		for len(left) > 0 {
+			got, err := kafka.FetchLastOffsets(ctx, s.cluster, broker, left)
+			if err != nil {
+				return err
+			}
+			if len(got) == 0 {
+				return fmt.Errorf("group %s is missing from its coordinator's response", left[0])
+			}
+			for _, g := range got {
+				if err := addOffsets(into, g); err != nil {
+					return fmt.Errorf("group %s: %w", g.Group, err)
+				}
+			}
+			left = left[min(len(got), len(left)):]
+		}
+	}
+	return nil
+}
+
+func addOffsets(into map[OffsetKey]Committed, g kmsg.OffsetFetchResponseGroup) error {
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return err
+			}
+			c := Committed{Offset: p.Offset}
+			if p.Metadata != nil {
+				c.Metadata = *p.Metadata
+			}
+			into[OffsetKey{g.Group, t.Topic, p.Partition}] = c
+		}
+	}
+	return kerr.ErrorForCode(g.ErrorCode)
 }
 
 // finishCut puts the cut into the commit, which has these committed offsets without it.
@@ -138,7 +183,7 @@ func (c *roundCut) heldBy() string {
 		}
 	}
 	if c.found == nil {
-		why += ", and there was no cut since " + c.tracker.cutter.Cause()
+		why += "; the search started over when " + c.tracker.cutter.Cause()
 	}
 	return why
 }

@@ -51,7 +51,8 @@ func (s *source) beginCut(ctx context.Context, state *State, e expiry) (*round, 
 		l.tracked = true
 	}
 	c.lanes = slices.Concat(r.lanes, c.tracker.offsetLanes)
-	c.baseline = &baseline{at: r.commit.Time, groups: r.groups, readFrom: endsOf(c.tracker.offsetLanes)}
+	c.baseline = &baseline{at: r.commit.Time, readFrom: endsOf(c.tracker.offsetLanes)}
+	c.baseline.offsets, c.err = r.lastOffsets(ctx)
 	c.tracker.follow(c.lanes)
 	return r, nil
 }
@@ -162,7 +163,7 @@ func (r *round) skipDeleted(ctx context.Context) {
 func (r *round) observe(ctx context.Context) (o cut.Observation, listedAt time.Time, err error) {
 	c, s := r.cut, r.source
 	o = c.tracker.cutter.Begin()
-	if err := cmp.Or(firstError(c.lanes), r.checkGroups()); err != nil {
+	if err := cmp.Or(firstError(c.lanes), c.err); err != nil {
 		return o, listedAt, err
 	}
 	o.Stable, err = s.listAll(ctx, c.lanes, kafka.AtEnd, true)
@@ -182,17 +183,6 @@ func firstError(lanes []*lane) error {
 		if l.err != nil {
 			return fmt.Errorf("%s cannot be read: %w", l.part, l.err)
 		}
-	}
-	return nil
-}
-
-// checkGroups fails if the round may not know some committed offsets.
-func (r *round) checkGroups() error {
-	if err := r.groups.Incomplete(); err != nil {
-		return err
-	}
-	if len(r.cut.tracker.offsetLanes) == 0 && len(r.groups.Groups) > 0 {
-		return fmt.Errorf("the source has groups, but does not show %s", cut.OffsetsTopic)
 	}
 	return nil
 }

@@ -69,8 +69,12 @@ func (t *cutTracker) restart(cause string) {
 
 // follow restarts the cutter unless it has got exactly these lanes, up to where they are now.
 func (t *cutTracker) follow(lanes []*lane) {
+	isNew := len(t.positions) == 0
 	for _, l := range lanes {
 		t.advance(l, l.Next, l.Next)
+	}
+	if isNew && len(lanes) > 0 {
+		t.restart("the writer started or lost its place in " + cut.OffsetsTopic)
 	}
 	if len(t.positions) > len(lanes) {
 		clear(t.positions)
@@ -81,8 +85,10 @@ func (t *cutTracker) follow(lanes []*lane) {
 
 func (t *cutTracker) advance(l *lane, from, to int64) {
 	switch was, known := t.positions[l.partition()]; {
-	case !known || was.run != l.id || from < was.next:
-		t.restart("the writer started, or the partitions changed")
+	case !known:
+		t.restart(l.part.String() + " was added")
+	case was.run != l.id || from < was.next:
+		t.restart(l.part.String() + " was read again")
 	case from > was.next:
 		t.restart(fmt.Sprintf("the source deleted records of %s before they were read", l.part))
 	}

@@ -42,6 +42,7 @@ type State struct {
 	oldest *State              // the stored state before the window; only readers have it
 	hidden map[RunID][]offsets // see Skip
 	cutFor *State              // the state that AtCut was given, if this is its result
+	uncut  []OffsetKey         // the committed offsets of cutFor
 
 	loss          *loss         // nil if no commit was left out
 	twin          time.Time     // see Twin

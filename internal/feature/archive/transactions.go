@@ -63,9 +63,10 @@ func (s *State) Lacks(id RunID) string {
 }
 
 // Waiting describes the partitions of a topic that lack records behind a transaction which is too young for Lacking.
+// A cut ends before those anyway.
 func (s *State) Waiting(topic string) (out []string) {
 	for partition, id := range s.Topics[topic].Runs {
-		if open, ok := s.Open[id]; ok && s.Lacks(id) == "" {
+		if open, ok := s.Open[id]; ok && s.Lacks(id) == "" && !s.IsCut() {
 			out = append(out, fmt.Sprintf("%s/%d: %s", topic, partition, open))
 		}
 	}

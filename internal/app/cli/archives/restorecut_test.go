@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"os"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -41,10 +43,18 @@ func TestRestore_TakesTheLastCommitWithACut(t *testing.T) {
 	v.restore(3, "--transactions", "whole", "--at", without).endsWith("was written without transactions: whole")
 	v.restore(3, "--topics", "late").endsWith("--transactions all restores the later ones")
 	v.restore(0, "--dry-run", "--skip", without+".."+withCut).says("not whole: --skip")
-	v.restore(0).says("leaves out 5 archived records", "has no cut")
+	v.restore(0, "--dry-run", "--skip", without+".."+withCut, "--transactions", "whole").says("lacks: some transactions may be partial")
+	v.restore(0).says("leaves out 5 archived records", "has no cut", "left out: late", "left out: billing")
 	v.wantRecords("orders", want)
 	v.restore(0, "--transactions", "all", "--rename", "all.{topic}").says("not whole")
 	v.wantRecords("all.orders", v.held("orders"))
+
+	beforeDeletion := time.Now().Format(time.RFC3339Nano)
+	_, err := kadm.NewClient(src.Admin()).DeleteTopic(t.Context(), "orders")
+	v.must(err)
+	v.commit(src, "billing", "late", 0)
+	v.run(5, "run", "--once", "-c", v.config)
+	v.restore(5, "--at", beforeDeletion, "--rename", "deleted.{topic}").says("orders ends with this commit, and the cut leaves out 5 records")
 }
 
 func TestRestore_WithoutAnyCutIsIncomplete(t *testing.T) {
@@ -55,7 +65,7 @@ func TestRestore_WithoutAnyCutIsIncomplete(t *testing.T) {
 	v.produce("orders", 10, 1)
 	v.commit(src, "billing", "orders", 4)
 	v.run(5, "run", "--once", "-c", v.config)
-	v.restore(3, "--transactions", "whole").endsWith("there is no cut yet")
+	v.restore(3, "--transactions", "whole").endsWith("there is no cut since")
 	v.restore(5, "-o", "json").says(`"whole": false`, `"finished": true`)
 	v.wantRecords("orders", v.held("orders"))
 	v.restore(0, "--transactions", "all")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"lockstep/config"
 	"lockstep/internal/app/cli/command"
@@ -38,11 +39,13 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 	topics := v.archiveTopics(a, src)
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
+	checked := topics
 	if a.Transactions == config.TransactionsWhole {
 		v.archiveTransactions(ctx, a, src)
+		checked = append(slices.Clone(topics), cut.OffsetsTopic) // a grant for all topics may exclude it
 	}
 	f := finding{What: fmt.Sprintf("permissions on cluster %s for %s", a.Source, what), Result: resultOK}
-	r, err := grants.Look(ctx, v.clusters[a.Source], grants.NeededByArchive(a, topics), topics)
+	r, err := grants.Look(ctx, v.clusters[a.Source], grants.NeededByArchive(a, topics), checked)
 	if err == nil {
 		err = f.permissions("archive", r, v.admin(a.Source))
 	}
