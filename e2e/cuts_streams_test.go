@@ -79,6 +79,9 @@ func TestCuts_KafkaStreamsStaysExact(t *testing.T) {
 	for i, point := range points {
 		prefix := fmt.Sprintf("whole%d.", i)
 		whole.restore(dst, point, renamedTo(prefix)...).show(t).want(t, 0).says(t, "transactions: whole;")
+		if committedAt(t, dst, prefix+"count", prefix+"words", 0) <= 0 {
+			t.Errorf("the cut of %s is from before the load", point)
+		}
 		if !countsExactly(t, counter, dst, prefix) {
 			t.Errorf("the counts are wrong after a restore to %s", point)
 		}

@@ -98,6 +98,7 @@ func (a *testArchive) checkEveryCommit() (torn []string) {
 	defer from.Close()
 	var at time.Time
 	var ages []float64
+	cuts := make(map[time.Time]bool)
 	for number := int64(0); number != 1; {
 		s, err := from.At(t.Context(), at)
 		if err != nil {
@@ -113,6 +114,10 @@ func (a *testArchive) checkEveryCommit() (torn []string) {
 			t.Fatalf("commit %d does not add up: %v, %+v", number, err, s.Transactions)
 		}
 		ages = append(ages, atCut.Cut().AgeSeconds)
+		cuts[atCut.Cut().At] = true
+	}
+	if len(cuts) < len(ages)/4 {
+		t.Errorf("%d commits have only %d cuts", len(ages), len(cuts))
 	}
 	slices.Sort(ages)
 	t.Logf("%d commits, %d of them torn without their cut; age of the cuts: median %.2f s, at most %.2f s", len(ages), len(torn), ages[len(ages)/2], slices.Max(ages))
@@ -139,6 +144,9 @@ func TestCuts_TransfersAddUpAtEveryCommit(t *testing.T) {
 		w.killAtRandom(seed, 2)
 		w.start()
 		a.awaitCommit()
+		if seed == 5 { // leaders and coordinators move
+			src.Stop(t, 3)
+		}
 		a.awaitCommit()
 		w.kill()
 	}

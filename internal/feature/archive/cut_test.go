@@ -192,6 +192,28 @@ func TestCut_EndsWithTheOption(t *testing.T) {
 	}
 }
 
+func TestCut_EveryKeptTimeHasOneAfterExpiry(t *testing.T) {
+	t.Parallel()
+	r := newCutRig(t)
+	r.cfg.KeepFor = config.Duration(keepFor)
+	r.w = r.writer()
+	values := make(map[time.Time]string)
+	for _, value := range "abcdefghijklmnopqrstuvwx" {
+		r.transact(valueIn("users", string(value)))
+		r.src.Compact()
+		values[r.hours(1).Time] = string(value)
+	}
+	kept := r.w.state.Kept.From
+	if kept.IsZero() {
+		t.Fatal("nothing has expired")
+	}
+	for at, want := range values {
+		if !at.Before(kept) && latest(r.users(r.atCut(r.at(at))))["key"] != want {
+			t.Errorf("the cut of %s lacks the value %s", at, want)
+		}
+	}
+}
+
 func TestCut_AfterARepair(t *testing.T) {
 	t.Parallel()
 	r := newCutRig(t)
