@@ -130,7 +130,7 @@ func TestCuts_TransfersAddUpAtEveryCommit(t *testing.T) {
 	cs := kafkatest.StartAll(t, kafkatest.Options{Nodes: 3}, kafkatest.Options{})
 	src, dst := cs[0], cs[1]
 	for _, name := range []string{"debits", "credits"} {
-		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: name, Partitions: 3})
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: name, Partitions: 3, Replicas: 3})
 	}
 	stand(t, src, "audit", at("debits", 0, 0))
 	a := wholeArchive(t, src, ".*")
