@@ -30,7 +30,7 @@ api:
 cluster: {listen: $PEER, peers: ["n1=$PEER"], secret: hunter2-hunter2-hunter2-hunter2-hunter2}
 hooks: {before_failover: [echo, hunter2], after_failover: [sh, -c, "echo hunter2; exit 1"]}
 snapshots: {every: 1h, clusters: [a]}
-archives: [{name: vault, source: a, url: $DIR/vault, key: $ARCHIVE_KEY, topics: {include: [orders]}}]
+archives: [{name: vault, source: a, url: $DIR/vault, key: $ARCHIVE_KEY, transactions: whole, topics: {include: [orders]}}]
 clusters:
   a: {brokers: [$SOURCE], schema_registry: {url: $REGISTRY_A, username: ann, password: "file:$DIR/password"}}
   b: {brokers: [$TARGET], schema_registry: {url: $REGISTRY_B, token: hunter2}}
