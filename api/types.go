@@ -194,6 +194,8 @@ type Safety struct {
 	Notes    []string `json:"notes,omitempty"`
 	// SourceDown is absent while the source responds.
 	SourceDown *SourceDown `json:"source_down,omitempty"`
+	// Transactions is absent unless the link has transactions: whole.
+	Transactions *model.LinkCut `json:"transactions,omitempty"`
 }
 
 // SourceDown is what was missing on the target when the source last responded. Later writes are not counted.

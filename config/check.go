@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/base/input"
 	"time"
+
+	"lockstep/internal/base/input"
 )
 
 // missing reports the required keys that are absent or empty.
@@ -69,6 +70,7 @@ func (l *loader) check() {
 		l.checkRules(i)
 		l.checkRepartition(i)
 		l.checkOffsets(i)
+		l.checkTransactions(i)
 	}
 	for i := range l.config.Links {
 		l.checkRenames(i)

@@ -75,6 +75,7 @@ type Link struct {
 	Isolation         string       `yaml:"isolation" json:"isolation"`                   // read_committed, read_uncommitted
 	OnGap             string       `yaml:"on_gap" json:"on_gap"`                         // continue, pause
 	Offsets           string       `yaml:"offsets" json:"offsets"`                       // map, preserve
+	Transactions      string       `yaml:"transactions" json:"transactions"`             // TransactionsAll or "", TransactionsWhole
 	ReplicationFactor int          `yaml:"replication_factor" json:"replication_factor"` // 0 is the source's, -1 the target's default
 	Configs           Configs      `yaml:"configs" json:"configs"`
 	ACLs              ACLs         `yaml:"acls" json:"acls"`

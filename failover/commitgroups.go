@@ -31,6 +31,7 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result,
 			return r.State == checkpoint.StatePending || r.State == checkpoint.StateTargetUnreadable || r.State == checkpoint.StateUnstable
 		})
 		if !retry || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
+			j.checkGroupsAtCut(run, rows)
 			res := j.groupsResult(rows, unread)
 			res.Detail = phrase.Clauses(res.Detail, j.convertGroups(ctx, run, rows))
 			return res, ctx.Err()
@@ -52,7 +53,7 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 			l.Err = l.State.Fault
 		}
 	}
-	rows, unread, err = j.planGroups(ctx, j.opts, lanes, j.Journal.Frozen(j.Link.Name, run.ID), !j.resumed || j.observed.Source == nil)
+	rows, unread, err = j.planGroups(ctx, j.opts, lanes, j.Journal.Frozen(j.Link.Name, run.ID), j.offsetsOfCut(run), !j.resumed || j.observed.Source == nil)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/config"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
@@ -35,6 +36,8 @@ func Check(o model.FailoverOptions) error {
 		return fmt.Errorf("--reserve %d: want a number of offsets from 0 to %d", *o.Reserve, model.MaxMarkers)
 	case o.Reserve != nil && o.Planned:
 		return errors.New("--reserve is for unplanned failovers: with --planned, everything is copied")
+	case o.Transactions != "" && o.Transactions != config.TransactionsWhole && o.Transactions != config.TransactionsAll:
+		return fmt.Errorf("--transactions %s: want %s or %s", o.Transactions, config.TransactionsWhole, config.TransactionsAll)
 	case o.Fence != "" && !o.Planned:
 		return errors.New("--fence belongs to --planned: a source that is gone has no producers to block")
 	}
@@ -67,7 +70,10 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	if unknown := unknownTopics(p, o.Topics); len(unknown) > 0 {
 		return nil, s.unknownTopicsError(unknown)
 	}
-	j := &job{Standby: s, opts: o, observed: p}
+	if o.Transactions == config.TransactionsWhole && p.cut == nil && !o.Planned && !s.Link.KeepsTransactions() {
+		return nil, fmt.Errorf("--transactions whole needs transactions: whole, which link %s does not have", s.Link.Name)
+	}
+	j := &job{Standby: s, opts: o, observed: p, completes: p.cut != nil}
 	if s.Link.PreservesOffsets() {
 		j.reserve = j.planReserve(ctx)
 	}
@@ -82,7 +88,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	}
 	plan := buildPlan(p, o, j.actions())
 	if !failedOver { // otherwise the run has them
-		plan.Transactions = j.recordsAtRisk(ctx, p.Lanes)
+		plan.Transactions = withCut(j.recordsAtRisk(ctx, p.Lanes), p.Cut())
 	}
 	plan.Clients = j.clientsText()
 	return j.asJob(plan, nil), nil
@@ -93,7 +99,7 @@ func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.Failo
 	found := Judge(p, o)
 	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
 		Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...), Findings: found,
-		Steps: Steps(actions), RPO: risks(p), Groups: outcomes(p.Groups), Offsets: p.offsets.compared}
+		Steps: Steps(actions), RPO: risks(p.completed()), Groups: outcomes(p.Groups), Offsets: p.offsets.compared}
 	if len(plan.Because) > 0 {
 		plan.Safe = "no"
 	}
@@ -150,7 +156,7 @@ func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true}
+	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true, completes: run.Step(StepComplete) != nil}
 	if run.Step(StepReserve) != nil {
 		j.reserve = &reservePlan{}
 	}

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -24,7 +25,8 @@ const (
 // planGroups decides at which target offset each group resumes. A planned failover with readSource fetches the committed
 // offsets from the source. Otherwise, or where that fails, the stored offsets are used; unread is the error of that fetch.
 // frozen is nil in a plan, and not nil in a run.
-func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes []Lane, frozen map[model.Lane]Frozen, readSource bool) (rows []checkpoint.Row, unread, err error) {
+func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes []Lane, frozen map[model.Lane]Frozen, atCut []pending.Offset,
+	readSource bool) (rows []checkpoint.Row, unread, err error) {
 	filter, err := s.Link.Groups.Filter()
 	if err != nil || !s.Link.Groups.Sync {
 		return nil, nil, err
@@ -33,15 +35,16 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	in := checkpoint.Input{Now: time.Now(), Bases: bases, Lanes: s.groupLanes(ctx, lanes, frozen), Accept: map[string]bool{},
 		Rules: checkpoint.Rules{Link: s.Link.Name, Sync: true, MaxRewind: int64(s.Link.Groups.MaxRewind), RewindHold: time.Duration(s.Link.Groups.RewindHold), DstGroup: filter.Target}}
 	follow := func(string) bool { return o.Suspect == SuspectFollow }
-	pending, err := s.Journal.uncommitted()
+	due, err := s.Journal.uncommitted()
 	if err != nil {
 		return nil, nil, err
 	}
-	pending = usableOffsets(pending, in, filter)
-	newest := withOffsets(bases, append(usableOffsets(s.Inventory.Stored().uncommitted(), in, filter), pending...))
+	due = usableOffsets(due, in, filter)
+	newest := withOffsets(bases, append(usableOffsets(s.Inventory.Stored().uncommitted(), in, filter), due...))
 	observed, sinks := false, connect.Found{}
 	var held map[string]map[checkpoint.Key]heldOffset
 	in.Source = checkpoint.LastSource(newest, follow)
+	resumeAtCut(&in, atCut, filter, o.Suspect == SuspectFollow)
 	if o.Planned && readSource {
 		awaits := s.awaitedInRun(o)
 		if frozen == nil {
@@ -59,7 +62,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		held = now.held
 		s.readHighWatermarks(ctx, in.Lanes, recreated)
 		keepOldTopicOffsets(in.Source, last, recreated)
-		restoreOffsets(in.Source, pending)
+		restoreOffsets(in.Source, due)
 	}
 	if frozen != nil { // store the sinks now, since a resumed run may not reach the source
 		if err := s.Sinks.Store(ctx, sinks); err != nil {

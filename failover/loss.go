@@ -13,6 +13,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -114,6 +115,9 @@ func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[mod
 			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
 		}
 		l.Extra = l.Extra && (l.Found || frozen[l.Lane].Readable <= 0) // otherwise the source did have the partition
+		for _, g := range pending.LeftOut(l.State) {
+			a.Lost = append(a.Lost, model.Lost{Topic: l.Topic, Partition: l.Partition, From: g.From, To: &g.To})
+		}
 		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 			if run.Step(StepReserve) != nil && lost.To != nil && *lost.To > l.State.Cursor.Dst {

@@ -67,6 +67,7 @@ type Picture struct {
 
 	waves   map[string]waveLoss
 	offsets offsetFacts
+	cut     *cutFacts // nil without transactions: whole, and in a planned failover
 }
 
 // Lane is the observed state of one lane.
@@ -133,6 +134,14 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 		return Picture{}, err
 	}
 	p := s.storedState(o.Topics)
+	if o.Planned {
+		p.cut = nil
+	}
+	if p.cut != nil { // the cursors that it rests on are in other partitions
+		if err := s.View.Barrier(ctx); err != nil {
+			return p, err
+		}
+	}
 	p.waves = s.waveLosses()
 	beat, _ := s.View.LastBeat()
 	parts, meta, err := s.mirrorPartitions(ctx, o.Topics)
@@ -179,6 +188,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	s.markRecreatedMirrors(ctx, p.Lanes)
 	s.advanceFromTarget(ctx, p.Lanes)
 	s.readTargetStarts(ctx, p.Lanes)
+	s.observeCut(ctx, &p, o)
 	source.Wait()
 	if p.linkRunning() && listed.hasUnstoredChanges(&p, s.Inventory.Stored(), s.Bases.All()) { // the changes are mere lag only if a node is alive
 		p.Silent = !s.awaitHeartbeat(ctx, beat, p.At.Add(heartbeatWait))
@@ -191,7 +201,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
 	p.offsets = s.observeOffsets(&p)
-	p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil)
+	p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.cut.offsets(), p.Source == nil)
 	if err != nil {
 		return p, err
 	}
@@ -235,7 +245,7 @@ func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, sid
 // is empty.
 func (s *Standby) storedState(topics []string) Picture {
 	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
-		Problems: slices.Clone(s.Problems)}
+		Problems: slices.Clone(s.Problems), cut: s.storedCut()}
 	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
 		p.Reported = beat.At
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/model"
 )
 
@@ -40,6 +41,9 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 				continue
 			}
 			records += n + adjust(&l)
+			for _, g := range pending.LeftOut(l.State) {
+				records += g.Records
+			}
 			bytes = records * size
 			r.AtLeast = r.AtLeast || l.Seen.OpenTransaction && !l.deleted()
 			if n > 0 {

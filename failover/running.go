@@ -67,6 +67,9 @@ func (s *Standby) FromNode(k Known) Picture {
 	p.markDropped()
 	p.addExtra(k.Topics)
 	p.offsets = s.observeOffsets(&p)
+	if p.cut != nil {
+		s.judgeCut(p.cut, &p, model.FailoverOptions{})
+	}
 	return p
 }
 

@@ -262,10 +262,14 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 		var t model.Term
 		unsealed := 0
 		for _, s := range j.unsettled() {
-			if _, found := j.View.Lane(s.Lane); !found {
+			st, found := j.View.Lane(s.Lane)
+			if !found {
 				continue // never copied: there is no end to store
 			}
 			seals := j.View.Seals(s.Lane)
+			if replicator.Appending(st) { // it has written after the run's first seals
+				seals = xslices.Filter(seals, func(x offsetsync.Seal) bool { return x.Term.N > st.Opening.Term.N })
+			}
 			i := slices.IndexFunc(seals, func(x offsetsync.Seal) bool { return x.Confirmed && x.Term.Owner == owner })
 			switch {
 			case i >= 0:

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -39,6 +40,8 @@ type Standby struct {
 	Inventory *InventoryLog
 	// Stable says up to where the copied transactions are whole. Optional.
 	Stable *atrisk.Log
+	// Cuts has the newest cut of a link with transactions: whole. Optional.
+	Cuts *pending.Log
 	// Sinks stores the Kafka Connect sinks that a run finds. Link has to have them applied. Optional.
 	Sinks *connect.Sinks
 	// Verified has the mismatches that verifications found. Optional.

@@ -19,28 +19,30 @@ import (
 
 // The names of a failover's steps in plans, journals and reports.
 const (
-	StepBefore  = "hook_before"
-	StepFence   = "fence"
-	StepQuiet   = "quiet"
-	StepDrain   = "drain"
-	StepFreeze  = "freeze"
-	StepStop    = "stop"
-	StepSeal    = "seal"
-	StepSettle  = "settle"
-	StepReserve = "reserve"
-	StepGroups  = "groups"
-	StepPromote = "promote"
-	StepAfter   = "hook_after"
+	StepBefore   = "hook_before"
+	StepFence    = "fence"
+	StepQuiet    = "quiet"
+	StepDrain    = "drain"
+	StepFreeze   = "freeze"
+	StepStop     = "stop"
+	StepSeal     = "seal"
+	StepSettle   = "settle"
+	StepComplete = "complete"
+	StepReserve  = "reserve"
+	StepGroups   = "groups"
+	StepPromote  = "promote"
+	StepAfter    = "hook_after"
 )
 
 // job holds the state that the steps of one failover share.
 type job struct {
 	*Standby
-	opts     model.FailoverOptions
-	observed Picture
-	hold     *Hold // nil in a plan
-	resumed  bool
-	reserve  *reservePlan // nil if the run has no such step
+	opts      model.FailoverOptions
+	observed  Picture
+	hold      *Hold // nil in a plan
+	resumed   bool
+	completes bool         // the run has the step complete
+	reserve   *reservePlan // nil if the run has no such step
 }
 
 // actions are the steps of a failover, in order.
@@ -74,6 +76,9 @@ func (j *job) actions() []Action {
 		Action{Name: StepStop, Does: "stops " + what + ": records, offsets and configs", Lanes: lanes, CanUndo: true, Do: j.stop, Undo: j.liftStop},
 		Action{Name: StepSeal, Does: seals, Lanes: lanes, Do: j.seal},
 		Action{Name: StepSettle, Does: "reads each lane's last copied offset from " + j.Dst.Name(), Lanes: lanes, Do: j.settle})
+	if j.completes {
+		out = append(out, Action{Name: StepComplete, Does: j.completeText(), Do: j.complete})
+	}
 	if j.reserve != nil {
 		out = append(out, Action{Name: StepReserve, Does: j.reserveText(), Lanes: len(j.reserve.lanes), Do: j.writeReserve})
 	}

@@ -29,6 +29,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	v.checkLanes()
 	v.checkMismatches()
 	v.checkOffsets()
+	v.checkCut()
 	v.checkGroups()
 	v.checkPromotion()
 	v.checkSchemas()
@@ -120,6 +121,9 @@ func (v *verdict) command(u model.Usage) model.Command {
 	var flags []string
 	for _, topic := range v.options.Topics {
 		flags = append(flags, "--topics", topic)
+	}
+	if v.options.Transactions != "" {
+		flags = append(flags, "--transactions", v.options.Transactions)
 	}
 	if v.options.Planned && v.Source == nil {
 		flags = append(flags, "--planned")

@@ -355,7 +355,7 @@ func (v *verdict) checkTransactions() {
 			topics = append(topics, lanes[0].Topic)
 		}
 	}
-	if v.options.Planned || len(topics) == 0 {
+	if v.options.Planned || len(topics) == 0 || v.cut != nil && v.cut.fault == "" {
 		return
 	}
 	var planned model.Advice

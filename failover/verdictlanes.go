@@ -235,6 +235,9 @@ func (v *verdict) checkGaps(l *Lane) {
 		case "skipped", "rebuilt", model.GapAdopted:
 			e.kind.Level = model.LevelNote
 			e.text = "not copied by an operator's choice (" + word + "): consumers on the target do not get these records"
+		case model.GapLeftOut:
+			e.kind.Level = model.LevelNote
+			e.text = "left out by an earlier failover, to keep transactions whole"
 		case "recreated":
 			e.kind.Level = model.LevelNote
 			e.text = "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"

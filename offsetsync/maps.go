@@ -8,6 +8,7 @@ type Mapped struct {
 	Opening  uint64 // number of the newest opening
 	Map      *Map   // a snapshot that the caller owns
 	Fault    error  // if not nil, the map must not be used
+	HeldFrom *int64 // of the newest opening
 }
 
 // Maps returns the maps of all lanes for which View.Lane reports true. It costs far less than calling Lane for each.
@@ -38,5 +39,5 @@ func (l *lane) mapped() Mapped {
 		return Mapped{}
 	}
 	o := l.newest()
-	return Mapped{Identity: o.Identity, Opening: o.N, Map: l.mapSnapshot(), Fault: l.fault}
+	return Mapped{Identity: o.Identity, Opening: o.N, Map: l.mapSnapshot(), Fault: l.fault, HeldFrom: o.HeldFrom}
 }

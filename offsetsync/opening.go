@@ -64,6 +64,9 @@ type Opening struct {
 	// ShiftedBelow is the offset after the shifted records that the opposite lane had in a Prior, or 0. This lane's map lacks
 	// them. Store.Open carries it over.
 	ShiftedBelow int64
+	// HeldFrom is the source offset from which the lane has sent transactional batches only within a cut. It is nil if this opening
+	// does not wait for cuts. Otherwise Store.Open lowers it to that of the previous opening.
+	HeldFrom *int64
 }
 
 // Closed is an opening's final state, as its successor found it. Later writes by the closed opening's worker are ignored.

@@ -10,9 +10,9 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// CurrentGaps returns the gaps that still apply to the mirror. Two kinds can be repaired. If tombstones expired before they
+// CurrentGaps returns the gaps that still apply to the mirror. Three kinds can be repaired. If tombstones expired before they
 // were copied, the mirror may keep deleted keys, but only until it is rebuilt or has deleted the older records. Records that
-// an adopted copy lacks are missing only until a rebuild.
+// an adopted copy lacks, or that a failover left out, are missing only until a rebuild.
 func (s LaneState) CurrentGaps() []model.Gap {
 	return slices.DeleteFunc(slices.Clone(s.Gaps), func(g model.Gap) bool { return slices.Contains(s.repaired, g) })
 }
@@ -20,9 +20,9 @@ func (s LaneState) CurrentGaps() []model.Gap {
 // repairedGaps returns the gaps that CurrentGaps omits.
 func (l *lane) repairedGaps() (gaps []model.Gap) {
 	for i, g := range l.gaps {
-		staleRecordsGone := g.Reason == model.GapTombstones && l.gapOpenings[i] < l.oldestOpening
+		earlierRecordsGone := (g.Reason == model.GapTombstones || g.Reason == model.GapLeftOut) && l.gapOpenings[i] < l.oldestOpening
 		adoptedCopyReplaced := g.Reason == model.GapMissing && !l.adopted()
-		if staleRecordsGone || adoptedCopyReplaced {
+		if earlierRecordsGone || adoptedCopyReplaced {
 			gaps = append(gaps, g)
 		}
 	}
@@ -36,7 +36,7 @@ func (v *View) CurrentGaps() []model.Gap {
 	defer v.mu.RUnlock()
 	return slices.DeleteFunc(gaps, func(g model.Gap) bool {
 		l := v.lanes[g.Lane]
-		return l != nil && (g.Reason == model.GapTombstones || g.Reason == model.GapMissing) && slices.Contains(l.repairedGaps(), g)
+		return l != nil && (g.Reason == model.GapTombstones || g.Reason == model.GapMissing || g.Reason == model.GapLeftOut) && slices.Contains(l.repairedGaps(), g)
 	})
 }
 

@@ -165,7 +165,7 @@ func (w *batchBuilder) emit(raw []byte, runs []model.Run, h batch.Header, maxTS 
 	}
 	o := w.newOutgoing()
 	*o = outgoing{lane: w.lane, raw: raw, count: w.at.count, srcEpoch: h.LeaderEpoch, maxTS: maxTS, form: f, fetched: w.chunk.at,
-		srcFrom: runs[0].Src, final: h.BaseOffset < w.singlyTo}
+		srcFrom: runs[0].Src, final: h.BaseOffset < w.singlyTo, transactional: h.Transactional()}
 	if f == formPass {
 		o.buf = w.chunk.buf.hold() // raw points into the fetch response
 	} else {

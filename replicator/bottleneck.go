@@ -15,6 +15,9 @@ const behindAfter = 2 * time.Second
 // bottleneckLocked names the limit that a lane meets. Limits of the whole link or process come first, since they also make
 // connections look slow or lanes look starved.
 func (m *Manager) bottleneckLocked(l *lane, now time.Time) model.Bottleneck {
+	if len(l.send.queue) == 0 && l.waitsForCutLocked() {
+		return model.Bottleneck{Limit: model.LimitCut, Detail: "the lane waits for a cut of whole transactions", Remedy: "lockstep status says what holds the cut back"}
+	}
 	if detail := l.throttledLocked(now); detail != "" {
 		return model.Bottleneck{Limit: model.LimitQuota, Detail: detail,
 			Remedy: "raise the quota of Lockstep's user or client id (consumer_byte_rate on the source, producer_byte_rate on the target)"}

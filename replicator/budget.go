@@ -11,6 +11,7 @@ import (
 type Budget struct {
 	limit atomic.Int64
 	used  atomic.Int64
+	held  atomic.Int64 // the part of used that waits for cuts
 
 	mu    sync.Mutex    // guards freed
 	freed chan struct{} // closed and replaced by wake

@@ -58,7 +58,7 @@ func (l *lane) nextFetch() (pos kafka.Position, gen uint32, ok, soon bool) {
 		return pos, 0, false, true
 	case !l.fetch.pauseUntil.IsZero() && l.m.now().Before(l.fetch.pauseUntil):
 		return pos, 0, false, l.fetch.pauseShort
-	case !l.mayFetchLocked():
+	case !l.mayFetchLocked(), l.holdsTooMuchLocked():
 		return pos, 0, false, false
 	case l.load.fullLocked():
 		l.load.wasFull = true
@@ -70,6 +70,10 @@ func (l *lane) nextFetch() (pos kafka.Position, gen uint32, ok, soon bool) {
 // accept takes the lane's part of a fetch response and moves the fetch offset past its last complete batch. The chunk holds a
 // reference to its buffer. The caller queues the lane for the preparers.
 func (l *lane) accept(c chunk) {
+	if l.endBeforeHeld(&c) {
+		c.buf.release()
+		return
+	}
 	next, epoch, largest := c.scan()
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -145,7 +145,7 @@ func (l *lane) passGap(opening uint64, to int64) bool {
 }
 
 // byRetention is the reason of a gap that the source deleted before it was read.
-const byRetention = "retention"
+const byRetention = model.GapRetention
 
 // storeGap durably records a gap: source offsets that are not copied.
 func (lk *link) storeGap(ctx context.Context, g model.Gap) error {

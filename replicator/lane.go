@@ -1,6 +1,7 @@
 package replicator
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -90,6 +91,7 @@ func (l *lane) dstPart() kafka.Part {
 func (l *lane) dropBuffersLocked() {
 	l.gen++
 	l.prepare.dropLocked()
+	l.releaseHeldLocked(math.MaxInt64)
 	l.send.dropLocked()
 	l.plan.pending = nil
 	l.addBufferedLocked(-l.load.buffered)

@@ -18,6 +18,7 @@ type sendState struct {
 
 	via          *sender     // the sender of the last batch; nil before the first
 	queue        []*outgoing // not sent yet
+	held         []*outgoing // those after queue that wait for a cut; see held.go
 	merges       []*outgoing // merges in queue that no worker has taken yet
 	inflight     []*outgoing
 	failed       []*outgoing // the first batch that failed and those after it, in the order of sending
@@ -85,11 +86,13 @@ func (s *sendState) takeLocked(via *sender, now time.Time) *outgoing {
 }
 
 // emptyLocked reports whether every batch is acknowledged.
-func (s *sendState) emptyLocked() bool { return len(s.queue)+len(s.inflight)+len(s.failed) == 0 }
+func (s *sendState) emptyLocked() bool {
+	return len(s.held)+len(s.queue)+len(s.inflight)+len(s.failed) == 0
+}
 
 // lastLocked returns the newest batch that is not acknowledged, or nil.
 func (s *sendState) lastLocked() *outgoing {
-	for _, batches := range [][]*outgoing{s.queue, s.inflight, s.failed} {
+	for _, batches := range [][]*outgoing{s.held, s.queue, s.inflight, s.failed} {
 		if len(batches) > 0 {
 			return batches[len(batches)-1]
 		}
@@ -147,21 +150,22 @@ func (s *sendState) overdueSender(now time.Time) *sender {
 
 // outgoing is one batch with its sequence number. It keeps its bytes until it is acknowledged, so that a retry is identical.
 type outgoing struct {
-	lane     *lane
-	raw      []byte
-	count    int64 // records of the term before this batch
-	n        int64 // records in this batch
-	srcFrom  int64 // its records' source offsets: [srcFrom, srcTo)
-	srcTo    int64
-	srcEnd   int64 // the cursor's Src once this batch is acknowledged
-	srcEpoch int32
-	maxTS    int64
-	form     form
-	needPlan int // jumps that must be durable before it may be sent
-	buf      *buffer
-	fetched  time.Time
-	final    bool        // it is not to be merged: it was sent, has been through a merge, or must go alone
-	parts    []*outgoing // of a placeholder without bytes: the batches that are being merged
+	lane          *lane
+	raw           []byte
+	count         int64 // records of the term before this batch
+	n             int64 // records in this batch
+	srcFrom       int64 // its records' source offsets: [srcFrom, srcTo)
+	srcTo         int64
+	srcEnd        int64 // the cursor's Src once this batch is acknowledged
+	srcEpoch      int32
+	maxTS         int64
+	form          form
+	needPlan      int // jumps that must be durable before it may be sent
+	buf           *buffer
+	fetched       time.Time
+	final         bool        // it is not to be merged: it was sent, has been through a merge, or must go alone
+	transactional bool        // on the source
+	parts         []*outgoing // of a placeholder without bytes: the batches that are being merged
 }
 
 // outgoingBytes is about the memory that an outgoing takes besides its bytes. It counts where batches are tiny.

@@ -50,6 +50,9 @@ type Options struct {
 	// Foreign stores that other producers wrote to mirrors. It may get the same records twice. Optional.
 	Foreign func(context.Context, map[model.Lane]model.Foreign) error
 
+	// Cuts holds back transactional batches: see held.go. Optional.
+	Cuts Cuts
+
 	Adopting Adopting
 
 	TakeOver bool // claim the link at once, even from an owner that is alive
@@ -243,6 +246,9 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 		serve(m.filler.queue, m.whileLeader(m.filler.fill))
 		repeat(watchEvery, m.drainer.makeDense)
 		repeat(trimEvery, m.mirrors.watchPadding)
+	}
+	if m.opt.Cuts != nil {
+		start(m.followCuts)
 	}
 	if !m.opt.ReadUncommitted {
 		repeat(txnEvery, m.fetchers.watchTransactions)

@@ -368,6 +368,7 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	for i, e := range es {
 		e.next.Assigned = e.lane.control.assignment()
 		e.next.Prior = e.prior()
+		e.next.HeldFrom = op.heldFrom(e.next)
 		e.next.Rules = e.rules.topic.Fingerprint()
 		e.next.EpochsFirst = !e.next.Continued // an earlier writer stores its epochs under its own opening
 		if strings.HasPrefix(e.state.Opening.Term.Owner, offsetsync.FailbackOwner) {

@@ -106,15 +106,16 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 		}
 		return
 	}
+	ready := l.holdLocked(w.out)
 	change := -int64(len(w.chunk.raw))
-	for _, o := range w.out {
+	for _, o := range ready {
 		change += o.size()
 	}
 	l.addBufferedLocked(change)
 	if w.run != nil {
 		l.m.preparers.finishRunLocked(l, w)
 	}
-	l.send.queue = append(l.send.queue, w.out...)
+	l.send.queue = append(l.send.queue, ready...)
 	l.prepare.at = w.at
 	l.prepare.refusal = w.refusal
 	if w.stop.found && w.refusal == nil {

@@ -12,6 +12,7 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/cut"
 	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -41,6 +42,7 @@ type partEnd struct {
 type appendRange struct {
 	from, to   kafka.Part
 	first, end int64
+	only       []cut.Range // unless nil, the records outside these are skipped
 }
 
 // appender appends records to topics of another cluster, each once and in order, however often the run is resumed. It serves
@@ -58,7 +60,7 @@ type appender struct {
 }
 
 func (a *appender) records(ctx context.Context, m appendRange) iter.Seq2[batch.Record, error] {
-	return records(ctx, a.from, a.codecs, m.from, m.first, m.end, a.readCommitted)
+	return m.records(ctx, a.from, a.codecs, a.readCommitted)
 }
 
 // attempts returns the run's stored attempts, oldest first.

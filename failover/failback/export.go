@@ -20,7 +20,7 @@ func (o Options) exportPlace() tail.Place {
 
 // tailRecords yields the records of a lane's tail, at the forward link's isolation level.
 func (j *job) tailRecords(ctx context.Context, l *lane) func(func(batch.Record, error) bool) {
-	return records(ctx, j.Forth.Src, j.codecs, l.oldPart, max(l.From, l.oldStart), l.End, j.Forth.Link.Isolation != "read_uncommitted")
+	return l.tailRange().records(ctx, j.Forth.Src, j.codecs, j.Forth.Link.Isolation != "read_uncommitted")
 }
 
 // export writes the tail to a file and to the tail topic. Each attempt writes the file from the start, but resumes in the
@@ -85,7 +85,7 @@ func (j *job) exportLane(ctx context.Context, l *lane, out io.Writer, topic *tai
 		return 0, nil
 	}
 	enc := json.NewEncoder(out)
-	for r, err := range progress(j.Progress).counting(j.tailRecords(ctx, l), max(l.From, l.oldStart), l.End) {
+	for r, err := range progress(j.Progress).counting(j.tailRecords(ctx, l), l.End-l.tailOffsets(), l.End) {
 		if err == nil {
 			err = enc.Encode(recordjson.Of(l.Topic, l.Partition, r))
 		}

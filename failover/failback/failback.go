@@ -92,16 +92,19 @@ func (e *MissingError) Error() string {
 	if len(l.Topics.Exclude) > 0 {
 		topics += ", exclude: " + quoted(l.Topics.Exclude)
 	}
-	offsets := ""
+	options := ""
 	if l.PreservesOffsets() {
-		offsets = " offsets: preserve,"
+		options = " offsets: preserve,"
+	}
+	if l.KeepsTransactions() {
+		options += " transactions: whole,"
 	}
 	add := "Add"
 	if l.MirrorMaker.HasPolicy() {
 		add = "With --mm2, set LOCKSTEP_MM2_FAILBACK=true for this command and for the service, and restart the service. With YAML, add"
 	}
 	return fmt.Sprintf("link %[1]s has no reverse link. %[5]s this line under links, also in the service's file, with any other keys that %[1]s sets except rename, renames and mirrormaker:\n"+
-		"  - {name: %[1]s-back, source: %[2]s, target: %[3]s, reverse_of: %[1]s,%[6]s topics: {%[4]s}}", l.Name, l.Target, l.Source, topics, add, offsets)
+		"  - {name: %[1]s-back, source: %[2]s, target: %[3]s, reverse_of: %[1]s,%[6]s topics: {%[4]s}}", l.Name, l.Target, l.Source, topics, add, options)
 }
 
 // Reverse returns the other link of a pair that reverse_of joins, in either direction, or a [MissingError].

@@ -18,7 +18,11 @@ func (j *job) tailAppender(run *model.FailoverRun) *appender {
 }
 
 func (l *lane) tailRange() appendRange {
-	return appendRange{from: l.oldPart, to: l.newPart, first: max(l.From, l.oldStart), end: l.End}
+	m := appendRange{from: l.oldPart, to: l.newPart, first: l.End, end: l.End, only: l.tailRanges()}
+	if len(m.only) > 0 {
+		m.first = m.only[0].From
+	}
+	return m
 }
 
 // forward appends the tail to the new source, each record once and in order, for --tail forward.

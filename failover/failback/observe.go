@@ -14,6 +14,8 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/cut"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -63,7 +65,23 @@ type divergence struct {
 }
 
 // tailOffsets counts the offsets of the tail that the old source still has.
-func (l *lane) tailOffsets() int64 { return max(0, l.End-max(l.From, l.oldStart)) }
+func (l *lane) tailOffsets() (n int64) {
+	for _, r := range l.tailRanges() {
+		n += r.To - r.From
+	}
+	return n
+}
+
+// tailRanges returns those offsets, in order. The transactions that a failover left out before its last copy belong to the tail too.
+func (l *lane) tailRanges() (ranges []cut.Range) {
+	if l.hasState && !l.logGone() {
+		for _, g := range pending.LeftOut(l.state) {
+			ranges = append(ranges, cut.Range{From: max(g.From, l.oldStart), To: min(g.To, l.From, l.End)})
+		}
+	}
+	ranges = append(ranges, cut.Range{From: max(l.From, l.oldStart), To: l.End})
+	return slices.DeleteFunc(ranges, func(r cut.Range) bool { return r.From >= r.To })
+}
 
 // truncated reports whether the new source has lost copied records from the end of its log, as in an unclean leader election.
 func (l *lane) truncated() bool {

@@ -301,9 +301,10 @@ func (j *job) risks(ctx context.Context) []model.TopicRisk {
 			out = append(out, model.TopicRisk{Topic: l.Topic, Records: new(int64), AsOf: j.observed.at.UTC()})
 		}
 		log := logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart, Isolation: logscan.IsolationOf(j.Forth.Link.Isolation != "read_uncommitted")}
-		from := l.End - l.tailOffsets()
-		decided := min(max(from, stable[l.oldPart].Offset), l.End) // a read would wait at an open transaction, whose offsets count as records
-		*out[len(out)-1].Records += log.Count(ctx, from, decided) + l.End - decided
+		for _, r := range l.tailRanges() {
+			decided := min(max(r.From, stable[l.oldPart].Offset), r.To) // a read would wait at an open transaction, whose offsets count as records
+			*out[len(out)-1].Records += log.Count(ctx, r.From, decided) + r.To - decided
+		}
 		if l.mayHaveLostMore(frozen[l.Lane].Readable, j.copiesBack(l), endSeen[l.Topic]) {
 			out[len(out)-1].AtLeast = true
 		}

@@ -19,5 +19,6 @@ const (
 	LimitNetwork       Limit = "network"        // a connection is slower than the broker's socket buffers explain
 	LimitBuffer        Limit = "buffer"         // limits.buffer_bytes is used up
 	LimitTarget        Limit = "target"         // the lane has all the batches in flight that a broker allows
+	LimitCut           Limit = "cut"            // the lane waits for a cut of whole transactions
 	LimitSource        Limit = "source"         // the lane waits for fetch responses
 )

@@ -36,6 +36,9 @@ type FailoverOptions struct {
 	// Reserve is how many offsets an unplanned run fills beyond the source's last known end, with offsets: preserve. 0 means no
 	// reserve, and nil one that follows each partition's rate.
 	Reserve *int64 `json:"reserve,omitempty"`
+	// Transactions says where an unplanned run ends, with transactions: whole. That is whole for the newest cut however old it is,
+	// all for every pending record, or "" if not chosen.
+	Transactions string `json:"transactions,omitempty"`
 	// Tail says what a failback does with records that never reached the target: keep, forward or rebuild.
 	Tail string `json:"tail,omitempty"`
 	// Reverse is the link that copies the other way, in a failback.

@@ -5,6 +5,8 @@ import "cmp"
 // Transactions says which of the source's transactions an unplanned failover leaves on the target in part.
 type Transactions struct {
 	Summary string `json:"summary"`
+	// Cut is set in a failover of a link with transactions: whole.
+	Cut *LinkCut `json:"cut,omitempty"`
 	// AtRisk are the copied records that may belong to such a transaction, in a failover.
 	AtRisk []RecordsAtRisk `json:"at_risk,omitempty"`
 	// Partial are the transactions themselves, in a failback.

@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -163,6 +164,9 @@ func (r *remover) plan(ctx context.Context) ([]model.OrderStep, error) {
 	r.step.Does = fmt.Sprintf("topic %s with %s is deleted; target topics and records stay, with the retention that they have now "+
 		"(unlimited, where lockstep created them); the offset translation of this link is lost permanently",
 		r.state.Topic(), phrase.GroupedCount(len(r.view.Lanes()), "lane"))
+	if r.hasPending(ctx) {
+		r.step.Does += "; topic " + pending.Topic(r.link) + " is deleted too, with the transactions that no cut included"
+	}
 	return []model.OrderStep{r.step}, nil
 }
 
@@ -219,7 +223,10 @@ func (r *remover) do(ctx context.Context) ([]model.OrderStep, error) {
 		return nil, err
 	}
 	r.stop()
-	err := r.deleteTopic(ctx)
+	err := r.deletePending(ctx)
+	if err == nil {
+		err = r.deleteTopic(ctx, r.state.Topic())
+	}
 	defer waiting.Begin(ctx, "the deletion of topic "+r.state.Topic(), nil).End(ctx)
 	for backoff := (pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}); err == nil; {
 		exists, eerr := r.exists(ctx)
@@ -238,8 +245,20 @@ func (r *remover) do(ctx context.Context) ([]model.OrderStep, error) {
 	return []model.OrderStep{r.step}, nil
 }
 
-func (r *remover) deleteTopic(ctx context.Context) error {
-	topic := r.state.Topic()
+// hasPending reports whether the target shows a pending topic of the link.
+func (r *remover) hasPending(ctx context.Context) bool {
+	meta, err := r.dst.Metadata(ctx, pending.Topic(r.link))
+	return err == nil && len(meta.Topics[pending.Topic(r.link)].Parts) > 0
+}
+
+func (r *remover) deletePending(ctx context.Context) error {
+	if !r.hasPending(ctx) {
+		return nil
+	}
+	return r.deleteTopic(ctx, pending.Topic(r.link))
+}
+
+func (r *remover) deleteTopic(ctx context.Context, topic string) error {
 	err := r.dst.DeleteTopic(ctx, topic)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):

@@ -172,6 +172,11 @@ func writeLinks(w io.Writer, links []api.Link) error {
 			ui.Printf(w, "%s%s: offsets: %s\n", separator, l.Name, shifts.Summary(l.Offsets))
 			separator = ""
 		}
+		if c := l.SafeToFailOver.Transactions; c != nil {
+			ui.Printf(w, "%s", separator)
+			ui.WriteHanging(w, l.Name+": transactions: ", c.Summary)
+			separator = ""
+		}
 		if verdict := verdictText(l); verdict != "" {
 			ui.Printf(w, "%s%s: %s\n", separator, l.Name, verdict)
 			separator = ""

@@ -27,6 +27,9 @@ func writeDetails(w io.Writer, l api.Link) error {
 	if l.Verification != nil {
 		t.Add("verify", verificationText(l.Verification))
 	}
+	if c := l.SafeToFailOver.Transactions; c != nil {
+		t.Add("transactions", c.Summary)
+	}
 	if l.Offsets != nil {
 		t.Add("offsets", shifts.Summary(l.Offsets)+" (lockstep topics list "+l.Name+")")
 	}

@@ -27,7 +27,7 @@ interface Member {
 interface Sample { at: string; records_per_second: number; bytes_per_second: number; lag_records: number | null; lag_seconds: number | null }
 interface Link extends Advice {
   name: string; source: string; target: string; state: string; reason?: string; since?: string; staging?: boolean;
-  safe_to_fail_over: { answer: string; because: string[] | null; source_down?: { last_seen?: string; records: number | null } };
+  safe_to_fail_over: { transactions?: Cut; answer: string; because: string[] | null; source_down?: { last_seen?: string; records: number | null } };
   rpo: Loss; lanes: Counts; groups: Counts; groups_unread?: string; alarms: { warning: number; critical: number };
   causes?: Cause[]; pauses?: { topic: string; by: string; reason: string; failed_over?: boolean }[]; target_brokers?: string[];
   losses?: { run: string; records: number | null; offsets_at_least: number; detail: string; at: string }[];
@@ -99,7 +99,7 @@ interface Drill {
 }
 
 type RunKind = 'failover' | 'failback';
-interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: string; fence?: string; tail?: string; reverse?: string; discards?: string }
+interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: string; transactions?: string; fence?: string; tail?: string; reverse?: string; discards?: string }
 /** adjust changes a default that does not fit a plan, and reports whether it did. */
 interface OptionsForm { form: HTMLFormElement; read(): FailoverOptions; adjust?(plan: Plan): boolean }
 interface Finding extends Advice { level: string; kind: string; items?: string[] }
@@ -107,7 +107,9 @@ interface FailoverStep { name: string; does: string; can_undo: boolean; state?: 
 interface Risk { at_least?: boolean; topic: string; records: number | null; bytes: number | null; seconds: number | null; seconds_at_least?: number; as_of?: string }
 interface SourceRange { topic: string; partition: number; from: number; to: number }
 interface CopiedRange extends SourceRange { target_topic: string; target_from: number; target_to: number }
+interface Cut { summary: string; whole: boolean; held_by?: string }
 interface Transactions {
+  cut?: Cut;
   summary: string; at_risk?: (CopiedRange & { records: number; transactional: boolean; at_least?: boolean })[];
   partial?: { producer_id: number; epoch: number; exact: boolean; copied: CopiedRange[]; missing: SourceRange[] }[];
 }

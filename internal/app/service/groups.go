@@ -23,7 +23,7 @@ import (
 // newGroups sets up the link's group sync. It must be called before the view starts to read the state topic.
 func (l *link) newGroups(cfg config.Link) error {
 	cfg = l.Sinks.Apply(cfg)
-	set, err := groupSettings(cfg.Groups)
+	set, err := groupSettings(cfg)
 	if err != nil {
 		return err
 	}
@@ -39,8 +39,9 @@ func (l *link) newGroups(cfg config.Link) error {
 	return nil
 }
 
-func groupSettings(g config.Groups) (checkpoint.Settings, error) {
-	filter, err := g.Filter()
+func groupSettings(cfg config.Link) (checkpoint.Settings, error) {
+	g := cfg.Groups
+	filter, err := cfg.SyncFilter()
 	return checkpoint.Settings{Filter: filter, Interval: time.Duration(g.Interval), Sync: g.Sync, MaxRewind: int64(g.MaxRewind),
 		RewindHold: time.Duration(g.RewindHold)}, err
 }
@@ -48,7 +49,7 @@ func groupSettings(g config.Groups) (checkpoint.Settings, error) {
 // retuneGroups applies a changed configuration to group sync and to the topic selection.
 func (l *link) retuneGroups(cfg config.Link) error {
 	cfg = l.Sinks.Apply(cfg)
-	set, err := groupSettings(cfg.Groups)
+	set, err := groupSettings(cfg)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/feature/repartition"
 	"lockstep/internal/kafka"
@@ -46,6 +47,7 @@ type link struct {
 	syncer       *topicsync.Syncer
 	configSync   *configs.Part
 	keeper       *topicsync.Keeper
+	cuts         *pending.Keeper // nil without transactions: whole
 	trimmer      *trim.Trimmer
 	groups       *checkpoint.Syncer
 	mirror       *mm2.Writer     // nil: nothing is written for readers of MirrorMaker 2
@@ -113,6 +115,7 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 		Limits: l.limits, Remake: l.remake, Refusal: l.refusal, Differs: l.Verified.Differs, Foreign: l.Verified.StoreForeign, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
 		SyncConfigs: func(ctx context.Context, topic string) error { return l.placement.SyncConfigs(ctx, topic) },
 		Adopting:    l.adopting(how), TakeOver: how.TakeOver, Wait: how.Wait, Shared: n.member != nil, Staging: cfg.Staging(), MergeLimit: l.readers.Limit,
+		Cuts: l.newCuts(how.Once),
 	})
 	if err != nil {
 		return nil, err
@@ -311,6 +314,7 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 			defer stop()
 			defer l.noteOnce(until)
 			defer l.copier.Start(until)()
+			defer l.startCutsOnce(until)()
 			return l.copyOnceFrom(until)
 		}
 		var noting sync.WaitGroup
@@ -348,6 +352,7 @@ func (l *link) keep(ctx context.Context) error {
 	others.Go(func() { l.watchTarget(ctx) })
 	others.Go(func() { l.keepMirror(ctx) })
 	others.Go(func() { l.keepSchemas(ctx) })
+	others.Go(func() { l.keepCuts(ctx) })
 	others.Go(func() {
 		for !l.ready.Load() { // before the first pass over the topics, the lanes are not known
 			if !pause.For(ctx, 50*time.Millisecond) {

@@ -52,10 +52,13 @@ func (l *link) copyOnce(ctx context.Context) error {
 			if err := l.syncGroupsOnce(ctx); err != nil {
 				return model.Partial(err)
 			}
-			if err := notCopied(failed, stopped); err != nil || sinksErr == nil {
+			if err := notCopied(failed, stopped); err != nil {
 				return err
 			}
-			return model.Partial(sinksErr)
+			if err := cmp.Or(sinksErr, l.awaitCut(ctx, endsAt)); err != nil {
+				return model.Partial(err)
+			}
+			return nil
 		}
 		select {
 		case <-tick.C:

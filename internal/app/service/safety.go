@@ -54,6 +54,7 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 	picture := target.FromNode(known)
 	found := failover.Judge(picture, model.FailoverOptions{})
 	out := api.Safety{Answer: "yes", Because: model.Texts(found, model.LevelUnsafe), Warnings: model.Texts(found, model.LevelWarning), Notes: model.Texts(found, model.LevelNote)}
+	out.Transactions = picture.Cut()
 	if known.Source != nil {
 		records, asOf := picture.Missing()
 		out.SourceDown = &api.SourceDown{LastSeen: asOf.UTC(), Records: records}

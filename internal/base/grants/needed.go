@@ -24,6 +24,8 @@ type Own struct {
 	// State is the state topic, and TransactionalID the id with which terms are acquired; both "" on a source. A target without a
 	// seal has no TransactionalID.
 	State, TransactionalID string
+	// Pending is the pending topic on the target of a link with transactions: whole, or "".
+	Pending string
 	// Written are topics for readers of MirrorMaker 2 that are only written, Kept those that are read back too.
 	Written, Kept []string
 	// Read are heartbeats topics that the link copies.
@@ -63,7 +65,7 @@ func NeededByArchive(a config.Archive, existing []string) []Grant {
 	n.add(Topic, topics, "archiving its records and configs", Describe, Read, DescribeConfigs)
 	n.add(Group, groups, "archiving its committed offsets", Describe)
 	if a.Transactions == config.TransactionsWhole {
-		n.add(Topic, []Name{{Text: "__consumer_offsets"}}, "finding the offsets that transactions commit", Describe, Read)
+		n.offsetsTopic()
 	}
 	n.option(Cluster, cluster, "archiving ACLs", Describe)
 	n.option(Cluster, cluster, "archiving quotas", DescribeConfigs)
@@ -107,6 +109,9 @@ func (n *list) source(l config.Link) {
 		n.add(Topic, topics, "finding out whether it is compacted (rules)", DescribeConfigs)
 	}
 	n.add(Group, groups, "reading its committed offsets", Describe)
+	if l.KeepsTransactions() {
+		n.offsetsTopic()
+	}
 	n.option(Group, groups, "lockstep offsets reset, import and undo with --side source", Read)
 	n.option(Group, groups, "lockstep offsets undo of a change that created an offset on the source", Delete)
 	if l.ACLs.Sync {
@@ -116,6 +121,10 @@ func (n *list) source(l config.Link) {
 		n.add(Cluster, cluster, "reading quotas", DescribeConfigs)
 		n.add(Cluster, cluster, "reading the names of users that quotas are for", Describe)
 	}
+}
+
+func (n *list) offsetsTopic() {
+	n.add(Topic, []Name{{Text: "__consumer_offsets"}}, "finding the offsets that transactions commit", Describe, Read)
 }
 
 func (n *list) target(l config.Link) {
@@ -199,6 +208,9 @@ func (n *list) state(own Own) {
 	n.add(Topic, topic, "the link's state", Read, Write, Describe)
 	n.add(Topic, topic, "maintaining the state topic's configs", AlterConfigs, DescribeConfigs)
 	n.option(Topic, topic, "lockstep links remove, which deletes the link's state", Delete)
+	if own.Pending != "" {
+		n.add(Topic, []Name{{Text: own.Pending}}, "the records that wait for a cut (transactions: whole)", Create, Read, Write, Describe, Delete)
+	}
 	if own.TransactionalID != "" {
 		n.add(TransactionalID, []Name{{Text: own.TransactionalID}}, "fencing older producers, and seals by transaction", Write, Describe)
 	}

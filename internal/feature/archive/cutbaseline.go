@@ -4,13 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/kafka"
 )
@@ -68,51 +63,9 @@ func (r *round) lastOffsets(ctx context.Context) (map[OffsetKey]Committed, error
 			unstable = append(unstable, name)
 		}
 	}
-	if len(unstable) == 0 {
-		return out, nil
-	}
-	return out, r.source.fetchLastOffsets(ctx, unstable, out)
-}
-
-func (s *source) fetchLastOffsets(ctx context.Context, groups []string, into map[OffsetKey]Committed) error {
-	coordinators, failed := s.cluster.Coordinators(ctx, groups)
-	if len(failed) > 0 {
-		return failed[slices.Min(slices.Collect(maps.Keys(failed)))]
-	}
-	for broker, left := range xslices.Group(groups, func(name string) int32 { return coordinators[name] }) {
-		for len(left) > 0 {
-			got, err := kafka.FetchLastOffsets(ctx, s.cluster, broker, left)
-			if err != nil {
-				return err
-			}
-			if len(got) == 0 {
-				return fmt.Errorf("group %s is missing from its coordinator's response", left[0])
-			}
-			for _, g := range got {
-				if err := addOffsets(into, g); err != nil {
-					return fmt.Errorf("group %s: %w", g.Group, err)
-				}
-			}
-			left = left[min(len(got), len(left)):]
-		}
-	}
-	return nil
-}
-
-func addOffsets(into map[OffsetKey]Committed, g kmsg.OffsetFetchResponseGroup) error {
-	for _, t := range g.Topics {
-		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return err
-			}
-			c := Committed{Offset: p.Offset}
-			if p.Metadata != nil {
-				c.Metadata = *p.Metadata
-			}
-			into[OffsetKey{g.Group, t.Topic, p.Partition}] = c
-		}
-	}
-	return kerr.ErrorForCode(g.ErrorCode)
+	return out, kafka.EachLastOffset(ctx, r.source.cluster, unstable, func(group string, p kafka.Part, offset int64, metadata string) {
+		out[OffsetKey{group, p.Topic, p.Partition}] = Committed{offset, metadata}
+	})
 }
 
 // finishCut puts the cut into the commit, which has these committed offsets without it.

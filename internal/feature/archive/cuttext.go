@@ -2,11 +2,8 @@ package archive
 
 import (
 	"fmt"
-	"maps"
-	"slices"
-	"strconv"
 
-	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/cut"
 	"lockstep/internal/model"
 )
 
@@ -28,21 +25,7 @@ func CutLines(c *model.ArchiveCut) (lines []string) {
 		lines = append(lines, "the next cut waits: "+c.HeldBy)
 	}
 	if len(c.Uncovered) > 0 {
-		lines = append(lines, "not covered, because of transaction version 1: "+uncoveredText(c))
+		lines = append(lines, "not covered, because of transaction version 1: "+cut.UncoveredText(c.Uncovered))
 	}
 	return lines
-}
-
-func uncoveredText(c *model.ArchiveCut) string {
-	topics := make(map[int64][]string)
-	for _, topic := range slices.Sorted(maps.Keys(c.Uncovered)) {
-		for _, p := range c.Uncovered[topic] {
-			topics[p.ID] = append(topics[p.ID], topic)
-		}
-	}
-	var producers []string
-	for _, id := range slices.Sorted(maps.Keys(topics)) {
-		producers = append(producers, "producer "+strconv.FormatInt(id, 10)+" ("+phrase.List(topics[id])+")")
-	}
-	return phrase.List(producers)
 }

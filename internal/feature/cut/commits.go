@@ -13,6 +13,7 @@ type Commit struct {
 	Key
 	Offset   int64
 	Metadata string
+	AtLeast  bool // see [Cutter.Seed]
 }
 
 // storedCommit is a key's newest commit below the limits, and the place of its newest transactional one in OffsetsTopic.
@@ -27,7 +28,16 @@ func (c *Cutter) store(p Partition, e *entry) {
 	for _, commit := range e.commits {
 		if e.transactional() {
 			c.commits[commit.Key] = storedCommit{commit, p, e.From}
-		} else if stored, ok := c.commits[commit.Key]; ok && e.of == nil { // a transaction of version 1 may have unread records
+			continue
+		}
+		switch stored, ok := c.commits[commit.Key]; {
+		case !ok:
+		case c.seeded && commit.Offset < stored.Offset:
+			delete(c.commits, commit.Key)
+		case c.seeded:
+			stored.AtLeast = true
+			c.commits[commit.Key] = stored
+		case e.of == nil: // a transaction of version 1 may have unread records
 			stored.Commit = commit
 			c.commits[commit.Key] = stored
 		}
@@ -52,6 +62,21 @@ func (c *Cutter) includedCommits() map[Key]Commit {
 	}
 	return out
 }
+
+// Seed replaces the commits by offsets that were fetched before the first observation's high watermarks. It is for a caller that
+// learns of plain commits in another way, since their output may be beyond a cut. From then on a plain commit only marks an offset
+// as AtLeast, like these, or removes it by moving back.
+func (c *Cutter) Seed(fetched []Commit) {
+	c.seeded = true
+	clear(c.commits)
+	for _, commit := range fetched {
+		commit.AtLeast = true
+		c.commits[commit.Key] = storedCommit{Commit: commit}
+	}
+}
+
+// Drop removes a key from later cuts, until a transaction commits it again.
+func (c *Cutter) Drop(k Key) { delete(c.commits, k) }
 
 // Forget removes from later cuts the keys that no transaction has committed from these offsets of [OffsetsTopic] on.
 func (c *Cutter) Forget(below Offsets) {

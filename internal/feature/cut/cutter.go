@@ -74,6 +74,7 @@ type Cutter struct {
 	transactions map[identity]*transaction
 	unmarked     map[writer]int16 // the epoch of the records that await their marker
 	commits      map[Key]storedCommit
+	seeded       bool
 	bytes        int
 
 	restarts int

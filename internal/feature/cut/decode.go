@@ -60,7 +60,7 @@ func decodeCommit(r batch.Record, transactional bool) (_ Commit, ok bool, _ erro
 	if err := value.ReadFrom(r.Value); err != nil {
 		return Commit{}, false, fmt.Errorf("its value: %w", err)
 	}
-	return Commit{k, value.Offset, value.Metadata}, true, nil
+	return Commit{Key: k, Offset: value.Offset, Metadata: value.Metadata}, true, nil
 }
 
 func unknownVersion(of string, version uint16) error {

@@ -15,6 +15,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -201,7 +202,8 @@ func (j *job) compare(ctx context.Context, p *partition, l *failover.Lane, froze
 	if err != nil {
 		return fmt.Errorf("read %s on cluster %s: %w", l.Part, j.Dst.Name(), err)
 	}
-	p.Empty = p.SrcStart >= 0 && (p.Written < p.End || p.End < st.Cursor.Dst || p.Start > st.Cursor.Dst || j.lacksHead(*p, l, st))
+	leftOut := slices.ContainsFunc(pending.LeftOut(st), func(g model.Gap) bool { return g.To > p.SrcStart }) // the lane has passed them
+	p.Empty = p.SrcStart >= 0 && (leftOut || p.Written < p.End || p.End < st.Cursor.Dst || p.Start > st.Cursor.Dst || j.lacksHead(*p, l, st))
 	if !p.Empty {
 		return nil
 	}

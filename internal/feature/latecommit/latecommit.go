@@ -27,7 +27,7 @@ import (
 // A pipeline's offsets count only if all that the source holds is copied. Otherwise it has to process that input again.
 func Find(ctx context.Context, s *failover.Standby) ([]checkpoint.Row, error) {
 	lanes := endedLanes(s)
-	filter, err := s.Link.Groups.Filter()
+	filter, err := s.Link.SyncFilter()
 	if err != nil || len(lanes) == 0 || !s.Link.Groups.Sync {
 		return nil, err
 	}

@@ -48,6 +48,8 @@ func parts() []part {
 		{"verify", `e2e/Verify* e2e/Planted_* e2e/Rules_* e2e/Schemas_* e2e/Slice_* e2e/Staging_* internal/rules/*/* internal/schemas/*`},
 		{"archive", `e2e/Archive_* internal/feature/archive/* internal/feature/archive/*/* internal/base/bucket/* internal/app/restore/* internal/app/cli/archives/*`},
 		{"cuts", `e2e/Cuts_*`},
+		{"exact", `e2e/Exact_*`},
+		{"pending", `e2e/Pending_*`},
 		{"outages", `e2e/Trio_All* e2e/Trio_Chaos e2e/Trio_CutOff* e2e/Trio_Frozen* e2e/Trio_Killed e2e/Trio_Two* e2e/Trio_Wiped*`},
 		{"nodes", `e2e/Trio_* e2e/Upgrade_* e2e/Downgrade_*`},
 		{"migration", `e2e/Adopt_* e2e/MirrorMaker_* e2e/MM2File_*`},

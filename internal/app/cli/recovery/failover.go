@@ -77,6 +77,7 @@ func addFailoverOptions(cmd *cobra.Command, o *model.FailoverOptions) {
 	flags.Var((*command.Seconds)(&o.Quiet), "quiet", "with --planned: how long the source must be without writes (default 10s)")
 	flags.Var((*command.Patterns)(&o.Topics), "topics", "only these source topics: names or regular expressions")
 	flags.StringVar(&o.Suspect, "suspect", "", "for a suspect committed offset: hold the previous one, or follow it")
+	flags.StringVar(&o.Transactions, "transactions", "", "with transactions: whole, insist on whole ones however old, or append all pending records")
 	flags.Var(reserveFlag{o}, "reserve", "with offsets: preserve, fill `N` offsets beyond each partition's last known end; 0 for none (default: by its rate)")
 }
 
@@ -365,6 +366,8 @@ func failoverVerdict(ctx context.Context, run model.FailoverRun, err error) erro
 		return fmt.Errorf("%w%s", err, again)
 	case run.State == model.RunPartly:
 		return ui.WithExitCode(ui.ExitPartial, errors.New("the run is incomplete"+again))
+	case run.State == model.RunDone && notWhole(run.Plan) != "" && run.Plan.Options.Transactions != config.TransactionsAll:
+		return ui.WithExitCode(ui.ExitPartial, errors.New("the failover is done, but transactions may be partial: "+notWhole(run.Plan)))
 	}
 	return nil
 }

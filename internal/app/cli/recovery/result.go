@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"lockstep/api"
 	"lockstep/failover"
@@ -132,6 +133,9 @@ func writeDecision(w io.Writer, p model.FailoverPlan) {
 	if writeTail(w, model.FailoverRun{Plan: p}) && p.Options.Tail == failback.TailKeep {
 		ui.WriteHanging(w, "  instead, ", "--tail forward appends them to the target, and --tail rebuild empties the old topics and copies them again")
 	}
+	if why := notWhole(p); why != "" {
+		ui.WriteHanging(w, "transactions may be partial: ", why)
+	}
 	if withoutSource(p) {
 		ui.Printf(w, "if only the network is cut, both clusters will accept writes\n")
 	}
@@ -178,7 +182,15 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 		what, clients = " "+phrase.GroupedCount(n, "topic"), "their clients"
 	}
 	ui.Printf(w, "  %s has taken over%s, with no standby; %s\n", l.Target, what, lossText("it lacks", p))
-	if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failover.StepGroups && s.State == model.RunPartly }) {
+	partly := func(step string) bool {
+		return slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == step && s.State == model.RunPartly })
+	}
+	if t := p.Transactions; t != nil && t.Cut != nil && t.Cut.Whole && !partly(failover.StepGroups) {
+		ui.Printf(w, "  transactions are whole, as of %s\n", t.Cut.At.Format(time.RFC3339))
+	}
+	if partly(failover.StepComplete) {
+		ui.WriteNext(w, "before applications start, append the pending records", a.Line("failover resume", p.Link))
+	} else if partly(failover.StepGroups) {
 		ui.WriteNext(w, "before the groups named above start, commit their offsets", a.Line("failover resume", p.Link))
 	} else if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.State == model.RunPartly }) {
 		ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failover resume", p.Link))

@@ -71,3 +71,11 @@ func offsetsText(from, to int64) string {
 	}
 	return fmt.Sprintf("%d-%d", from, to-1)
 }
+
+// notWhole says why a failover of a whole link with transactions: whole does not keep its promise, or "".
+func notWhole(p model.FailoverPlan) string {
+	if p.Transactions == nil || p.Transactions.Cut == nil || len(p.Options.Topics) > 0 {
+		return ""
+	}
+	return p.Transactions.Cut.NotWhole
+}

@@ -41,7 +41,7 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 	defer cancel()
 	checked := topics
 	if a.Transactions == config.TransactionsWhole {
-		v.archiveTransactions(ctx, a, src)
+		v.transactions(ctx, what+" transactions", a.Source, src)
 		checked = append(slices.Clone(topics), cut.OffsetsTopic) // a grant for all topics may exclude it
 	}
 	f := finding{What: fmt.Sprintf("permissions on cluster %s for %s", a.Source, what), Result: resultOK}
@@ -53,24 +53,6 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
 	}
 	v.found = append(v.found, f)
-}
-
-// archiveTransactions checks that the source allows cuts of whole transactions. Their ACL is checked with the others.
-func (v *validator) archiveTransactions(ctx context.Context, a config.Archive, src kafka.Meta) {
-	what := "archive " + a.Name + " transactions"
-	switch version, err := kafka.TransactionVersion(ctx, v.clusters[a.Source]); {
-	case err != nil:
-		v.add(what, resultWarning, "not checked: "+err.Error(), "make sure that the source is Kafka 4.0 or newer, with transaction.version=2")
-	case version < 2:
-		v.add(what, resultFailed, fmt.Sprintf("cluster %s has transaction.version=%d, with which no transaction can be kept whole", a.Source, version),
-			"on Kafka 4.0 or newer, run kafka-features.sh upgrade --feature transaction.version=2; or remove transactions: whole")
-	case len(src.Topics[cut.OffsetsTopic].Parts) == 0:
-		v.add(what, resultWarning, fmt.Sprintf("cluster %s does not show %s; that is normal only until it has a group", a.Source, cut.OffsetsTopic),
-			"grant READ on that topic; if the service hides it, remove transactions: whole")
-	default:
-		v.found = append(v.found, finding{What: what, Result: resultOK, main: true,
-			Detail: fmt.Sprintf("transaction.version=%d; status names the producers that do not use it", version)})
-	}
 }
 
 // archiveTopics reports and returns the topics that an archive selects.

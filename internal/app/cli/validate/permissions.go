@@ -16,6 +16,8 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/cut"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/statelog"
 	"lockstep/replicator/probe"
 	"lockstep/replicator/term"
@@ -87,6 +89,9 @@ func (v *validator) copiedHeartbeats(l config.Link) []string {
 
 func (v *validator) targetOwn(ctx context.Context, l config.Link, topics []string) grants.Own {
 	own := grants.Own{Existing: topics, State: statelog.Topic(l.Name), TransactionalID: term.TransactionalID(l.Name), Old: v.old(ctx, l.Target)}
+	if l.KeepsTransactions() {
+		own.Pending = pending.Topic(l.Name)
+	}
 	if v.probes {
 		own.Scratch = probe.TopicPrefix
 	}
@@ -122,7 +127,11 @@ func (v *validator) permissionsOn(ctx context.Context, p *pair, side grants.Side
 	own.Snapshots = v.cfg.Snapshots.Every > 0 && slices.Contains(v.cfg.SnapshotClusters(), cluster)
 	f := finding{What: fmt.Sprintf("permissions on cluster %s for link %s", cluster, l.Name), Result: resultOK}
 	needed := grants.Needed(l, side, own)
-	r, err := grants.Look(ctx, v.clusters[cluster], needed, own.Existing)
+	checked := own.Existing
+	if l.KeepsTransactions() && side == grants.Source {
+		checked = append(slices.Clone(checked), cut.OffsetsTopic) // a grant for all topics may exclude it
+	}
+	r, err := grants.Look(ctx, v.clusters[cluster], needed, checked)
 	if err == nil {
 		p.acls[side] = r
 		err = f.permissions("link", r, v.admin(cluster))

@@ -28,6 +28,9 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 	if plan.Safe == "yes" {
 		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes", main: true})
 	}
+	if t := plan.Transactions; t != nil && t.Cut != nil && t.Cut.Whole { // otherwise there is a finding
+		out = append(out, finding{What: "link " + link + " cut", Result: resultOK, Detail: t.Cut.Summary, main: true})
+	}
 	for _, f := range plan.Findings {
 		if f.Kind == kinds.ConnectOffsetsAhead.Name || f.Kind == kinds.SinkOffsetsOutside.Name || f.Kind == kinds.RestartProducers.Name {
 			continue // it applies to a healthy link too, and needs action only at a failover

@@ -324,6 +324,7 @@ func (v *validator) link(ctx context.Context, p *pair) {
 	v.topics(l, src, dst)
 	v.patterns("link "+l.Name+" topics", l, command.SortedKeys(src.Topics))
 	v.slice(ctx, l, src)
+	v.linkTransactions(ctx, p)
 	before := len(v.found)
 	if v.stateTopic(ctx, l) {
 		v.mirrors(ctx, p)

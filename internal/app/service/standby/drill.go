@@ -31,7 +31,7 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 		return drill.Report{}, err
 	}
 	link := state.Sinks.Apply(off.LinkConfig(name))
-	filter, err := link.Groups.Filter()
+	filter, err := link.SyncFilter()
 	if err != nil {
 		return drill.Report{}, err
 	}

@@ -140,7 +140,7 @@ func OffsetsNow(ctx context.Context, link string, c *kafka.Cluster, req api.Tran
 // source is unreachable, it returns those last stored in the state topic.
 func (o *Offline) groupOffsets(ctx context.Context, name string, state *State, req api.TranslateRequest) ([]apiview.GroupOffset, error) {
 	cfg := o.LinkConfig(name)
-	filter, err := cfg.Groups.Filter()
+	filter, err := cfg.SyncFilter()
 	if err != nil {
 		return nil, err
 	}

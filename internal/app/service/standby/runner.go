@@ -248,7 +248,7 @@ func (s *State) Standby(link config.Link) *failover.Standby {
 		return r.Source
 	}
 	return &failover.Standby{Link: s.Sinks.Apply(link), Sinks: s.Sinks, Dst: s.Dst, View: s.View, Bases: s.Bases, Journal: s.Runs, Seen: s.Seen, Inventory: s.Inventory, Shifts: s.Shifts,
-		Stable: s.Stable, Expires: s.Configs.Expires, Copies: s.Configs.Copies, Settings: settings, Applications: s.Applications, Verified: s.Verified, Problems: ClaimFindings(s.Claims)}
+		Stable: s.Stable, Cuts: s.Cuts, Expires: s.Configs.Expires, Copies: s.Configs.Copies, Settings: settings, Applications: s.Applications, Verified: s.Verified, Problems: ClaimFindings(s.Claims)}
 }
 
 // rulesIfAny returns a link's rules, or nil if they cannot be opened: that must not prevent a failover.

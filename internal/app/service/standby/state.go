@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/repartition"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
@@ -49,6 +50,7 @@ type State struct {
 	Seen      *failover.Sightings
 	Inventory *failover.InventoryLog
 	Stable    *atrisk.Log
+	Cuts      *pending.Log
 	Drills    *drill.Reports
 	Verified  *verify.Results
 	Claims    *claims.Journal
@@ -73,7 +75,7 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
 		Stable: atrisk.NewLog(view, log), Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
 		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log),
-		Shifts: shifts.NewLog(view, log)}
+		Shifts: shifts.NewLog(view, log), Cuts: pending.NewLog(view, log)}
 	s.Verified.SourceStarts = func() map[model.Lane]int64 {
 		starts := make(map[model.Lane]int64)
 		for l, seen := range s.Seen.All(link) {

@@ -12,6 +12,9 @@ export function failoverOptions(link) {
   const topics = input('topics', { placeholder: 'All topics' });
   const suspect = select('suspect', [['', 'Not chosen'], ['hold', 'Hold the previous offset'], ['follow', 'Follow the source']]);
   const fence = select('fence', [...FENCES, ['quota', 'Throttle by quota']]);
+  const transactions = select('transactions', [['', 'Not chosen'], ['whole', 'Whole ones, however old the cut'], ['all', 'All pending records']]);
+  const transactionsField = field('Transactions', transactions);
+  transactionsField.hidden = true; // until a plan has a cut
   let chosen = false; // by the user
 
   /** @param {boolean} on */
@@ -29,13 +32,14 @@ export function failoverOptions(link) {
     form: h('form', { class: 'card padded' },
       choice([h('strong', {}, 'Planned. '), 'Wait until the producers stop and everything is copied. This needs the source.'], planned),
       h('div', { class: 'form-row' }, field('Topics (names or patterns, comma-separated)', topics), field('Suspect group offsets', suspect),
-        field('Fence for producers', fence), h('button', {}, 'Plan again'))),
+        field('Fence for producers', fence), transactionsField, h('button', {}, 'Plan again'))),
     read() {
       const patterns = topics.value.split(/,(?![^{]*})/).map((pattern) => pattern.trim()).filter(Boolean); // not the comma of a{1,2}
       if (topics.value !== '' && patterns.length === 0) throw new Error('the field "Topics" names no topic; empty it for the whole link');
-      return { planned: planned.checked, topics: patterns, suspect: suspect.value, fence: planned.checked ? fence.value : '' };
+      return { planned: planned.checked, topics: patterns, suspect: suspect.value, fence: planned.checked ? fence.value : '', transactions: transactions.value || undefined };
     },
     adjust(plan) { // a plan has just tried the source, so it knows better than the overview
+      transactionsField.hidden = !plan.transactions?.cut;
       if (chosen || !plan.findings?.some((f) => f.kind === (planned.checked ? 'source_needed' : 'source_alive'))) return false;
       setPlanned(!planned.checked);
       return true;

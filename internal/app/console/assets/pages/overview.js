@@ -196,6 +196,7 @@ function linkFacts(link) {
     ['Lanes', to('lanes', byState(link.lanes) || 'none', Object.keys(link.lanes.by_state))],
     ['Groups', to('groups', link.groups_unread ? 'unknown' : byState(link.groups) || 'none',
       [...Object.keys(link.groups.by_state), link.groups_unread ? 'warning' : 'ok'])],
+    ['Transactions', link.safe_to_fail_over.transactions?.summary],
     ['Offsets', link.offsets && to('topics', Object.entries(link.offsets).filter(([, n]) => n > 0).map(([state, n]) => `${count(n, 'topic')} ${state}`).join(', ') || 'none',
       [offsetsState(link.offsets, link.safe_to_fail_over.answer)])],
     ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never', drill ? [drill.result] : [])],

@@ -1,0 +1,107 @@
+package failover
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/config"
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+// cutStaleAfter is the age from which a cut is reported.
+const cutStaleAfter = time.Minute
+
+// Cut says whether an unplanned failover leaves whole transactions. It is nil unless the link has transactions: whole.
+func (p *Picture) Cut() *model.LinkCut {
+	if p.cut == nil {
+		return nil
+	}
+	f := *p.cut
+	f.doubt = cmp.Or(f.doubt, groupOffCut(f.offsets(), p.Groups))
+	return f.report(p.At)
+}
+
+func (f *cutFacts) report(now time.Time) *model.LinkCut {
+	c := &model.LinkCut{NotWhole: cmp.Or(f.fault, f.doubt), HeldBy: f.progress.HeldBy}
+	c.Whole = c.NotWhole == ""
+	c.Summary = "whole"
+	if !c.Whole {
+		c.Summary = "not whole: " + c.NotWhole
+	}
+	if f.fault == "" {
+		c.At = f.cut.At
+		c.AgeSeconds = max(0, now.Sub(c.At).Round(time.Second).Seconds())
+		c.LeftOut = f.progress.LeftOut
+		c.Uncovered = f.cut.Uncovered
+		c.Summary += fmt.Sprintf("; the cut is of %s (%s old), and leaves out %s", timeText(c.At), time.Duration(c.AgeSeconds)*time.Second, leftOutText(c.LeftOut))
+	}
+	if c.HeldBy != "" {
+		c.Summary += "; the next cut waits: " + c.HeldBy
+	}
+	return c
+}
+
+func leftOutText(byTopic map[string]int64) string {
+	var records int64
+	for _, n := range byTopic {
+		records += n
+	}
+	if records == 0 {
+		return "no pending record"
+	}
+	return phrase.GroupedCount(records, "pending record") + " of " + phrase.List(slices.Sorted(maps.Keys(byTopic)))
+}
+
+// withCut adds a cut, which may be nil, to what a failover says about records at risk.
+func withCut(t *model.Transactions, c *model.LinkCut) *model.Transactions {
+	if c == nil || t == nil {
+		return t
+	}
+	out := *t
+	out.Cut = c
+	switch {
+	case !c.Whole && len(t.AtRisk) > 0 || !c.Whole && t.Incomplete:
+		out.Summary = c.Summary + "; " + t.Summary
+	case t.Incomplete:
+		out.AtRisk = nil
+		out.Summary = c.Summary + "; that does not cover " + phrase.ListUpTo(namedItems, t.IncompleteTopics) + ", which the link no longer copies"
+	default:
+		out.AtRisk = nil
+		out.Summary = c.Summary
+	}
+	return &out
+}
+
+// checkCut names a cut that is missing or old. Only an old one needs a decision, since it costs records that the target has.
+func (v *verdict) checkCut() {
+	c := v.Cut()
+	if c == nil {
+		return
+	}
+	if !c.Whole && v.options.Transactions != config.TransactionsAll {
+		e := draft{kind: finding.NotWhole, text: "an unplanned failover may leave transactions in part: " + c.NotWhole}
+		if v.options.Transactions == config.TransactionsWhole {
+			e.kind.Level = model.LevelUnsafe
+			e.remedy = model.Say("omit --transactions whole to accept that")
+		}
+		v.add(e, "")
+	}
+	costly := len(c.LeftOut) > 0 && v.cut.progress.ReadAt.Sub(c.At) > cutStaleAfter
+	if !costly && (v.Source != nil || c.AgeSeconds <= cutStaleAfter.Seconds()) {
+		return
+	}
+	e := draft{kind: finding.CutStale, text: fmt.Sprintf("the newest cut of whole transactions is of %s, and leaves out %s", timeText(c.At), leftOutText(c.LeftOut))}
+	if c.HeldBy != "" {
+		e.text += ": " + c.HeldBy
+	}
+	if costly && v.options.Transactions == "" {
+		e.kind.Level = model.LevelUnsafe
+		e.remedy = model.Say("end what holds the cut back; or fail over with --transactions whole to accept it, or with --transactions all to keep those records")
+	}
+	v.add(e, "")
+}
