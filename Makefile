@@ -69,9 +69,9 @@ e2e: ## Run the long tests, or those of PART='name ...', or those that match RUN
 
 SEED ?= 1
 MINUTES ?= 6
-soak: ## Run three nodes for MINUTES under the faults that SEED draws; RACK=1 fetches from followers, PRESERVE=1 preserves offsets
+soak: ## Run three nodes for MINUTES under the faults that SEED draws; RACK=1 fetches from followers, PRESERVE=1 preserves offsets, WHOLE=1 transactions
 	@.ci/tools
-	@LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_RACK='$(RACK)' LOCKSTEP_SOAK_PRESERVE='$(PRESERVE)' \
+	@LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_RACK='$(RACK)' LOCKSTEP_SOAK_PRESERVE='$(PRESERVE)' LOCKSTEP_SOAK_WHOLE='$(WHOLE)' \
 		go test -vet=off -v -count=1 -timeout $$(($(MINUTES) + 30))m $(TESTFLAGS) -run '^TestSoak_Seed$$' ./e2e
 
 model: ## Run the model of the copy 30,000 times

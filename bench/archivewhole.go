@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,9 +20,9 @@ const commitWithoutCuts = "7f8c36a8"
 
 // archiveWhole compares writers with and without transactions: whole, on large batches and on more headers than a cutter keeps.
 func (s *stage) archiveWhole(ctx context.Context, store *storetest.MinIO) (checks []check, _ error) {
-	earlier := filepath.Join(s.dir, "lockstep-"+commitWithoutCuts)
-	if out, err := exec.CommandContext(ctx, "packaging/previous.sh", commitWithoutCuts, earlier).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("build commit %s: %w: %s", commitWithoutCuts, err, out)
+	earlier, err := s.build(ctx, commitWithoutCuts)
+	if err != nil {
+		return nil, err
 	}
 	large := &backlog{topic: "large-batches", partitions: 16, batches: 1000, batchRecords: 147, document: document}
 	small := &backlog{topic: "small-transactions", partitions: 100, batches: 1, batchRecords: 1, document: document}

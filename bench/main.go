@@ -152,6 +152,12 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 			checks, err = s.preserve(ctx, name)
 			res.Checks = append(res.Checks, checks...)
 		}
+	case caseWhole:
+		if slices.Contains(s.copiers, lockstep) {
+			var checks []check
+			checks, err = s.whole(ctx)
+			res.Checks = append(res.Checks, checks...)
+		}
 	case caseHoles:
 		if slices.Contains(s.copiers, lockstep) {
 			var checks []check

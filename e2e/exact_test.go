@@ -43,18 +43,20 @@ type counting struct {
 
 func newCounting(t *testing.T) *counting {
 	t.Helper()
-	kafkatest.Long(t)
-	cs := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
-	return &counting{cs[0], cs[1], kafkatest.NewJavaExactCounter(t), rand.New(rand.NewPCG(seeded(t), 0))}
+	return &counting{dst: kafkatest.Start(t, kafkatest.Options{}), counter: kafkatest.NewJavaExactCounter(t), random: rand.New(rand.NewPCG(seeded(t), 0))}
 }
 
 // disaster is how one round goes.
-type disaster struct{ whole, threeNodes, nodesDie bool }
+type disaster struct {
+	whole, threeNodes, nodesDie bool
+	needsAppends                bool // the moment is one at which the lanes have not sent all of the cut
+}
 
 // round kills the source at a random moment, fails over, and lets the application continue on the target. noPrefix says that the
 // failover appended records after some that it left out.
 func (c *counting) round(t *testing.T, d disaster) (exact, noPrefix bool) {
 	t.Helper()
+	c.src = kafkatest.Start(t, kafkatest.Options{}) // a single broker can come back from a crash with a hanging transaction
 	prefix := "r" + kafkatest.Nonce(6) + "."
 	kafkatest.Topic(t, c.src, kafkatest.TopicOptions{Name: prefix + "words", Partitions: 4})
 	nodes := c.startNodes(t, prefix, d)
@@ -71,6 +73,9 @@ func (c *counting) round(t *testing.T, d disaster) (exact, noPrefix bool) {
 		nodes[0].awaitCut()
 	}
 	rest(t.Context(), time.Duration(c.random.IntN(3000))*time.Millisecond)
+	if d.needsAppends {
+		nodes[0].freezeBeforeCut()
+	}
 	for _, s := range nodes {
 		if d.nodesDie {
 			s.kill()
@@ -90,9 +95,22 @@ func (c *counting) round(t *testing.T, d disaster) (exact, noPrefix bool) {
 			s.stop()
 		}
 	}
-	exact = countsExactly(t, c.counter, c.dst, prefix)
-	c.src.Restart(t, 1)
-	return exact, noPrefix
+	return countsExactly(t, c.counter, c.dst, prefix), noPrefix
+}
+
+// freezeBeforeCut freezes the node while its mirrors lack records of the newest cut.
+func (s *service) freezeBeforeCut() {
+	s.t.Helper()
+	kafkatest.Eventually(s.t, time.Minute, func() (bool, string) {
+		s.now().freeze(s.t)
+		plan := s.command("failover", "plan", s.link()).stdout
+		if strings.Contains(plan, "up to the cut") && !strings.Contains(plan, "appends 0 ") {
+			return true, ""
+		}
+		s.now().thaw(s.t)
+		s.awaitCut()
+		return false, plan
+	})
 }
 
 func (c *counting) startNodes(t *testing.T, prefix string, d disaster) []*service {
@@ -112,23 +130,35 @@ func (c *counting) startNodes(t *testing.T, prefix string, d disaster) []*servic
 }
 
 func TestExact_KafkaStreamsInTenFailovers(t *testing.T) {
+	kafkatest.Long(t)
 	c := newCounting(t)
-	anyNoPrefix := false
-	for i := 0; i < 10 || !anyNoPrefix && i < 20; i++ {
+	for i := range 10 {
 		d := disaster{whole: true, nodesDie: i%2 == 0, threeNodes: i%5 == 2}
 		exact, noPrefix := c.round(t, d)
 		t.Logf("round %d, %+v: exact %t, no prefix %t", i, d, exact, noPrefix)
 		if !exact {
 			t.Fatal("the counts are wrong")
 		}
-		anyNoPrefix = anyNoPrefix || noPrefix
-	}
-	if !anyNoPrefix {
-		t.Error("every cut was a prefix of its partitions, so the load proves too little")
 	}
 }
 
+func TestPending_KafkaStreamsAtACutThatIsNoPrefix(t *testing.T) {
+	kafkatest.Long(t)
+	c := newCounting(t)
+	for range 5 {
+		exact, noPrefix := c.round(t, disaster{whole: true, nodesDie: true, needsAppends: true})
+		if !exact {
+			t.Fatal("the counts are wrong")
+		}
+		if noPrefix {
+			return
+		}
+	}
+	t.Error("every cut was a prefix of its partitions, so the load proves too little")
+}
+
 func TestPending_KafkaStreamsIsWrongWithoutTheOption(t *testing.T) {
+	kafkatest.Long(t)
 	c := newCounting(t)
 	for range 3 {
 		if exact, _ := c.round(t, disaster{nodesDie: true}); !exact {

@@ -7,12 +7,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
 )
@@ -38,9 +40,11 @@ type soakApps struct {
 	producers, reader *soakWorkers
 	plain, bursts     *kgo.Client
 	created           int
+	transactionPause  atomic.Int64
 
 	mu        sync.Mutex       // guards the fields below
 	temporary map[string]int32 // topics that come and go, with their partitions
+	begun     [][]int          // the ids of each transaction's records
 	read      [2]map[int]bool  // ids of the records that the group has read in each phase
 }
 
@@ -56,7 +60,9 @@ func newSoakApps(s *soak, seed uint64) *soakApps {
 		kafkatest.Topic(s.t, s.src, kafkatest.TopicOptions{Name: topic, Partitions: soakPartitions, Replicas: 3})
 	}
 	kafkatest.CompactedTopic(s.t, s.src, kafkatest.TopicOptions{Name: soakCompacted, Partitions: soakPartitions, Replicas: 3, Configs: map[string]string{"segment.ms": "5000"}})
-	return &soakApps{s: s, seed: seed, temporary: map[string]int32{}, read: [2]map[int]bool{{}, {}}}
+	a := &soakApps{s: s, seed: seed, temporary: map[string]int32{}, read: [2]map[int]bool{{}, {}}}
+	a.transactionPause.Store(int64(700 * time.Millisecond))
+	return a
 }
 
 func (a *soakApps) newWorkers() *soakWorkers {
@@ -162,7 +168,7 @@ func (a *soakApps) transactions(w *soakWorkers, n int, codec kgo.CompressionCode
 		for w.finishing.Err() == nil {
 			limit.Reset(15 * time.Second)
 			err := a.transaction(w.aborting, cl, r)
-			rest(w.finishing, 700*time.Millisecond)
+			rest(w.finishing, time.Duration(a.transactionPause.Load()))
 			if err != nil {
 				break
 			}
@@ -177,6 +183,9 @@ func (a *soakApps) transaction(ctx context.Context, cl *kgo.Client, r *rand.Rand
 		return err
 	}
 	rs := a.records(r, soakTxns, soakPartitions, 2+r.IntN(20))
+	a.mu.Lock()
+	a.begun = append(a.begun, xslices.Map(rs, func(r *kgo.Record) int { return soakcheck.RecordOf(r).ID }))
+	a.mu.Unlock()
 	if err := produce(ctx, cl, rs); err != nil {
 		a.s.ledger.Resolve(soakcheck.Aborted, rs...)
 		return err

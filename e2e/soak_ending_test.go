@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
@@ -118,6 +119,7 @@ func (s *soak) failOverPlanned() {
 func (s *soak) failOverUnplanned() {
 	s.awaitUnread()
 	s.source.setUnreachable(true)
+	s.each(func(f soakFeature) func(*soak) { return f.beforeLoss })
 	for id := int32(1); id <= 3; id++ {
 		s.src.Proxy(id).Drop(true)
 	}
@@ -158,15 +160,11 @@ func (s *soak) checkGroupResumes(planned bool) {
 func (s *soak) failBack(planned bool) {
 	old := s.readAgain(s.source)
 	s.confirm(0, old)
-	lostFrom := map[soakcheck.Lane]int64{}
-	for _, l := range s.nodes[0].aftermath().Lost {
-		lostFrom[soakcheck.Lane{Topic: l.Topic, Partition: l.Partition}] = l.From
+	ranges := xslices.Group(s.nodes[0].aftermath().Lost, func(l model.Lost) soakcheck.Lane { return soakcheck.Lane{Topic: l.Topic, Partition: l.Partition} })
+	lost := func(lane soakcheck.Lane, offset int64) bool {
+		return slices.ContainsFunc(ranges[lane], func(l model.Lost) bool { return l.From <= offset && (l.To == nil || offset < *l.To) })
 	}
-	arrived := func(e soakcheck.Entry) bool {
-		from, lost := lostFrom[e.Lane]
-		return e.Phase > 0 || !lost || e.Offset < from
-	}
-
+	arrived := func(e soakcheck.Entry) bool { return e.Phase > 0 || !lost(e.Lane, e.Offset) }
 	kafkatest.Eventually(s.t, 15*time.Second, func() (bool, string) { // a failback leaves a group with members alone
 		groups, err := s.src.Kadm().DescribeGroups(s.t.Context(), soakGroup)
 		return err == nil && groups[soakGroup].State == "Empty", fmt.Sprintf("on the old source the group is %s (%v)", groups[soakGroup].State, err)
@@ -174,7 +172,7 @@ func (s *soak) failBack(planned bool) {
 	s.step("failback")
 	export := filepath.Join(s.t.TempDir(), "tail.jsonl")
 	s.nodes[0].command("failback", "run", soakLink, "--quiet", "1", "--export", export, "--yes").want(s.t, 0)
-	s.checkExport(export, old, lostFrom, planned)
+	s.checkExport(export, old, lost, planned)
 	s.awaitUnread()
 	s.apps.reader.stop()
 	s.apps.producers.stop()
@@ -198,11 +196,11 @@ func (s *soak) failBack(planned bool) {
 }
 
 // checkExport wants the failback to have exported exactly the records that the failover reported as lost.
-func (s *soak) checkExport(file string, old *soakLogs, lostFrom map[soakcheck.Lane]int64, planned bool) {
+func (s *soak) checkExport(file string, old *soakLogs, lost func(soakcheck.Lane, int64) bool, planned bool) {
 	var want, got []string
-	for lane, from := range lostFrom {
-		for _, r := range old.of(lane).records {
-			if r.Offset >= from && lane.Topic != soakCompacted { // the cleaner may run between the two reads
+	for lane, records := range old.records() {
+		for _, r := range records {
+			if lost(lane, r.Offset) && lane.Topic != soakCompacted { // the cleaner may run between the two reads
 				want = append(want, fmt.Sprint(lane, "@", r.Offset))
 			}
 		}

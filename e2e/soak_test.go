@@ -33,6 +33,7 @@ type soakFeature struct {
 	afterStart     func(*soak)             // before the first round
 	afterRound     func(*soak)             // everything is healthy again, and traffic runs
 	beforeFailover func(*soak)             // traffic is paused and copied
+	beforeLoss     func(*soak)             // traffic runs, and the source is about to be lost
 	afterFailover  func(*soak)             // the applications have not started on the target
 	beforeFailback func(*soak)             // the old source is back
 	afterFailback  func(*soak)
@@ -182,6 +183,10 @@ func TestSoak_Seed(t *testing.T) {
 	if soakSetting(t, "LOCKSTEP_SOAK_PRESERVE", 0) == 1 {
 		ending.planned = false
 		features = append(features, withPreservedOffsets())
+	}
+	if soakSetting(t, "LOCKSTEP_SOAK_WHOLE", 0) == 1 {
+		ending.planned = false
+		features = append(features, withWholeTransactions())
 	}
 	s := startSoak(t, seed, features...)
 	for end := time.Now().Add(time.Duration(minutes) * time.Minute); time.Now().Before(end); {

@@ -71,7 +71,7 @@ func (j *job) complete(ctx context.Context, run *model.FailoverRun) (Result, err
 		res.Left = "not all pending records are appended, so resume before applications start: " + err.Error()
 	}
 	settled := j.observeAfterSettle(ctx, run)
-	run.Plan.RPO = risks(settled)
+	run.Plan.RPO = f.countLeftOut(risks(settled))
 	f.progress.HeldBy = ""
 	run.Plan.Transactions = withCut(j.recordsAtRisk(ctx, settled.Lanes), f.report(run.Began))
 	return res, nil
@@ -160,7 +160,7 @@ func (j *job) appendRest(ctx context.Context, run *model.FailoverRun, f *cutFact
 	}
 	a := replicator.Appender{Target: j.Dst, Store: j.Store, View: j.View, Codecs: codecs, Term: t, Limits: make(map[string]batch.Limits),
 		Fills: j.Link.PreservesOffsets() && !j.Dst.RefusesMarkers(ctx), AtCut: f.fault == ""}
-	lanes = xslices.Filter(lanes, func(l Lane) bool { return f.rest.Cursors[l.Lane] > 0 })
+	lanes = xslices.Filter(lanes, func(l Lane) bool { return f.rest.Lanes[l.Lane] > 0 })
 	limits, _ := topicsync.ReadLimits(ctx, j.Dst, xslices.SortedKeys(lanes, func(l Lane) string { return l.Part.Topic })) // without them, the broker decides
 	for topic, l := range limits {
 		a.Limits[topic] = l.Batch()

@@ -137,16 +137,27 @@ func (s *Standby) observeCut(ctx context.Context, p *Picture, o model.FailoverOp
 	}
 }
 
-// completed returns the picture with the cursors that the lanes have once the pending records are appended.
+// completed returns the picture with the lag that the lanes have once the pending records are appended.
 func (p Picture) completed() Picture {
 	if p.cut == nil {
 		return p
 	}
 	p.Lanes = xslices.Map(p.Lanes, func(l Lane) Lane {
-		l.State.Cursor.Src = max(l.State.Cursor.Src, p.cut.rest.Cursors[l.Lane])
+		l.State.Cursor.Src += p.cut.rest.Lanes[l.Lane]
 		return l
 	})
 	return p
+}
+
+// countLeftOut raises the topics' losses to what the cut leaves out, which the nodes' last reports may not show yet. f may be nil.
+func (f *cutFacts) countLeftOut(risks []model.TopicRisk) []model.TopicRisk {
+	for i, r := range risks {
+		if f != nil && f.fault == "" && r.Records != nil && *r.Records < f.progress.LeftOut[r.Topic] {
+			risks[i].Records = new(f.progress.LeftOut[r.Topic])
+			risks[i].Bytes = nil
+		}
+	}
+	return risks
 }
 
 // offsets returns the committed offsets of the cut, if the failover ends there. f may be nil.

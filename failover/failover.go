@@ -99,7 +99,7 @@ func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.Failo
 	found := Judge(p, o)
 	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
 		Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...), Findings: found,
-		Steps: Steps(actions), RPO: risks(p.completed()), Groups: outcomes(p.Groups), Offsets: p.offsets.compared}
+		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Groups: outcomes(p.Groups), Offsets: p.offsets.compared}
 	if len(plan.Because) > 0 {
 		plan.Safe = "no"
 	}

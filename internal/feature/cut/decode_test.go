@@ -17,7 +17,7 @@ func commitRecord(keyVersion, valueVersion int16, c Commit) batch.Record {
 
 func TestDecodeCommit_Versions(t *testing.T) {
 	t.Parallel()
-	want := Commit{Key{"billing", Partition{"orders", 3}}, 42, "note"}
+	want := Commit{Key: Key{"billing", Partition{"orders", 3}}, Offset: 42, Metadata: "note"}
 	good := commitRecord(1, 4, want)
 	for name, c := range map[string]struct {
 		record batch.Record
@@ -47,7 +47,7 @@ func TestDecodeCommit_Versions(t *testing.T) {
 
 func FuzzDecodeCommit(f *testing.F) {
 	for version := range int16(6) {
-		r := commitRecord(1, version, Commit{Key{"billing", Partition{"orders", 3}}, 42, "note"})
+		r := commitRecord(1, version, Commit{Key: Key{"billing", Partition{"orders", 3}}, Offset: 42, Metadata: "note"})
 		f.Add(r.Key, r.Value)
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {

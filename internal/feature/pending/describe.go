@@ -2,7 +2,6 @@ package pending
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -98,7 +97,7 @@ func (s *search) progressAfter(c *Cut, ends cut.Offsets) Progress {
 	return out
 }
 
-// heldBy says what the oldest survey waits for.
+// heldBy says what the oldest observation waits for.
 func (s *search) heldBy(ends cut.Offsets) string {
 	if s.surveyErr != nil {
 		return s.surveyErr.Error()
@@ -117,9 +116,9 @@ func (s *search) heldBy(ends cut.Offsets) string {
 			return "topic " + p.Topic + " is paused"
 		case r != nil && r.err != nil:
 			return r.err.Error()
-		case len(s.surveys) > 0 && s.surveys[len(s.surveys)-1].Stable[p] < s.surveys[0].High[p]:
-			return fmt.Sprintf("a transaction is open in %s at offset %d", p, s.surveys[len(s.surveys)-1].Stable[p])
-		case r == nil && len(s.surveys) > 0 && ends[p] < s.surveys[0].High[p]:
+		case len(s.surveys) > 0 && s.surveys[len(s.surveys)-1].Stable[p] < awaited[p]:
+			return openText(p, s.surveys[len(s.surveys)-1].Stable[p])
+		case r == nil:
 			why = behindText(p)
 		}
 	}

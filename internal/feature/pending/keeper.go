@@ -98,6 +98,9 @@ type leader struct {
 	progress  Progress
 	nextStore time.Time
 
+	// blockedBy are the high watermarks for which a search waited in vain. The next one would too, until their transactions end.
+	blockedBy cut.Offsets
+
 	written       Span // empty, at the end of the pending topic
 	writeFailures int
 	deletable     Span
@@ -166,6 +169,7 @@ func (l *leader) catchUp(ctx context.Context, why string, notBefore time.Time) e
 		cancel()
 		if errors.Is(err, errNewPartitions) {
 			l.parts = v.parts
+			l.blockedBy = nil
 			continue
 		}
 		c := l.limitsOf(v, why)
@@ -174,13 +178,14 @@ func (l *leader) catchUp(ctx context.Context, why string, notBefore time.Time) e
 			goalAt = v.at
 		}
 		var progress Progress
-		if err := cmp.Or(err, goal.uncopied(StoredPositions(l.View))); err != nil {
+		if err := cmp.Or(err, l.stillOpen(v.Stable), goal.uncopied(StoredPositions(l.View))); err != nil {
 			progress.HeldBy = err.Error()
 		}
 		if err := l.store(ctx, c, progress); err != nil {
 			return err
 		}
 		if progress.HeldBy == "" && !time.Now().Before(notBefore) {
+			l.blockedBy = nil
 			return nil
 		}
 		if !pause.For(ctx, max(v.pace-time.Since(v.at), time.Until(l.nextStore))) {
@@ -213,6 +218,19 @@ func (c *Cut) uncopied(lanes Positions) error {
 		}
 	}
 	return nil
+}
+
+func (l *leader) stillOpen(stable cut.Offsets) error {
+	for _, part := range l.parts {
+		if p := nameOf(part); stable[p] < l.blockedBy[p] {
+			return errors.New(openText(p, stable[p]))
+		}
+	}
+	return nil
+}
+
+func openText(p cut.Partition, offset int64) string {
+	return fmt.Sprintf("a transaction is open in %s at offset %d", p, offset)
 }
 
 func behindText(p cut.Partition) string { return "the lane of " + p.String() + " is behind" }

@@ -36,7 +36,7 @@ type Completion struct {
 // Remainder is what a completion adds.
 type Remainder struct {
 	Records int64
-	Cursors map[model.Lane]int64 // the source offsets at which the lanes that get records then end
+	Lanes   map[model.Lane]int64 // those that get records, and by how many source offsets each is then less behind
 	// Fault says why the mirrors would not be at the cut afterwards. It does not repeat [Cut.Fault].
 	Fault string
 }
@@ -49,7 +49,8 @@ type walk struct {
 	covered int64       // the extents so far reach this offset
 	skipped []model.Gap // since the last batch of rest
 	rest    replicator.Rest
-	records int64
+	records int64 // to append
+	leftOut int64 // records before those
 	fault   string
 }
 
@@ -129,11 +130,11 @@ func handOver(walks map[cut.Partition]*walk, add func(map[model.Lane]replicator.
 }
 
 func (c Completion) sum(walks map[cut.Partition]*walk) Remainder {
-	out := Remainder{Cursors: make(map[model.Lane]int64)}
+	out := Remainder{Lanes: make(map[model.Lane]int64)}
 	for name, w := range walks {
 		if w.records > 0 {
 			out.Records += w.records
-			out.Cursors[w.id] = w.rest.Next
+			out.Lanes[w.id] = w.rest.Next - w.state.Cursor.Src - w.leftOut
 		}
 		if w.covered < w.End && !c.All {
 			w.fault = fmt.Sprintf("topic %s has lost records of %s", Topic(c.Link), name)
@@ -178,6 +179,9 @@ func (w *walk) passBatch(h batch.Header, raw []byte) {
 			w.skip(model.Gap{From: r.From, To: r.To, Records: r.Records, Reason: model.GapLeftOut})
 		}
 	case h.Next() > cursor:
+		for _, g := range w.skipped {
+			w.leftOut += g.Records
+		}
 		w.rest.Gaps = append(w.rest.Gaps, w.skipped...)
 		w.rest.Batches = append(w.rest.Batches, raw)
 		w.rest.Next = h.Next()

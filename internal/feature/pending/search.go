@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
@@ -58,7 +60,8 @@ type search struct {
 
 	// A position is awaited until the lanes have passed it. It is settled once a survey from after that is reached.
 	awaited, passed, settled *position
-	inherited                Progress // of earlier searches, until this one has a cut
+	inherited                Progress  // of earlier searches, until this one has a cut
+	checkedAt                time.Time // see checkTopic
 	readAt                   time.Time
 }
 
@@ -75,9 +78,6 @@ func (l *leader) search(ctx context.Context) error {
 	}
 	defer w.client.Close()
 	l.written = Span{ID: w.part.ID, From: w.end, To: w.end}
-	if needed := l.stored.Pending; l.stored.Promised() && (needed.ID.Differs(w.part.ID) || needed.To > w.end) {
-		return giveUp("topic %s has lost records", w.part.Topic)
-	}
 	s := &search{leader: l, cutter: cut.New(), writer: w, codecs: codecs, scope: scope, selection: scope.selection(), pace: shortestPace,
 		atStart: StoredPositions(l.View), readers: make(map[cut.Partition]*reader), uncovered: make(map[string][]model.UncoveredProducer),
 		movedAt: time.Now(), settled: &position{offset: w.end}, inherited: l.progress, readAt: l.progress.ReadAt}
@@ -183,7 +183,7 @@ func (s *search) changePartitions(parts []kafka.Part) {
 func (s *search) step(ctx context.Context) error {
 	s.scope = s.Scope()
 	s.lanes = StoredPositions(s.View)
-	if err := s.checkPromise(); err != nil {
+	if err := cmp.Or(s.checkPromise(), s.checkTopic(ctx)); err != nil {
 		return err
 	}
 	ends := s.followLanes()
@@ -230,7 +230,27 @@ func (s *search) checkPromise() error {
 	case s.pendingBytes() > cmp.Or(s.MaxBytes, maxBytes):
 		return giveUp("topic %s became full", s.writer.part.Topic)
 	case patience > 0 && s.surveyErr == nil && time.Since(s.movedAt) > patience+4*s.pace:
-		return giveUp("no cut was found within %s: %s", patience, s.progress.HeldBy)
+		s.blockedBy = s.cutter.Awaited()
+		return giveUp("no cut was found within %s", patience)
+	}
+	return nil
+}
+
+// checkTopic gives up if the pending topic has lost records that a cut needs.
+func (s *search) checkTopic(ctx context.Context) error {
+	if time.Since(s.checkedAt) < startsEvery {
+		return nil
+	}
+	s.checkedAt = time.Now()
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	needed := Span{ID: s.writer.part.ID, From: s.settled.offset, To: s.writer.end}
+	if s.stored.Promised() {
+		needed = s.stored.Pending
+	}
+	part, start, end, err := bounds(ctx, s.Target, s.scope.Link.Name)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.stored.Promised() || err == nil && (part.ID.Differs(needed.ID) || start > needed.From || end < needed.To) {
+		return giveUp("topic %s has lost records", part.Topic)
 	}
 	return nil
 }

@@ -1,0 +1,347 @@
+package changetest
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/app/service/servicetest"
+	"lockstep/internal/feature/cut"
+	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
+)
+
+func TestCuts_FailoverNeedsNeitherSourceNorNode(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.interleave()
+		w.crash()
+		w.source.Close()
+		w.prints("failover plan dr", "transactions: whole;", "appends 1 pending record, up to the cut", "t.credits 1")
+		w.prints("failover run dr --yes", "transactions are whole")
+		w.wantMirrors("0 kept", "0 kept")
+		w.wantUnread(2)
+		w.prints("gaps dr", "left_out")
+	})
+}
+
+func TestCuts_AllAppendsWhatTheCutLeavesOut(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.interleave()
+		w.prints("failover run dr --yes --transactions all", "not whole")
+		w.wantMirrors("0 late kept", "0 kept later")
+		w.wantUnread(3)
+		w.must("verify", "dr")
+	})
+}
+
+func TestCuts_AWaveGetsItsPendingRecords(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		release := w.interleave()
+		w.prints("failover run dr --yes --topics "+debits, "not whole")
+		w.wantMirrors("0 late kept", "0 kept")
+		release()
+		w.await(w.copied)
+		w.awaitSummary("not whole: an unplanned wave")
+	})
+}
+
+func TestCuts_FailbackHasTheLeftOutRecords(t *testing.T) {
+	for tail, want := range map[string]string{"keep": "0 late kept new", "forward": "0 late kept new", "rebuild": "0 kept new"} {
+		t.Run(tail, func(t *testing.T) {
+			withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+				release := w.interleave()
+				w.must("failover", "run", "dr", "--yes")
+				release()
+				w.must("verify", "dr")
+				w.prints("failback plan dr", "3 records never reached", "left none on the target in part")
+				w.must("failback", "run", "dr", "--tail", tail, "--quiet", "0.1", "--yes", "--export", filepath.Join(filepath.Dir(w.node.File), "export"))
+				if got := w.exported(); strings.Count(got, "\n") != 3 || !strings.Contains(got, `"late"`) {
+					w.t.Errorf("exported: %s", got)
+				}
+				if tail == "forward" {
+					w.wantMirrors("0 kept late", "0 kept later")
+				}
+				w.src, w.dst = w.dst, w.src
+				w.link = "back"
+				w.open(in(debits, "new"))()
+				w.awaitCut()
+				w.must("verify", "back")
+				w.prints("failover run back --yes", "transactions are whole")
+				if got := strings.Join(w.dst.values(debits, 0, 0), " "); got != want {
+					w.t.Errorf("the old source has %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestCuts_DiscardCopiesTheLeftOutRecords(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		release := w.interleave()
+		w.must("failover", "run", "dr", "--yes")
+		release()
+		w.must(w.discardFailover()...)
+		w.awaitCut()
+		w.await(w.copied, w.shows("copying", "yes", ""))
+		w.must("verify", "dr")
+		w.prints("failover plan dr", "it would lose 0 records")
+	})
+}
+
+func TestCuts_AppendedRecordsKeepTheirOffsets(t *testing.T) {
+	withCuts(t, linksWith(wholeKey+" offsets: preserve,"), func(w *cutWorld) {
+		w.interleave()
+		w.prints("failover run dr --yes --force", "transactions are whole") // on kfake, a seal fences the other partitions too
+		w.wantMirrors("0 kept", "0 kept")
+		if got := kafkatest.Read(w.t, w.target, debits, 0, true)[1].Offset; got != 3 {
+			w.t.Errorf("the record is at offset %d, want 3", got)
+		}
+	})
+}
+
+func TestCuts_AnOldCutNeedsAChoice(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.holdCuts()
+		w.awaitCutThat(func(c *model.LinkCut) bool { return c.AgeSeconds > 61 })
+		w.await(w.hasCause("cut_stale", true))
+		w.prints("failover plan dr", "safe: yes")
+		w.open(in(debits, "late"))()
+		w.awaitSummary("1 pending record")
+		w.restart()
+		w.awaitSummary("1 pending record")
+		w.exits(3, "failover run dr --yes", "--transactions all")
+		w.prints("failover run dr --yes --transactions whole", "transactions are whole")
+		w.wantMirrors("0", "0")
+	})
+}
+
+func TestCuts_PlannedFailoverOutwaitsNoOtherApplication(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.open(consumed("elsewhere", 1))
+		w.awaitSummary("a transaction is open in __consumer_offsets/0")
+		w.open(in(debits, "1"), in(credits, "1"))()
+		w.failOver()
+		w.wantMirrors("0 1", "0 1")
+	})
+}
+
+func TestCuts_HeldBatchesLeaveMemoryForPlainTopics(t *testing.T) {
+	withCuts(t, linksWith(wholeKey)+"limits: {buffer_bytes: 16MiB}\n", func(w *cutWorld) {
+		release := w.holdCuts()
+		large := strings.Repeat("x", 700_000)
+		for i := range 15 {
+			w.open(in(debits, fmt.Sprint(i, large)), in(credits, fmt.Sprint(i, large)))()
+		}
+		w.awaitSummary("30 pending records")
+		kafkatest.Produce(w.t, w.source, steady, 1, []*kgo.Record{in(steady, "plain")})
+		w.await(func() error { return w.copiedTopic(steady) })
+		w.wantMirrors("0", "0")
+		release()
+		w.awaitCut()
+		w.await(w.copied)
+		kafkatest.Eventually(w.t, time.Minute, func() (bool, string) {
+			p := w.target.PartitionInfo(pendingTopic, 0)
+			return p.LogStartOffset == p.HighWatermark, "pending records are left"
+		})
+	})
+}
+
+func TestCuts_APausedTopicIsNotAppended(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.must("topics", "pause", "dr:"+credits, "--yes")
+		w.awaitCut()
+		w.open(in(debits, "1"), in(credits, "1"))()
+		w.awaitSummary("topic t.credits is paused")
+		w.prints("failover run dr --yes", "transactions are whole")
+		w.wantMirrors("0", "0")
+	})
+}
+
+func TestCuts_TurnedOffAndOn(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		release := w.interleave()
+		w.node.Reload(bothLinks)
+		w.await(func() error { return w.copiedTopic(debits) }, func() error {
+			if w.target.TopicInfo(pendingTopic) != nil {
+				return fmt.Errorf("%s is left", pendingTopic)
+			}
+			return nil
+		})
+		w.exits(1, "failover plan dr --transactions whole", "needs transactions: whole")
+		w.node.Reload(w.links)
+		w.awaitSummary("not whole")
+		w.exits(3, "failover run dr --yes --transactions whole", "has not caught up")
+		release()
+		w.awaitCut()
+		w.await(w.copied, w.shows("copying", "yes", ""))
+		w.node.Reload(servicetest.LinkLine("other", "none"))
+		w.node.Stop()
+		w.prints("links remove dr --target b --yes", pendingTopic)
+	})
+}
+
+func TestCuts_WithoutThePendingTopic(t *testing.T) {
+	t.Run("a failover is not whole", func(t *testing.T) {
+		withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+			w.interleave()
+			w.crash()
+			w.dst.remove(pendingTopic)
+			w.prints("failover plan dr", "not whole: topic lockstep.dr.pending has lost records")
+			w.exits(5, "failover run dr --yes", "the failover is done, but transactions may be partial")
+			w.wantUnread(3)
+		})
+	})
+	t.Run("a node starts over", func(t *testing.T) {
+		withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+			release := w.interleave()
+			w.dst.remove(pendingTopic)
+			w.awaitSummary("not whole: topic lockstep.dr.pending has lost records")
+			release()
+			w.awaitCut()
+			w.await(w.copied)
+		})
+	})
+}
+
+// rejectWrites has the target reject the produce requests for a topic, until allow is called.
+func (w *cutWorld) rejectWrites(topic string, with *kerr.Error) (allow func()) {
+	var allowed atomic.Bool
+	id := w.target.TopicInfo(topic).TopicID
+	w.target.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		w.target.KeepControl()
+		first, resp := r.(*kmsg.ProduceRequest).Topics[0], r.ResponseKind().(*kmsg.ProduceResponse)
+		resp.Topics = []kmsg.ProduceResponseTopic{{Topic: topic, TopicID: id, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: with.Code}}}}
+		return resp, nil, !allowed.Load() && (first.TopicID == id || first.Topic == topic)
+	})
+	return func() { allowed.Store(true) }
+}
+
+func TestCuts_AnUnwritablePendingTopicStopsNoCopy(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		allow := w.rejectWrites(pendingTopic, kerr.TopicAuthorizationFailed)
+		w.open(in(debits, "1"), in(credits, "1"))()
+		w.awaitSummary("not whole: write to topic lockstep.dr.pending")
+		w.await(w.copied)
+		allow()
+		w.awaitCut()
+	})
+}
+
+func TestCuts_AFailedAppendIsResumed(t *testing.T) {
+	for name, started := range map[string]bool{"in time": false, "after applications started": true} {
+		t.Run(name, func(t *testing.T) {
+			withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+				w.interleave()
+				allow := w.rejectWrites(debits, kerr.NotEnoughReplicas)
+				w.exits(5, "failover run dr --yes", "resume before applications start")
+				w.wantUnread(3)
+				allow()
+				if started {
+					kafkatest.Produce(w.t, w.target, debits, 0, []*kgo.Record{in(debits, "new")})
+					w.exits(5, "failover resume dr --yes", "the failover is done", "another producer has written")
+					w.wantMirrors("0 new", "0 kept")
+					return
+				}
+				w.prints("failover resume dr --yes", "transactions are whole")
+				w.wantMirrors("0 kept", "0 kept")
+				w.wantUnread(2)
+				w.must("verify", "dr")
+			})
+		})
+	}
+}
+
+// The node dies with a held batch of the cut, which the source then deletes. The lane passes it, so it cannot be appended.
+func TestCuts_ARecordThatTheLaneMissedIsNoticed(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.interleave()
+		w.crash()
+		w.src.deleteRecords(debits, kafkatest.End(w.t, w.source, debits, 0))
+		w.node.Run(w.links)
+		w.awaitSummary("not whole")
+		w.exits(5, "failover run dr --yes --force", "the mirror of t.debits/0 lacks records at source offset 3")
+	})
+}
+
+// Trimming follows the source after ten minutes.
+func TestCuts_TheInputOfALeftOutTransactionIsNotTrimmed(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.open(in(debits, "1"))()
+		w.awaitCut()
+		release := w.holdCuts()
+		w.src.deleteRecords(debits, 2)
+		w.src.deleteRecords(steady, 1)
+		trimmed := func(topic string) {
+			kafkatest.Eventually(w.t, 12*time.Minute, func() (bool, string) { return w.copiedTopic(topic) == nil, topic + " is not trimmed" })
+		}
+		trimmed(steady)
+		w.wantMirrors("0 1", "0")
+		release()
+		trimmed(debits)
+	})
+}
+
+func TestCuts_AHangingTransactionDelaysALinkWithoutACutOnce(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		release := w.open(consumed("elsewhere", 1))
+		w.node.Reload(strings.ReplaceAll(w.links, "include: [", "include: [more, "))
+		w.awaitSummary("not whole: the link selects other topics")
+		w.awaitSummary("no cut was found within 1m0s; the next cut waits: a transaction is open in __consumer_offsets/0")
+		for began := time.Now(); time.Since(began) < 10*time.Second; {
+			sent := time.Now()
+			w.open(in(debits, "1"))()
+			w.await(func() error { return w.copiedTopic(debits) })
+			if time.Since(sent) > 5*time.Second {
+				w.t.Fatal("the lane waited for a cut again")
+			}
+		}
+		release()
+		w.awaitCut()
+	})
+}
+
+func TestCuts_Version1IsNamed(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		a, b := kafkatest.FakePair(t, kfake.NumBrokers(1), kfake.SeedTopics(1, cut.OffsetsTopic))
+		w := &cutWorld{world: worldBetween(t, a, b)}
+		w.links = linksWith(wholeKey)
+		w.start()
+		w.awaitCut()
+		w.open(in(steady, "1"))()
+		w.awaitSummary("not whole: cuts do not cover transaction version 1")
+		w.await(w.copied)
+		w.awaitCut()
+	})
+}
+
+func TestCuts_AHiddenOffsetsTopicStopsNoCopy(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := &cutWorld{world: newWorld(t)}
+		w.links = linksWith(wholeKey)
+		w.start()
+		w.awaitSummary("not whole: the source has groups, but does not show __consumer_offsets")
+		w.open(in(steady, "1"))()
+		w.await(w.copied, w.shows("copying", "yes", "not_whole"))
+	})
+}
+
+func TestCuts_RunOnceEndsWithACut(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.node.Stop()
+		w.src.create("t.new", 1)
+		w.open(in(debits, "1"), in("t.new", "1"))()
+		w.must("run", "--once")
+		w.await(w.copied)
+		w.prints("failover plan dr", "transactions: whole;")
+	})
+}
