@@ -9,7 +9,7 @@ import (
 
 // Bottleneck is the limit that a lane meets while it is behind. It is not an error and changes no state.
 type Bottleneck struct {
-	Limit  string `json:"limit"`  // quota, link_limit, cpu, socket_buffers, network, buffer, target or source
+	Limit  string `json:"limit"`  // quota, link_limit, cpu, socket_buffers, network, buffer, target, source or cut
 	Detail string `json:"detail"` // what was measured
 	Remedy string `json:"remedy"`
 }

@@ -203,6 +203,16 @@ groups:
           summary: "{{ $labels.link }}: a transaction on the source has been open for {{ $value | humanizeDuration }}"
           description: It holds the last stable offset, so later records cannot be copied. Find it with kafka-transactions.sh find-hanging, and abort it.
           runbook_url: https://lockstep.example/docs/lanes.md#temporary-conditions
+      - alert: LockstepCutStale
+        expr: |
+          min by (link) (lockstep_cut_age_seconds) > 60 unless on (link) lockstep_link_failed_over == 1
+            unless on (link) last_over_time(ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}[5m])
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.link }}: there is no recent cut of whole transactions"
+          description: An unplanned failover would end at an old cut, or leave partial transactions. lockstep status says what the next cut waits for.
+          runbook_url: https://lockstep.example/docs/whole-transactions.md#old-cuts
       - alert: LockstepThrottled
         expr: sum by (link, side) (rate(lockstep_throttle_seconds_total[10m])) > 0.5
         for: 10m

@@ -366,7 +366,7 @@ tests:
           - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="new"}'}
           - {value: 1, labels: '{alertname="LockstepArchiveGap", archive="vault"}'}
 
-  - name: cuts that keep up, one that stalls, and an archive that never had one
+  - name: cuts that keep up, one that stalls, and none at all
     interval: 1m
     input_series:
       - *up1
@@ -379,12 +379,17 @@ tests:
       - {series: 'lockstep_archive_age_seconds{instance="n1", archive="none"}', values: 5x70}
       - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="none"}', values: 10x70}
       - {series: 'lockstep_archive_cut_age_seconds{instance="n1", archive="none"}', values: +Inf+0x70}
+      - {series: 'lockstep_cut_age_seconds{instance="n1", link="fine"}', values: 2x70}
+      - {series: 'lockstep_cut_age_seconds{instance="n1", link="held"}', values: 0+60x70}
+      - {series: 'lockstep_cut_age_seconds{instance="n1", link="none"}', values: +Inf+0x70}
     promql_expr_test:
       - eval_time: 65m
         expr: *fired
         exp_samples:
           - {value: 1, labels: '{alertname="LockstepArchiveCutStale", archive="held"}'}
           - {value: 1, labels: '{alertname="LockstepArchiveCutStale", archive="none"}'}
+          - {value: 1, labels: '{alertname="LockstepCutStale", link="held"}'}
+          - {value: 1, labels: '{alertname="LockstepCutStale", link="none"}'}
 
   # TestAlerts_AnOutageIsOnePage runs the rules on all series of one node. These cases add other nodes, archives and other faults.
   - name: three nodes lose the source from minute 5 to 30

@@ -67,7 +67,7 @@ clusters:
     tls: {}
     sasl: {mechanism: aws-msk-iam, region: eu-central-1, role_arn: "arn:aws:iam::1:role/r", external_id: hunter2}
 links:
-  - {name: dr, source: a, target: b, offsets: preserve, topics: {include: [orders, refunds]}, schemas: {sync: true}, verify: {every: 1h}}
+  - {name: dr, source: a, target: b, offsets: preserve, transactions: whole, topics: {include: [orders, refunds]}, schemas: {sync: true}, verify: {every: 1h}}
   - name: qa
     purpose: staging
     source: a

@@ -25,7 +25,7 @@ import (
 // newTopics sets up the trimmer and the sync of topics, topic configs, ACLs and quotas. It must be called before the view
 // starts to read the state topic.
 func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) {
-	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.Dst, Maps: heldMaps{cutMaps{trim.Durable{View: l.View}, l}, l.groups.Last}, Topics: l.trimmable,
+	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.Dst, Maps: heldMaps{trim.Durable{View: l.View}, l.groups.Last}, Topics: l.trimmable,
 		Made: l.Configs.Made, Opened: l.Configs.Opened, Logger: l.log})
 	l.syncer = topicsync.New(topicsync.Options{Link: cfg, Links: all.Links, Src: l.src, Dst: l.Dst, Lanes: l, Logger: log, Known: l.Known,
 		Stored: l.stored, Moved: l.Moved, Journal: l.Configs, Open: l.trimmer.CanNew,

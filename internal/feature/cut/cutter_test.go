@@ -49,3 +49,20 @@ func TestCutter_BoundsTheRangesOfACut(t *testing.T) {
 		t.Errorf("with one more there is a cut: %t, and %d bytes are kept", ok, f.bytes)
 	}
 }
+
+func TestCutter_SeededTakesNoPlainCommit(t *testing.T) {
+	t.Parallel()
+	f, p := feed{New(), make(Offsets)}, Partition{OffsetsTopic, 0}
+	f.Seed([]Commit{{Offset: 5}})
+	f.Observe(Observation{Stable: Offsets{p: 100}})
+	for _, step := range []struct {
+		attributes int16
+		offset     int64
+		want       Commit
+	}{{0, 7, Commit{Offset: 5, AtLeast: true}}, {transactionalBit, 9, Commit{Offset: 9}}, {0, 12, Commit{Offset: 9, AtLeast: true}}, {0, 2, Commit{}}} {
+		f.add(p, step.attributes, 0, Commit{Offset: step.offset})
+		if c, ok := f.Cut(f.ends); !ok || c.Commits[Key{}] != step.want {
+			t.Errorf("after offset %d: %t, %+v", step.offset, ok, c.Commits)
+		}
+	}
+}

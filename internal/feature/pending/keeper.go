@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -57,16 +56,6 @@ type Keeper struct {
 	Scope          func() Scope
 	Logger         *slog.Logger
 	MaxBytes       int64 // replaces the bound of the pending records, unless it is 0
-
-	starts atomic.Pointer[cut.Offsets]
-}
-
-// TrimTo returns the source offset up to which a transactional mirror may be trimmed. Kafka Streams deletes the input of a
-// transaction once that has committed, and a cut may still leave it out.
-func (k *Keeper) TrimTo(topic string, partition int32) (_ int64, limited bool) {
-	c, _ := k.Log.Newest()
-	starts := cmp.Or(k.starts.Load(), new(cut.Offsets))
-	return (*starts)[cut.Partition{Topic: topic, Number: partition}], c.Promised()
 }
 
 // giveUpError ends the promise, so that lanes copy without waiting for whole transactions.

@@ -22,8 +22,8 @@ import (
 const (
 	// pollEvery is short, because Kafka Streams deletes records of its repartition topics as soon as it has processed them.
 	pollEvery = 25 * time.Millisecond
-	// startsEvery is how often a survey lists the log start offsets.
-	startsEvery = 5 * time.Second
+	// checkEvery is how often the pending topic is checked.
+	checkEvery = 5 * time.Second
 	// firstCutPatience is how long lanes wait for a cut while there is no promise to keep.
 	firstCutPatience = time.Minute
 	// maxSurveys bounds those that wait for a cut. The oldest stay.
@@ -54,7 +54,6 @@ type search struct {
 
 	surveys   []*survey // that no cut has reached
 	surveyErr error     // of the last one
-	startsAt  time.Time
 	reachedAt time.Time // of the newest survey that a cut has reached
 	movedAt   time.Time // when that happened, or the search began
 
@@ -132,7 +131,7 @@ func (s *search) run(ctx context.Context) error {
 
 func (s *search) beginSurvey() *survey {
 	return &survey{Observation: s.cutter.Begin(), at: time.Now(), scope: s.scope, pace: retryAfter, passed: s.passed,
-		wantsGroups: !s.hasGroups, wantsStarts: time.Since(s.startsAt) >= startsEvery}
+		wantsGroups: !s.hasGroups}
 }
 
 func (s *search) finishSurvey(v *survey) error {
@@ -152,15 +151,12 @@ func (s *search) finishSurvey(v *survey) error {
 		return nil
 	}
 	if v.wantsGroups {
-		s.hasGroups = true
+		s.hasGroups = slices.ContainsFunc(s.parts, isOffsets) // without that topic, each survey has to find that there are none
 		s.cutter.Seed(v.groups)
 		v.groups = nil
 		for _, p := range xslices.Filter(s.parts, isOffsets) {
 			s.readers[nameOf(p)] = newReader(p, v.Stable[nameOf(p)])
 		}
-	}
-	if v.wantsStarts {
-		s.startsAt = v.at
 	}
 	s.cutter.Observe(v.Observation)
 	s.surveys = append(s.surveys[:min(len(s.surveys), maxSurveys-1)], v)
@@ -191,7 +187,7 @@ func (s *search) step(ctx context.Context) error {
 	if !ok {
 		return s.store(ctx, nil, s.progressAfter(s.stored, ends))
 	}
-	starts := s.reach(found.Limits)
+	s.reach(found.Limits)
 	c := s.describe(found, ends)
 	if fault := c.Fault(s.lanes); fault != "" {
 		return giveUp("%s", fault)
@@ -201,13 +197,7 @@ func (s *search) step(ctx context.Context) error {
 	for _, r := range s.readers {
 		r.uncut = 0
 	}
-	if err := s.store(ctx, c, s.progressAfter(c, ends)); err != nil {
-		return err
-	}
-	if starts != nil {
-		s.starts.Store(&starts)
-	}
-	return nil
+	return s.store(ctx, c, s.progressAfter(c, ends))
 }
 
 // checkPromise gives up if the promise no longer holds, or costs too much.
@@ -238,7 +228,7 @@ func (s *search) checkPromise() error {
 
 // checkTopic gives up if the pending topic has lost records that a cut needs.
 func (s *search) checkTopic(ctx context.Context) error {
-	if time.Since(s.checkedAt) < startsEvery {
+	if time.Since(s.checkedAt) < checkEvery {
 		return nil
 	}
 	s.checkedAt = time.Now()
@@ -285,16 +275,13 @@ func (s *search) followLanes() cut.Offsets {
 	return ends
 }
 
-// reach applies the surveys whose high watermarks a cut's limits have reached. It returns their newest log start offsets, or nil.
-func (s *search) reach(limits cut.Offsets) (starts cut.Offsets) {
+// reach applies the surveys whose high watermarks a cut's limits have reached.
+func (s *search) reach(limits cut.Offsets) {
 	for len(s.surveys) > 0 && limits.Reach(s.surveys[0].High) {
 		v := s.surveys[0]
 		s.surveys = slices.Delete(s.surveys, 0, 1)
 		s.reachedAt = v.at
 		s.movedAt = time.Now()
-		if v.starts != nil {
-			starts = v.starts
-		}
 		if v.passed == nil {
 			continue
 		}
@@ -303,5 +290,4 @@ func (s *search) reach(limits cut.Offsets) (starts cut.Offsets) {
 			s.readers[p].from = end
 		}
 	}
-	return starts
 }

@@ -36,9 +36,8 @@ type survey struct {
 	pace  time.Duration
 	err   error
 
-	wantsStarts, wantsGroups bool
-	starts                   cut.Offsets  // log start offsets
-	groups                   []cut.Commit // all committed offsets
+	wantsGroups bool
+	groups      []cut.Commit // all committed offsets
 
 	passed *position // what the lanes had passed when it began; may be nil
 }
@@ -51,13 +50,10 @@ func (v *survey) take(ctx context.Context, src *kafka.Cluster, known []kafka.Par
 	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), surveyTimeout)
 	defer cancel()
 	v.err = v.listStable(ctx, src, known)
-	if v.err == nil && (v.wantsGroups || v.wantsStarts && !slices.ContainsFunc(known, isOffsets)) {
+	if v.err == nil && v.wantsGroups {
 		v.err = v.readGroups(ctx, src)
 	}
-	if v.err == nil && v.wantsStarts {
-		v.starts, v.err = list(ctx, src, known, kafka.AtStart, false)
-	}
-	if v.err == nil && (v.wantsGroups || v.wantsStarts) { // their transactions may have written to a partition that is new since
+	if v.err == nil && v.wantsGroups { // their transactions may have written to a partition that is new since
 		v.err = v.listPartitions(ctx, src, known)
 	}
 	if v.err == nil {

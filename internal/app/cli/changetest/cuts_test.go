@@ -184,7 +184,10 @@ func TestCuts_TurnedOffAndOn(t *testing.T) {
 		w.await(w.copied, w.shows("copying", "yes", ""))
 		w.node.Reload(servicetest.LinkLine("other", "none"))
 		w.node.Stop()
-		w.prints("links remove dr --target b --yes", pendingTopic)
+		w.prints("links remove dr --target b --yes", "done")
+		if w.target.TopicInfo(pendingTopic) != nil {
+			w.t.Error("the pending topic is left")
+		}
 	})
 }
 
@@ -277,14 +280,20 @@ func TestCuts_TheInputOfALeftOutTransactionIsNotTrimmed(t *testing.T) {
 		w.open(in(debits, "1"))()
 		w.awaitCut()
 		release := w.holdCuts()
-		w.src.deleteRecords(debits, 2)
+		w.open(in(credits, "1"), consumed(debits, 3))()
+		w.src.commit(debits, 3)
+		w.src.deleteRecords(debits, 1)
 		w.src.deleteRecords(steady, 1)
 		trimmed := func(topic string) {
-			kafkatest.Eventually(w.t, 12*time.Minute, func() (bool, string) { return w.copiedTopic(topic) == nil, topic + " is not trimmed" })
+			kafkatest.Eventually(w.t, 12*time.Minute, func() (bool, string) {
+				err := w.copiedTopic(topic)
+				return err == nil, fmt.Sprint(err)
+			})
 		}
 		trimmed(steady)
 		w.wantMirrors("0 1", "0")
 		release()
+		w.awaitCut()
 		trimmed(debits)
 	})
 }
