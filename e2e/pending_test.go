@@ -99,13 +99,13 @@ func (a *accounts) wantWhole(s *service, r result) balances {
 func TestPending_NodeDiesAroundACut(t *testing.T) {
 	kafkatest.Long(t)
 	a := newAccounts(t)
-	a.startTransfers()
+	defer a.startTransfers()()
 	for _, point := range []string{"after_pending:1", "after_pending:60", "before_stored_cut:12", "after_stored_cut:12", "after_send:9"} {
 		s := newService(t, a.link()).start()
 		s.awaitCut()
 		s.awaitCut()
 		s.kill()
-		p := s.launch(failsAt + point)
+		p := s.launch("LOCKSTEP_FAILPOINT=" + point)
 		if _, ended := p.wait(time.Minute); !ended || !p.killedItself() {
 			t.Fatal("the node did not die at ", point)
 		}
@@ -162,7 +162,7 @@ func TestPending_FailbackExportsTheLeftOutRecords(t *testing.T) {
 func TestPending_FrozenLeaderWakes(t *testing.T) {
 	kafkatest.Long(t)
 	a := newAccounts(t)
-	a.startTransfers()
+	defer a.startTransfers()()
 	c := &trio{t: t, src: a.src, dst: a.dst}
 	c.filesOf(a.link())
 	c.start(0, 1, 2)
@@ -209,7 +209,7 @@ func TestPending_NotWholeIsSaid(t *testing.T) {
 	if err := errors.Join(backlog.BeginTransaction(), backlog.ProduceSync(t.Context(), large...).FirstErr(), backlog.EndTransaction(t.Context(), kgo.TryCommit)); err != nil {
 		t.Fatal(err)
 	}
-	s.launch(failsAt + "after_send:30").wait(time.Minute)
+	s.launch("LOCKSTEP_FAILPOINT=after_send:30").wait(time.Minute)
 	s.command("failover", "plan", s.link()).says(t, "not whole: the link fell more than 128 MiB behind")
 	s.start().awaitCut()
 	a.wantWhole(s, s.command("failover", "run", s.link(), "--yes"))

@@ -79,7 +79,7 @@ func (j *job) complete(ctx context.Context, run *model.FailoverRun) (Result, err
 
 // hopeless reports whether an error of completeOnce would only repeat.
 func hopeless(err error) bool {
-	return slices.ContainsFunc([]error{replicator.ErrInUse, errCutLost, batch.ErrCorrupt, batch.ErrTooBig, kerr.MessageTooLarge, kerr.RecordListTooLarge,
+	return slices.ContainsFunc([]error{pending.ErrInUse, errCutLost, batch.ErrCorrupt, batch.ErrTooBig, kerr.MessageTooLarge, kerr.RecordListTooLarge,
 		kerr.InvalidRecord, kerr.InvalidTimestamp}, func(cause error) bool { return errors.Is(err, cause) })
 }
 
@@ -153,19 +153,19 @@ func (j *job) decide(ctx context.Context, run *model.FailoverRun, f *cutFacts, p
 
 // appendRest returns the error of one lane that failed, preferably one for which another attempt may help.
 func (j *job) appendRest(ctx context.Context, run *model.FailoverRun, f *cutFacts, lanes []Lane) error {
-	t, err := TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, replicator.AppendOwner(run.ID))
+	t, err := TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, pending.AppendOwner(run.ID))
 	codecs, codecsErr := batch.NewCodecs(batch.MaxDecompressed)
 	if err := cmp.Or(err, codecsErr); err != nil {
 		return err
 	}
-	a := replicator.Appender{Target: j.Dst, Store: j.Store, View: j.View, Codecs: codecs, Term: t, Limits: make(map[string]batch.Limits),
+	a := pending.Appender{Target: j.Dst, Store: j.Store, View: j.View, Codecs: codecs, Term: t, Limits: make(map[string]batch.Limits),
 		Fills: j.Link.PreservesOffsets() && !j.Dst.RefusesMarkers(ctx), AtCut: f.fault == ""}
 	lanes = xslices.Filter(lanes, func(l Lane) bool { return f.rest.Lanes[l.Lane] > 0 })
 	limits, _ := topicsync.ReadLimits(ctx, j.Dst, xslices.SortedKeys(lanes, func(l Lane) string { return l.Part.Topic })) // without them, the broker decides
 	for topic, l := range limits {
 		a.Limits[topic] = l.Batch()
 	}
-	rest, err := j.completion(f, lanes).Read(ctx, func(portion map[model.Lane]replicator.Rest) error { return a.Add(ctx, portion) })
+	rest, err := j.completion(f, lanes).Read(ctx, func(portion map[model.Lane]pending.Rest) error { return a.Add(ctx, portion) })
 	failed, closeErr := a.Close(ctx)
 	err = cmp.Or(err, closeErr)
 	if err == nil && rest.Fault != "" {
@@ -188,7 +188,7 @@ func (j *job) endAppended(ctx context.Context, run *model.FailoverRun) error {
 	again.observed.Silent = true // no node has these lanes
 	again.observed.Lanes = xslices.Filter(j.observed.Lanes, func(l Lane) bool {
 		st, _ := j.View.Lane(l.Lane)
-		return replicator.Appending(st)
+		return pending.Appending(st)
 	})
 	if len(again.observed.Lanes) == 0 {
 		return nil

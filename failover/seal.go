@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -267,7 +268,7 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 				continue // never copied: there is no end to store
 			}
 			seals := j.View.Seals(s.Lane)
-			if replicator.Appending(st) { // it has written after the run's first seals
+			if pending.Appending(st) { // it has written after the run's first seals
 				seals = xslices.Filter(seals, func(x offsetsync.Seal) bool { return x.Term.N > st.Opening.Term.N })
 			}
 			i := slices.IndexFunc(seals, func(x offsetsync.Seal) bool { return x.Confirmed && x.Term.Owner == owner })

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/failpoint"
 	"lockstep/internal/base/phrase"
@@ -187,18 +186,5 @@ func (lk *link) produceAside(ctx context.Context, p kafka.Part, raw []byte) (int
 	if !ok {
 		return -1, kerr.LeaderNotAvailable
 	}
-	return produceOne(ctx, lk.opt.Target, leader.Broker, p, raw)
-}
-
-// produceOne sends one batch to a partition's leader, and returns its base offset.
-func produceOne(ctx context.Context, dst *kafka.Cluster, leader int32, p kafka.Part, raw []byte) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, produceTimeout)
-	defer cancel()
-	req := encodeProduce(func(yield func(kafka.Part, []byte) bool) { yield(p, raw) })
-	resp, err := kafka.BrokerOf(ctx, dst.Admin(), leader).Request(ctx, req)
-	if err != nil {
-		return -1, err
-	}
-	got := responseFor(partitionResponses(resp.(*kmsg.ProduceResponse), 1), p, 0)
-	return got.base, got.err
+	return kafka.ProduceBatch(ctx, lk.opt.Target, leader.Broker, p, raw)
 }

@@ -3,7 +3,6 @@ package replicator
 import (
 	"context"
 	"errors"
-	"iter"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -181,39 +180,13 @@ func (s *sender) adjustFlow(f flow.Flight, crowded, responded bool) {
 }
 
 func (s *sender) encode(r *produceRequest) kmsg.Request {
-	return encodeProduce(func(yield func(kafka.Part, []byte) bool) {
+	return kafka.ProduceRequest(produceTimeout, func(yield func(kafka.Part, []byte) bool) {
 		for _, o := range r.batches {
 			if !yield(o.lane.dstPart(), o.raw) {
 				return
 			}
 		}
 	})
-}
-
-// encodeProduce builds a produce request with acks=all. If a topic has no id, the request is limited to versions that use topic names.
-func encodeProduce(batches iter.Seq2[kafka.Part, []byte]) kmsg.Request {
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks = -1
-	req.TimeoutMillis = int32(produceTimeout.Milliseconds())
-	index, byName := make(map[kafka.Part]int), false
-	for p, raw := range batches {
-		i, ok := index[p.TopicKey()]
-		if !ok {
-			i = len(req.Topics)
-			index[p.TopicKey()] = i
-			t := kmsg.NewProduceRequestTopic()
-			t.Topic, t.TopicID = p.Topic, p.ID
-			req.Topics = append(req.Topics, t)
-			byName = byName || p.ID.IsZero()
-		}
-		part := kmsg.NewProduceRequestTopicPartition()
-		part.Partition, part.Records = p.Partition, raw
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, part)
-	}
-	if byName {
-		return kafka.Pinned{Request: req, Max: kafka.ProduceByID - 1}
-	}
-	return req
 }
 
 // errPartitionOmitted is the outcome of a batch whose partition is missing from the response.

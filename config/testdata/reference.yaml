@@ -905,6 +905,12 @@ links:
     # Default: map. Variable: LOCKSTEP_LINKS__<N>__OFFSETS.
     # Reload: automatic link restart.
     offsets: map
+    # Whether an unplanned failover leaves all copied records, or only whole transactions and the offsets that they committed.
+    # Choose whole for exactly-once applications; it needs Kafka 4.0 with transaction.version=2, and READ on __consumer_offsets.
+    # Allowed: all, whole.
+    # Default: all. Variable: LOCKSTEP_LINKS__<N>__TRANSACTIONS.
+    # Reload: automatic link restart.
+    transactions: all
     # Replicas of new mirrors; 0 uses the source topic's, up to the number of target brokers, and -1 the target's default.
     # Set it if the target should keep more or fewer replicas than the source.
     # Allowed: a whole number, at least -1, at most 32767.

@@ -75,6 +75,7 @@ links:
     isolation: read_uncommitted
     on_gap: pause
     offsets: map
+    transactions: all
     replication_factor: 3
     configs:
       sync: false

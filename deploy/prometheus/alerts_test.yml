@@ -340,6 +340,7 @@ tests:
       - *up1
       - {series: 'lockstep_archive_age_seconds{instance="n1", archive="vault"}', values: 5x29 stale}
       - {series: 'lockstep_archive_cut_age_seconds{instance="n1", archive="vault"}', values: 6x20 200x4 6x3 stale}
+      - {series: 'lockstep_cut_age_seconds{instance="n1", link="dr"}', values: 2x20 +Inf+0x4 2x3 stale}
       - {series: 'lockstep_archive_age_seconds{instance="n2", archive="vault"}', values: _x30 +Inf 5x39}
       - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="vault"}', values: 10x29 stale}
       - {series: 'lockstep_archive_interval_seconds{instance="n2", archive="vault"}', values: _x30 10x40}

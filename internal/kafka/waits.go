@@ -74,7 +74,7 @@ var (
 // lateResponse returns what a late response means for a client's role. For some, a healthy broker waits for another node.
 func lateResponse(role string) error {
 	switch role {
-	case "produce", "state", "tail":
+	case "produce", "state", "tail", "pending":
 		return errUnacknowledged
 	case offsetsRole:
 		return errOffsetsHeld

@@ -21,7 +21,6 @@ import (
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
-	"lockstep/replicator"
 )
 
 // rig is a link's state, with a lane of the topic "orders" that never moves.
@@ -92,7 +91,7 @@ func TestKeeper_KeepsRecordsForAStoppedLaneUpToTheBound(t *testing.T) {
 	commit()
 	c := r.awaitCut(func(c *Cut) bool { return c.Partitions[0].Limit == 2 })
 	st, _ := r.View.Lane(orders)
-	rest, err := Completion{Target: r.Target, Link: "dr", Cut: c, Lanes: map[model.Lane]offsetsync.LaneState{orders: st}}.Read(t.Context(), func(portion map[model.Lane]replicator.Rest) error {
+	rest, err := Completion{Target: r.Target, Link: "dr", Cut: c, Lanes: map[model.Lane]offsetsync.LaneState{orders: st}}.Read(t.Context(), func(portion map[model.Lane]Rest) error {
 		if got := portion[orders]; len(got.Batches) != 1 || !bytes.Contains(got.Batches[0], value) || got.Next != 2 {
 			t.Errorf("got %d batches, up to offset %d", len(got.Batches), got.Next)
 		}

@@ -17,7 +17,6 @@ import (
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
-	"lockstep/replicator"
 	"lockstep/replicator/batch"
 )
 
@@ -48,14 +47,14 @@ type walk struct {
 	state   offsetsync.LaneState
 	covered int64       // the extents so far reach this offset
 	skipped []model.Gap // since the last batch of rest
-	rest    replicator.Rest
+	rest    Rest
 	records int64 // to append
 	leftOut int64 // records before those
 	fault   string
 }
 
 // Read passes what the mirrors lack to add, in portions. add is nil in a plan.
-func (c Completion) Read(ctx context.Context, add func(map[model.Lane]replicator.Rest) error) (Remainder, error) {
+func (c Completion) Read(ctx context.Context, add func(map[model.Lane]Rest) error) (Remainder, error) {
 	log, span, err := c.locate(ctx)
 	if err != nil {
 		return Remainder{}, fmt.Errorf("read topic %s: %w", Topic(c.Link), err)
@@ -115,13 +114,13 @@ func (c Completion) walks() map[cut.Partition]*walk {
 	return out
 }
 
-func handOver(walks map[cut.Partition]*walk, add func(map[model.Lane]replicator.Rest) error) error {
-	portion := make(map[model.Lane]replicator.Rest)
+func handOver(walks map[cut.Partition]*walk, add func(map[model.Lane]Rest) error) error {
+	portion := make(map[model.Lane]Rest)
 	for _, w := range walks {
 		if w.records > 0 {
 			portion[w.id] = w.rest
 		}
-		w.rest = replicator.Rest{Next: w.rest.Next}
+		w.rest = Rest{Next: w.rest.Next}
 	}
 	if add == nil || len(portion) == 0 {
 		return nil

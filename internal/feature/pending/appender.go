@@ -1,4 +1,4 @@
-package replicator
+package pending
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
+	"lockstep/replicator"
 	"lockstep/replicator/batch"
-	"lockstep/replicator/internal/logread"
 )
 
 // Rest is source batches that continue a lane after a failover has ended it.
@@ -41,7 +41,7 @@ func Appending(st offsetsync.LaneState) bool {
 var ErrInUse = errors.New("another producer has written to its mirror")
 
 // Appender continues ended lanes as a node would: with an opening, a plan and sequences. So after an error or a crash, a seal and
-// [Final] find how far it got. It retries nothing.
+// [replicator.Final] find how far it got. It retries nothing.
 type Appender struct {
 	Target *kafka.Cluster
 	Store  *offsetsync.Store
@@ -108,7 +108,9 @@ func (a *Appender) open(ctx context.Context, ids []model.Lane) error {
 		a.lanes = make(map[model.Lane]*appending)
 	}
 	states := xslices.Map(ids, func(id model.Lane) offsetsync.LaneState { st, _ := a.View.Lane(id); return st })
-	parts := xslices.Map(states, func(st offsetsync.LaneState) kafka.Part { return dstPartOf(st.Opening.Lane, st) })
+	parts := xslices.Map(states, func(st offsetsync.LaneState) kafka.Part {
+		return kafka.Part{Topic: st.Opening.Identity.DstTopic, ID: st.Opening.Identity.Dst, Partition: st.Opening.Lane.Partition}
+	})
 	meta, metaErr := a.Target.Metadata(ctx, xslices.SortedKeys(parts, func(p kafka.Part) string { return p.Topic })...)
 	ends := a.Target.ListOffsets(kafka.SkipSilent(ctx), parts, kafka.AtEnd, false)
 	var openings []offsetsync.Opening
@@ -133,10 +135,11 @@ func (a *Appender) open(ctx context.Context, ids []model.Lane) error {
 }
 
 func (a *Appender) openingAfter(st offsetsync.LaneState, end int64) offsetsync.Opening {
-	o := lastOpening(st.Opening.Lane, st, a.Term, offsetsync.Tailed{Cursor: st.Cursor}, end)
-	o.Fills = a.Fills && st.Opening.ShiftCause != "" && o.Origin.Src-o.Origin.Dst <= model.MaxMarkers
-	o.ShiftCause = st.Opening.ShiftCause
-	o.HeldFrom = nil
+	last := st.Opening
+	o := offsetsync.Opening{Lane: last.Lane, N: last.N + 1, Prev: last.Nonce, Term: a.Term, Identity: last.Identity, Assigned: last.Assigned, Prior: last.Prior,
+		ShiftCause: last.ShiftCause, Epochs: st.Epochs, Closed: &offsetsync.Closed{Cursor: st.Cursor},
+		Origin: model.Cursor{Src: st.Cursor.Src, Dst: max(end, st.Cursor.Dst), SrcEpoch: st.Cursor.SrcEpoch}}
+	o.Fills = a.Fills && last.ShiftCause != "" && o.Origin.Src-o.Origin.Dst <= model.MaxMarkers
 	if a.AtCut {
 		o.HeldFrom = &st.Cursor.Src
 	}
@@ -145,10 +148,10 @@ func (a *Appender) openingAfter(st offsetsync.LaneState, end int64) offsetsync.O
 
 // checkUnused makes sure that the lane is ended, and that only markers follow its end.
 func (a *Appender) checkUnused(ctx context.Context, l *appending, st offsetsync.LaneState) error {
-	if !Ended(st) {
+	if !replicator.Ended(st) {
 		return errors.New("it is not sealed yet")
 	}
-	for h, err := range logread.Headers(ctx, a.Target, l.part, st.Cursor.Dst, l.Cursor.Dst) {
+	for h, err := range replicator.Headers(ctx, a.Target, l.part, st.Cursor.Dst, l.Cursor.Dst) {
 		if err != nil || !h.Control() {
 			return cmp.Or(err, ErrInUse)
 		}
@@ -248,9 +251,9 @@ func (a *Appender) send(ctx context.Context, l *appending, b batch.Built) error 
 		}
 	}
 	batch.Stamp(b.Bytes, a.Term.PID, a.Term.Epoch, model.Seq(l.Cursor.Count))
-	base, err := produceOne(ctx, a.Target, l.leader, l.part, b.Bytes)
+	base, err := kafka.ProduceBatch(ctx, a.Target, l.leader, l.part, b.Bytes)
 	if err != nil || base < l.Cursor.Dst {
-		return cmp.Or(err, errTailLost)
+		return cmp.Or(err, errors.New("the mirror has lost records"))
 	}
 	if base > l.Cursor.Dst {
 		l.Landings = append(l.Landings, model.Landing{Count: l.Cursor.Count, Dst: base})
