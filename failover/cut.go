@@ -77,6 +77,7 @@ func (s *Standby) doubtAbout(c *pending.Cut, p *Picture) string {
 		return "the target offers no seal, so a late batch may be written twice"
 	}
 	transactional, waves := s.Seen.TransactionalTopics(), s.waveLosses()
+	selects := selector(s.Link)
 	for _, topic := range s.WaveTopics() {
 		if waves[topic].lacking || transactional[topic] && !waves[topic].drained {
 			return "an unplanned wave has ended the copy of " + topic
@@ -84,7 +85,10 @@ func (s *Standby) doubtAbout(c *pending.Cut, p *Picture) string {
 	}
 	for i := range p.Lanes {
 		switch l := &p.Lanes[i]; {
-		case !transactional[l.Topic] || l.Moved || slices.Contains(c.Ignored, l.Topic):
+		case l.Moved || !selects(l.Topic):
+		case slices.Contains(c.Ignored, l.Topic) && (transactional[l.Topic] || !l.deleted()):
+			return "the cut does not cover " + l.Topic + ", which the source no longer shows; if that is right, exclude the topic or delete its mirror"
+		case !transactional[l.Topic]:
 		case l.Err != nil && !replicator.Ended(l.State) || l.Seen.Reason == model.ReasonDiverged:
 			return "it is not known what the mirror of " + l.name() + " holds"
 		case slices.ContainsFunc(l.State.CurrentGaps(), l.splitsTransactions):
@@ -107,7 +111,7 @@ func (l *Lane) splitsTransactions(g model.Gap) bool {
 func (s *Standby) completion(f *cutFacts, lanes []Lane) pending.Completion {
 	c := pending.Completion{Target: s.Dst, Link: s.Link.Name, Cut: cmp.Or(f.cut, new(pending.Cut)), All: f.fault != "", Lanes: make(map[model.Lane]offsetsync.LaneState)}
 	for _, l := range lanes {
-		if l.usable() && !l.Moved {
+		if l.usable() && !l.Moved && l.State.Opening.Rules == 0 { // pending records are not masked
 			c.Lanes[l.Lane] = l.State
 		}
 	}

@@ -89,6 +89,7 @@ type leader struct {
 
 	// blockedBy are the high watermarks for which a search waited in vain. The next one would too, until their transactions end.
 	blockedBy cut.Offsets
+	deleted   []Partition // whose lanes still hold batches
 
 	written       Span // empty, at the end of the pending topic
 	writeFailures int
@@ -149,6 +150,9 @@ func (l *leader) lead(ctx context.Context) error {
 
 // catchUp stores the last stable offsets as limits, until the lanes keep up with them and it is past notBefore.
 func (l *leader) catchUp(ctx context.Context, why string, notBefore time.Time) error {
+	if err := l.releaseDeleted(ctx, why); err != nil {
+		return err
+	}
 	var goal *Cut
 	var goalAt time.Time
 	for {
@@ -181,6 +185,18 @@ func (l *leader) catchUp(ctx context.Context, why string, notBefore time.Time) e
 			return ctx.Err()
 		}
 	}
+}
+
+// releaseDeleted lets the lanes of deleted partitions send what they hold, before topic sync stops them.
+func (l *leader) releaseDeleted(ctx context.Context, why string) error {
+	if len(l.deleted) == 0 {
+		return nil
+	}
+	c := &Cut{NoPromise: why, Partitions: l.deleted, Pending: l.stored.Pending}
+	l.deleted = nil
+	err := l.store(ctx, c, Progress{})
+	pause.For(ctx, retryAfter) // nodes follow only the newest cut
+	return err
 }
 
 // limitsOf returns a cut without a promise. A partition that could not be listed keeps its limit.

@@ -54,6 +54,7 @@ type search struct {
 
 	surveys   []*survey // that no cut has reached
 	surveyErr error     // of the last one
+	listedAt  time.Time // of the last one that got the offsets of all the link's partitions, so that the source was not failing
 	reachedAt time.Time // of the newest survey that a cut has reached
 	movedAt   time.Time // when that happened, or the search began
 
@@ -137,14 +138,16 @@ func (s *search) beginSurvey() *survey {
 func (s *search) finishSurvey(v *survey) error {
 	s.pace = v.pace
 	s.surveyErr = v.err
+	if v.parts != nil && !slices.ContainsFunc(v.parts, func(p kafka.Part) bool { _, listed := v.Stable[nameOf(p)]; return !listed && !isOffsets(p) }) {
+		s.listedAt = v.at
+	}
 	for p, r := range s.readers {
 		r.stable = max(r.stable, v.Stable[p])
 	}
 	_, gaveUp := errors.AsType[giveUpError](v.err)
 	switch {
 	case errors.Is(v.err, errNewPartitions):
-		s.changePartitions(v.parts)
-		return nil
+		return s.changePartitions(v.parts)
 	case gaveUp || v.err != nil && !s.stored.Promised():
 		return giveUpError{v.err}
 	case v.err != nil: // this may be the failure for which the last cut is needed
@@ -164,15 +167,24 @@ func (s *search) finishSurvey(v *survey) error {
 }
 
 // changePartitions forgets all that is known by the names of partitions, which may be those of other topics now.
-func (s *search) changePartitions(parts []kafka.Part) {
+func (s *search) changePartitions(parts []kafka.Part) error {
 	s.hasGroups = s.hasGroups && slices.Equal(xslices.Filter(parts, isOffsets), xslices.Filter(s.parts, isOffsets))
 	s.parts = parts
 	current := xslices.SetOf(parts)
+	for p, r := range s.readers {
+		if !current[r.part] && !isOffsets(r.part) && s.scope.copies(p.Topic) && s.lanes[p].Cursor < r.next {
+			s.deleted = append(s.deleted, Partition{Topic: p.Topic, ID: r.part.ID, Number: p.Number, Limit: r.next})
+		}
+	}
+	if len(s.deleted) > 0 { // its lane has the only copy that can still reach the mirror
+		return giveUp("topic %s was deleted while its lanes waited for a cut", s.deleted[0].Topic)
+	}
 	maps.DeleteFunc(s.readers, func(_ cut.Partition, r *reader) bool { return !current[r.part] || isOffsets(r.part) && !s.hasGroups })
 	s.cutter.Restart(errNewPartitions.Error())
 	s.surveys = nil
 	s.awaited = nil
 	s.passed = nil
+	return nil
 }
 
 // step follows the lanes, and stores a cut if there is one.
@@ -219,7 +231,7 @@ func (s *search) checkPromise() error {
 		return giveUp("the link selects other topics or groups than before")
 	case s.pendingBytes() > cmp.Or(s.MaxBytes, maxBytes):
 		return giveUp("topic %s became full", s.writer.part.Topic)
-	case patience > 0 && s.surveyErr == nil && time.Since(s.movedAt) > patience+4*s.pace:
+	case patience > 0 && s.listedAt.Sub(s.movedAt) > patience+4*s.pace:
 		s.blockedBy = s.cutter.Awaited()
 		return giveUp("no cut was found within %s", patience)
 	}

@@ -354,3 +354,39 @@ func TestCuts_RunOnceEndsWithACut(t *testing.T) {
 		w.prints("failover plan dr", "transactions: whole;")
 	})
 }
+
+func TestCuts_ADeletedTopicKeepsItsHeldRecords(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		release := w.interleave()
+		w.src.remove(debits)
+		release()
+		w.awaitSummary("not whole: the cut does not cover t.debits")
+		w.wantMirrors("0 late kept", "0 kept later")
+		w.dst.remove(debits)
+		w.awaitCut()
+	})
+}
+
+// failListings has the source fail to list the offsets of a topic.
+func (w *cutWorld) failListings(topic string) {
+	w.src.Target.(*kafkatest.Relay).Edit(func(resp kmsg.Response) {
+		if listed, ok := resp.(*kmsg.ListOffsetsResponse); ok {
+			for _, t := range listed.Topics {
+				if t.Topic == topic {
+					t.Partitions[0].ErrorCode = kerr.KafkaStorageError.Code
+				}
+			}
+		}
+	})
+}
+
+func TestCuts_AFailingSourceKeepsTheCutUnlessAFailoverIsPlanned(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.failListings(cut.OffsetsTopic)
+		w.awaitSummary("the next cut waits: list the offsets of __consumer_offsets/0")
+		w.open(in(debits, "1"), in(credits, "1"))()
+		w.awaitCutThat(func(c *model.LinkCut) bool { return c.Whole && c.AgeSeconds > 30 && len(c.LeftOut) == 2 })
+		w.failOver()
+		w.wantMirrors("0 1", "0 1")
+	})
+}
