@@ -134,34 +134,17 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		if err == nil {
 			res.Checks = append(res.Checks, judgeVerify(res.Verify)...)
 		}
-	case caseAdopt:
+	case caseAdopt, caseRate, caseWhole, caseHoles:
 		if slices.Contains(s.copiers, lockstep) {
+			measures := map[string]func(context.Context) ([]check, error){caseAdopt: s.adopt, caseRate: s.rate, caseWhole: s.whole, caseHoles: s.holes}
 			var checks []check
-			checks, err = s.adopt(ctx)
-			res.Checks = append(res.Checks, checks...)
-		}
-	case caseRate:
-		if slices.Contains(s.copiers, lockstep) {
-			var checks []check
-			checks, err = s.rate(ctx)
+			checks, err = measures[name](ctx)
 			res.Checks = append(res.Checks, checks...)
 		}
 	case casePreserveNear, casePreserveFar:
 		if slices.Contains(s.copiers, lockstep) {
 			var checks []check
 			checks, err = s.preserve(ctx, name)
-			res.Checks = append(res.Checks, checks...)
-		}
-	case caseWhole:
-		if slices.Contains(s.copiers, lockstep) {
-			var checks []check
-			checks, err = s.whole(ctx)
-			res.Checks = append(res.Checks, checks...)
-		}
-	case caseHoles:
-		if slices.Contains(s.copiers, lockstep) {
-			var checks []check
-			checks, err = s.holes(ctx)
 			res.Checks = append(res.Checks, checks...)
 		}
 	case caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar:

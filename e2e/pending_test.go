@@ -139,6 +139,30 @@ func TestPending_CompleteIsResumedElsewhere(t *testing.T) {
 	}
 }
 
+// The seal takes the offset of a held record that no hole precedes.
+func TestPending_AShiftByTheSealIsNamed(t *testing.T) {
+	kafkatest.Long(t)
+	a := newAccounts(t)
+	s := newService(t, a.link(preserveOffsets)).start()
+	a.open("warm", transfer)()
+	s.awaitCut()
+	kafkatest.Produce(t, a.src, "debits", 0, kafkatest.Records(1, 1))
+	a.open("slow", map[string]string{"slow": "0"})
+	a.open("held", transfer)()
+	s.awaitCutThat(func(c *model.LinkCut) bool { return c.HeldBy != "" && len(c.LeftOut) == 2 })
+	s.kill()
+	run := s.command("failover", "run", s.link(), "--yes", "--transactions", "all").want(t, 0).says(t, "other offsets than on the source")
+	_, named, _ := strings.Cut(s.failoverRun().Plan.Steps[4].Detail, "other offsets")
+	for topic := range transfer {
+		originals, copies := kafkatest.Read(t, a.src, topic, 0, true), kafkatest.Read(t, a.dst, a.prefix+topic, 0, true)
+		shift := copies[len(copies)-1].Offset - originals[len(originals)-1].Offset
+		t.Log(topic, " is shifted by ", shift)
+		if len(copies) != len(originals) || shift < 0 || shift > 0 != strings.Contains(named, topic) {
+			t.Errorf("%s is shifted by %d: %s", topic, shift, run)
+		}
+	}
+}
+
 func TestPending_FailbackExportsTheLeftOutRecords(t *testing.T) {
 	kafkatest.Long(t)
 	a := newAccounts(t)

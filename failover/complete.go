@@ -38,10 +38,32 @@ type cutDecision struct {
 
 func (j *job) completeText() string {
 	f := cmp.Or(j.observed.cut, new(cutFacts))
+	text := "appends " + phrase.GroupedCount(f.rest.Records, "pending record") + ", up to the cut"
 	if f.fault != "" {
-		return "appends all " + phrase.GroupedCount(f.rest.Records, "pending record")
+		text = "appends all " + phrase.GroupedCount(f.rest.Records, "pending record")
 	}
-	return "appends " + phrase.GroupedCount(f.rest.Records, "pending record") + ", up to the cut"
+	if j.Link.PreservesOffsets() {
+		text += "; after a seal, the first may get higher offsets"
+	}
+	return text
+}
+
+// shiftedText names the partitions in which the records after the freeze step have other offsets than on the source.
+func (j *job) shiftedText(run *model.FailoverRun) string {
+	var shifted []string
+	frozen := j.Journal.Frozen(j.Link.Name, run.ID)
+	for _, l := range j.settledLanes() {
+		if !j.Link.PreservesOffsets() || !l.usable() {
+			continue
+		}
+		if s := l.State.Shift(); l.State.Cursor.Src > frozen[l.Lane].Src && (s.By != 0 || s.EqualFrom > frozen[l.Lane].Src) {
+			shifted = append(shifted, l.name())
+		}
+	}
+	if len(shifted) == 0 {
+		return ""
+	}
+	return "some have other offsets than on the source, in " + phrase.List(shifted)
 }
 
 // complete appends the pending records that the lanes had not sent. It keeps the run open only for errors that a resumed run can
@@ -62,7 +84,7 @@ func (j *job) complete(ctx context.Context, run *model.FailoverRun) (Result, err
 	case ctx.Err() != nil || errors.Is(err, ErrTaken):
 		return res, cmp.Or(err, ctx.Err())
 	case err == nil:
-		res.Detail = phrase.GroupedCount(decision.Records, "record") + " appended"
+		res.Detail = phrase.Clauses(phrase.GroupedCount(decision.Records, "record")+" appended", j.shiftedText(run))
 	case hopeless(err):
 		f.fault = err.Error()
 		res.Detail = "not all pending records are appended: " + err.Error()

@@ -88,7 +88,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	}
 	plan := buildPlan(p, o, j.actions())
 	if !failedOver { // otherwise the run has them
-		plan.Transactions = withCut(j.recordsAtRisk(ctx, p.Lanes), p.Cut())
+		plan.Transactions = p.planCut(j.recordsAtRisk(ctx, p.Lanes))
 	}
 	plan.Clients = j.clientsText()
 	return j.asJob(plan, nil), nil

@@ -130,17 +130,9 @@ func (p *Picture) failedRead() bool {
 
 // observeOnce is one attempt of Look. It queries source and target in parallel, so that their timeouts overlap.
 func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Picture, error) {
-	if err := s.View.Barrier(ctx); err != nil {
+	p, err := s.readStoredState(ctx, o)
+	if err != nil {
 		return Picture{}, err
-	}
-	p := s.storedState(o.Topics)
-	if o.Planned {
-		p.cut = nil
-	}
-	if p.cut != nil { // the cursors that it rests on are in other partitions
-		if err := s.View.Barrier(ctx); err != nil {
-			return p, err
-		}
 	}
 	p.waves = s.waveLosses()
 	beat, _ := s.View.LastBeat()
@@ -239,6 +231,19 @@ func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, sid
 	}
 	lacks, _ := c.CheckRequests(ctx, side, s.Link)
 	return lacks
+}
+
+// readStoredState is storedState at the end of the state topic.
+func (s *Standby) readStoredState(ctx context.Context, o model.FailoverOptions) (Picture, error) {
+	err := s.View.Barrier(ctx)
+	p := s.storedState(o.Topics)
+	if o.Planned {
+		p.cut = nil
+	}
+	if err == nil && p.cut != nil { // the cursors that it rests on are in other partitions
+		err = s.View.Barrier(ctx)
+	}
+	return p, err
 }
 
 // storedState returns the link-wide fields of a Picture from the state topic. The inventory is narrowed to topics, unless that

@@ -100,7 +100,7 @@ func withAbsent(risks []model.TopicRisk, p Picture) []model.TopicRisk {
 func (p *Picture) Missing() (records *int64, asOf time.Time) {
 	asOf, _ = p.asOf()
 	var sum int64
-	for _, r := range risks(*p) {
+	for _, r := range p.cut.countLeftOut(risks(p.completed())) {
 		if r.Records == nil {
 			return nil, asOf
 		}

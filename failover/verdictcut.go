@@ -40,6 +40,9 @@ func (f *cutFacts) report(now time.Time) *model.LinkCut {
 		c.Uncovered = f.cut.Uncovered
 		c.Summary += fmt.Sprintf("; the cut is of %s (%s old), and leaves out %s", timeText(c.At), time.Duration(c.AgeSeconds)*time.Second, leftOutText(c.LeftOut))
 	}
+	if f.fault != "" && f.cut.Promised() && f.progress.ReadAt.After(f.cut.At) {
+		c.Summary += "; groups repeat their work since about " + timeText(f.cut.At)
+	}
 	if c.HeldBy != "" {
 		c.Summary += "; the next cut waits: " + c.HeldBy
 	}
@@ -77,6 +80,15 @@ func withCut(t *model.Transactions, c *model.LinkCut) *model.Transactions {
 	return &out
 }
 
+// planCut is withCut before the pending records are appended.
+func (p *Picture) planCut(t *model.Transactions) *model.Transactions {
+	t = withCut(t, p.Cut())
+	if t != nil && t.Cut != nil && !t.Cut.Whole && p.cut.rest.Records > 0 {
+		t.Summary += "; the run appends " + phrase.GroupedCount(p.cut.rest.Records, "more record") + " at risk"
+	}
+	return t
+}
+
 // checkCut names a cut that is missing or old. Only an old one needs a decision, since it costs records that the target has.
 func (v *verdict) checkCut() {
 	c := v.Cut()
@@ -95,13 +107,13 @@ func (v *verdict) checkCut() {
 	if !costly && (v.Source != nil || c.AgeSeconds <= cutStaleAfter.Seconds()) {
 		return
 	}
-	e := draft{kind: finding.CutStale, text: fmt.Sprintf("the newest cut of whole transactions is of %s, and leaves out %s", timeText(c.At), leftOutText(c.LeftOut))}
+	e := draft{kind: finding.CutStale, text: fmt.Sprintf("the newest cut of whole transactions is of %s, and so are the offsets of all groups; it leaves out %s", timeText(c.At), leftOutText(c.LeftOut))}
 	if c.HeldBy != "" {
 		e.text += ": " + c.HeldBy
 	}
 	if costly && v.options.Transactions == "" {
 		e.kind.Level = model.LevelUnsafe
-		e.remedy = model.Say("end what holds the cut back; or fail over with --transactions whole to accept it, or with --transactions all to keep those records")
+		e.remedy = model.Say("end what holds the cut back; or fail over with --transactions whole to accept it, or with --transactions all to keep those records, which applications then write again")
 	}
 	v.add(e, "")
 }

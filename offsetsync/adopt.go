@@ -103,6 +103,9 @@ func (o *Opening) inherit(prev Opening) {
 	o.RulesFrom = max(o.RulesFrom, min(prev.RulesFrom, o.Origin.Src)) // the origin moves back if the source's log was truncated
 	o.PadTo = prev.PadTo
 	o.ShiftedBelow = max(o.ShiftedBelow, prev.ShiftedBelow)
+	if strings.HasPrefix(o.Term.Owner, FailoverOwner) || strings.HasPrefix(o.Term.Owner, DiscardOwner) { // it copies nothing
+		o.HeldFrom = prev.HeldFrom
+	}
 	if o.HeldFrom != nil && prev.HeldFrom != nil {
 		o.HeldFrom = new(min(*o.HeldFrom, *prev.HeldFrom))
 	}

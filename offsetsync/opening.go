@@ -65,7 +65,7 @@ type Opening struct {
 	// them. Store.Open carries it over.
 	ShiftedBelow int64
 	// HeldFrom is the source offset from which the lane has sent transactional batches only within a cut. It is nil if this opening
-	// does not wait for cuts. Otherwise Store.Open lowers it to that of the previous opening.
+	// does not wait for cuts. Otherwise Store.Open lowers it to that of the previous opening. It carries it over to a failover's and a discard's.
 	HeldFrom *int64
 }
 

@@ -16,7 +16,7 @@ const behindAfter = 2 * time.Second
 // connections look slow or lanes look starved.
 func (m *Manager) bottleneckLocked(l *lane, now time.Time) model.Bottleneck {
 	if len(l.send.queue) == 0 && l.waitsForCutLocked() {
-		return model.Bottleneck{Limit: model.LimitCut, Detail: "the lane waits for a cut of whole transactions", Remedy: "lockstep status says what holds the cut back"}
+		return model.Bottleneck{Limit: model.LimitCut, Detail: "the lane waits for a cut of whole transactions", Remedy: "none if that takes seconds; otherwise end what the next cut waits for"}
 	}
 	if detail := l.throttledLocked(now); detail != "" {
 		return model.Bottleneck{Limit: model.LimitQuota, Detail: detail,

@@ -158,7 +158,7 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 func lastOpening(id model.Lane, st offsetsync.LaneState, t model.Term, tail offsetsync.Tailed, from int64) offsetsync.Opening {
 	c := tail.Cursor
 	return offsetsync.Opening{Lane: id, N: st.Opening.N + 1, Prev: st.Opening.Nonce, Term: t, Identity: st.Opening.Identity,
-		Rules: st.Opening.Rules, Assigned: st.Opening.Assigned, Epochs: st.Epochs, Prior: st.Opening.Prior, HeldFrom: st.Opening.HeldFrom,
+		Rules: st.Opening.Rules, Assigned: st.Opening.Assigned, Epochs: st.Epochs, Prior: st.Opening.Prior,
 		Origin: model.Cursor{Src: c.Src, Dst: max(from, c.Dst), SrcEpoch: c.SrcEpoch}, Closed: &offsetsync.Closed{Cursor: c, Landings: tail.Landings}}
 }
 

@@ -143,7 +143,7 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	needs := j.checkNeeds(ctx)
 	because := append(j.blockers(ctx), slices.Concat(unfit, needs.blockers)...)
 	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, At: j.observed.at.UTC(), Safe: "yes", Because: because,
-		Notes: slices.Concat(j.notes(), j.keptTailNotes(ctx), notes, needs.notes), Steps: failover.Steps(j.actions()), RPO: j.risks(ctx),
+		Notes: slices.Concat(j.notes(), j.keptTailNotes(ctx), j.inexactNotes(), notes, needs.notes), Steps: failover.Steps(j.actions()), RPO: j.risks(ctx),
 		Transactions: j.partialTransactions(ctx)}
 	if len(because) > 0 {
 		plan.Safe = "no"

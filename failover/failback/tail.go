@@ -57,6 +57,18 @@ func (j *job) keptTailNotes(ctx context.Context) []string {
 		phrase.Count(len(compacted), "compacted topic"), phrase.List(compacted), j.Forth.Src.Name(), j.Forth.Dst.Name())}
 }
 
+// inexactNotes warns if transactions stay that a cut left out, since applications have computed them again.
+func (j *job) inexactNotes() []string {
+	run, _ := j.Forth.Journal.Run(j.observed.failoverID)
+	transactional := j.Forth.Seen.TransactionalTopics()
+	topics := xslices.Filter(j.tailTopics(), func(topic string) bool { return transactional[topic] })
+	if run.Step(failover.StepComplete) == nil || j.choices.Tail == TailRebuild || len(topics) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("exactly-once applications stay exact on %s only with --tail rebuild: --tail %s leaves transactions in %s that they have computed again since the failover",
+		j.Forth.Src.Name(), j.choices.Tail, phrase.List(topics))}
+}
+
 // tailBlockers lists why the choice of --tail cannot be carried out.
 func (j *job) tailBlockers(ctx context.Context) (out []string) {
 	if j.choices.Tail == TailRebuild {

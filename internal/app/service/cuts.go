@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
@@ -49,6 +50,17 @@ func (l *link) cutScope(once bool) pending.Scope {
 		s.Patience = drainPatience
 	}
 	return s
+}
+
+// cutFilter makes every group a pipeline while there is a cut for it to pass.
+type cutFilter struct {
+	*config.GroupFilter
+	cuts *pending.Keeper // may be nil
+}
+
+// Pipeline is asked after a group's offsets were read.
+func (f cutFilter) Pipeline(group string) bool {
+	return f.GroupFilter.Pipeline(group) || f.cuts != nil && f.cuts.HoldsGroups()
 }
 
 // keepCuts makes cuts until ctx ends, or removes what the option has left.

@@ -23,7 +23,7 @@ import (
 // newGroups sets up the link's group sync. It must be called before the view starts to read the state topic.
 func (l *link) newGroups(cfg config.Link) error {
 	cfg = l.Sinks.Apply(cfg)
-	set, err := groupSettings(cfg)
+	set, err := l.groupSettings(cfg.Groups)
 	if err != nil {
 		return err
 	}
@@ -39,17 +39,16 @@ func (l *link) newGroups(cfg config.Link) error {
 	return nil
 }
 
-func groupSettings(cfg config.Link) (checkpoint.Settings, error) {
-	g := cfg.Groups
-	filter, err := cfg.SyncFilter()
-	return checkpoint.Settings{Filter: filter, Interval: time.Duration(g.Interval), Sync: g.Sync, MaxRewind: int64(g.MaxRewind),
+func (l *link) groupSettings(g config.Groups) (checkpoint.Settings, error) {
+	filter, err := g.Filter()
+	return checkpoint.Settings{Filter: cutFilter{filter, l.cuts}, Interval: time.Duration(g.Interval), Sync: g.Sync, MaxRewind: int64(g.MaxRewind),
 		RewindHold: time.Duration(g.RewindHold)}, err
 }
 
 // retuneGroups applies a changed configuration to group sync and to the topic selection.
 func (l *link) retuneGroups(cfg config.Link) error {
 	cfg = l.Sinks.Apply(cfg)
-	set, err := groupSettings(cfg)
+	set, err := l.groupSettings(cfg.Groups)
 	if err != nil {
 		return err
 	}
@@ -90,7 +89,11 @@ func (l *link) acceptGroups(ctx context.Context, o model.Order) ([]model.OrderSt
 func (l *link) syncGroupsOnce(ctx context.Context) error {
 	defer l.groups.CloseLanes()
 	l.manager.Flush(ctx) // so that the offset map covers every copied record
-	for range onceAttempts {
+	attempts := onceAttempts
+	if l.cuts != nil { // offsets also wait for cuts
+		attempts *= 4
+	}
+	for range attempts {
 		if err := l.groups.Once(ctx); err != nil && ctx.Err() != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -56,6 +57,15 @@ type Keeper struct {
 	Scope          func() Scope
 	Logger         *slog.Logger
 	MaxBytes       int64 // replaces the bound of the pending records, unless it is 0
+
+	searching atomic.Bool
+}
+
+// HoldsGroups reports whether committed offsets that were read before the call may be beyond a cut, now or later. Otherwise the
+// next search has yet to begin, and its first cut will include their transactions.
+func (k *Keeper) HoldsGroups() bool {
+	c, _ := k.Log.Newest()
+	return k.searching.Load() || c.Promised()
 }
 
 // giveUpError ends the promise, so that lanes copy without waiting for whole transactions.
@@ -114,7 +124,7 @@ func (l *leader) lead(ctx context.Context) error {
 		return err
 	}
 	l.stored, l.progress = l.Log.Newest()
-	l.stored = cmp.Or(l.stored, &Cut{NoPromise: "the link has not caught up yet"})
+	l.stored = cmp.Or(l.stored, &Cut{NoPromise: "the link has not found its first cut yet"})
 	l.written = Span{ID: l.stored.Pending.ID, From: l.stored.Pending.To, To: l.stored.Pending.To}
 	why := l.stored.NoPromise
 	for rest := time.Duration(0); ; {
@@ -123,6 +133,7 @@ func (l *leader) lead(ctx context.Context) error {
 				return err
 			}
 		}
+		l.searching.Store(true)
 		err := l.search(ctx)
 		_, gaveUp := errors.AsType[giveUpError](err)
 		_, unwritable := errors.AsType[writeError](err)
@@ -177,6 +188,7 @@ func (l *leader) catchUp(ctx context.Context, why string, notBefore time.Time) e
 		if err := l.store(ctx, c, progress); err != nil {
 			return err
 		}
+		l.searching.Store(false)
 		if progress.HeldBy == "" && !time.Now().Before(notBefore) {
 			l.blockedBy = nil
 			return nil
@@ -238,7 +250,9 @@ func openText(p cut.Partition, offset int64) string {
 	return fmt.Sprintf("a transaction is open in %s at offset %d", p, offset)
 }
 
-func behindText(p cut.Partition) string { return "the lane of " + p.String() + " is behind" }
+func behindText(p cut.Partition) string {
+	return "the lane of " + p.String() + " is behind, paused or stopped"
+}
 
 // store writes what has changed. c is nil if there is no new cut.
 func (l *leader) store(ctx context.Context, c *Cut, progress Progress) (err error) {

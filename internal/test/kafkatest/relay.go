@@ -78,7 +78,7 @@ func (r *Relay) holdBack(key kmsg.Key) {
 	}
 }
 
-// Edit has edit change later responses to ApiVersions, Metadata, FindCoordinator, DescribeCluster and DescribeConfigs,
+// Edit has edit change later responses to ApiVersions, Metadata, FindCoordinator, DescribeCluster, DescribeConfigs and ListOffsets,
 // before the brokers' addresses are replaced.
 func (r *Relay) Edit(edit func(kmsg.Response)) {
 	r.mu.Lock()
@@ -228,7 +228,7 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 	req.SetVersion(version)
 	transactional := key == kmsg.EndTxn
 	switch key {
-	case kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.DescribeConfigs, kmsg.Fetch:
+	case kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.DescribeConfigs, kmsg.ListOffsets, kmsg.Fetch:
 		waiting.Store(id, req)
 	case kmsg.InitProducerID:
 		if b.NullableString(); req.IsFlexible() { // the client id

@@ -35,6 +35,7 @@ func TestCuts_FailoverNeedsNeitherSourceNorNode(t *testing.T) {
 func TestCuts_AllAppendsWhatTheCutLeavesOut(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 		w.interleave()
+		w.prints("failover plan dr --transactions all", "groups repeat their work since", "appends 3 more records at risk")
 		w.prints("failover run dr --yes --transactions all", "not whole")
 		w.wantMirrors("0 late kept", "0 kept later")
 		w.wantUnread(3)
@@ -61,7 +62,7 @@ func TestCuts_FailbackHasTheLeftOutRecords(t *testing.T) {
 				w.must("failover", "run", "dr", "--yes")
 				release()
 				w.must("verify", "dr")
-				w.prints("failback plan dr", "3 records never reached", "left none on the target in part")
+				w.prints("failback plan dr", "3 records never reached", "left none on the target in part", "stay exact on a only with --tail rebuild")
 				w.must("failback", "run", "dr", "--tail", tail, "--quiet", "0.1", "--yes", "--export", filepath.Join(filepath.Dir(w.node.File), "export"))
 				if got := w.exported(); strings.Count(got, "\n") != 3 || !strings.Contains(got, `"late"`) {
 					w.t.Errorf("exported: %s", got)
@@ -178,7 +179,7 @@ func TestCuts_TurnedOffAndOn(t *testing.T) {
 		w.exits(1, "failover plan dr --transactions whole", "needs transactions: whole")
 		w.node.Reload(w.links)
 		w.awaitSummary("not whole")
-		w.exits(3, "failover run dr --yes --transactions whole", "has not caught up")
+		w.exits(3, "failover run dr --yes --transactions whole", "has not found its first cut")
 		release()
 		w.awaitCut()
 		w.await(w.copied, w.shows("copying", "yes", ""))
@@ -314,6 +315,28 @@ func TestCuts_AHangingTransactionDelaysALinkWithoutACutOnce(t *testing.T) {
 		}
 		release()
 		w.awaitCut()
+	})
+}
+
+func TestCuts_WithoutACutNoGroupIsHeld(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.holdCuts()
+		w.dst.remove(pendingTopic)
+		w.awaitSummary("no cut was found within")
+		w.src.use(steady)
+		w.await(w.copied)
+	})
+}
+
+func TestCuts_ADiscardKeepsAnOldCut(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.holdCuts()
+		w.restart() // from here on there is no new cut at all
+		kafkatest.Produce(w.t, w.source, steady, 1, []*kgo.Record{in(steady, "plain")})
+		w.await(w.copied)
+		w.must("failover", "run", "dr", "--yes")
+		w.must(w.discardFailover()...)
+		w.prints("failover plan dr", "transactions: whole;")
 	})
 }
 

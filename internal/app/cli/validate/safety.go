@@ -28,7 +28,8 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 	if plan.Safe == "yes" {
 		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes", main: true})
 	}
-	if t := plan.Transactions; t != nil && t.Cut != nil && t.Cut.Whole { // otherwise there is a finding
+	stale := slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == kinds.CutStale.Name })
+	if t := plan.Transactions; t != nil && t.Cut != nil && t.Cut.Whole && !stale { // otherwise there is a finding
 		out = append(out, finding{What: "link " + link + " cut", Result: resultOK, Detail: t.Cut.Summary, main: true})
 	}
 	for _, f := range plan.Findings {
