@@ -85,7 +85,8 @@ func (c Completion) locate(ctx context.Context) (logscan.Log, Span, error) {
 		return logscan.Log{}, span, nil
 	}
 	part, start, end, err := bounds(ctx, c.Target, c.Link)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+	neverUsed := span == Span{} && errors.Is(err, kerr.TopicAuthorizationFailed)
+	if neverUsed || errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return logscan.Log{}, Span{}, nil
 	}
 	if part.ID.Differs(span.ID) {

@@ -413,3 +413,21 @@ func TestCuts_AFailingSourceKeepsTheCutUnlessAFailoverIsPlanned(t *testing.T) {
 		w.wantMirrors("0 1", "0 1")
 	})
 }
+
+func TestCuts_ALinkThatNeverHadItsACLStillFailsOver(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		a, b := kafkatest.FakePair(t, kfake.NumBrokers(1))
+		target := kafkatest.NewRelay(t, b)
+		target.Edit(func(resp kmsg.Response) {
+			if meta, ok := resp.(*kmsg.MetadataResponse); ok && len(meta.Topics) == 1 && *meta.Topics[0].Topic == pendingTopic {
+				meta.Topics[0].ErrorCode = kerr.TopicAuthorizationFailed.Code
+			}
+		})
+		w := &cutWorld{world: worldBetween(t, a, target)}
+		w.links = linksWith(wholeKey)
+		w.start()
+		w.awaitSummary("TOPIC_AUTHORIZATION_FAILED")
+		w.exits(5, "failover run dr --yes", "the failover is done")
+	})
+}
