@@ -142,7 +142,7 @@ func TestAuth_TLS(t *testing.T) {
 	named := newFake(t, kfake.NumBrokers(1), kfake.TLS(ca.server("broker.test", false)))
 	dir := t.TempDir()
 	caFile, strangerFile := write(t, dir, "ca.pem", ca.pem()), write(t, dir, "stranger.pem", stranger.pem())
-	cluster := func(f *kfake.Cluster, s config.TLS) config.Cluster {
+	cluster := func(f *kafkatest.Fake, s config.TLS) config.Cluster {
 		return config.Cluster{Name: "tls", Brokers: f.ListenAddrs(), TLS: &s}
 	}
 	for name, cfg := range map[string]config.Cluster{

@@ -26,14 +26,14 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func newFake(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
+func newFake(t *testing.T, opts ...kfake.Opt) *kafkatest.Fake {
 	t.Helper()
-	return kafkatest.NewFake(t, opts...).Cluster
+	return kafkatest.NewFake(t, opts...)
 }
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-func dialFake(t *testing.T, fake *kfake.Cluster, opts Options) *Cluster {
+func dialFake(t *testing.T, fake *kafkatest.Fake, opts Options) *Cluster {
 	t.Helper()
 	return dialConfig(t, config.Cluster{Name: "test", Brokers: fake.ListenAddrs()}, opts)
 }

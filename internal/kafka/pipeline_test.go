@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
+	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -67,7 +68,7 @@ func (j *journal) check(t *testing.T, n int) {
 }
 
 // swallowOne makes the broker never answer the next produce request, nor read what comes behind it.
-func swallowOne(fake *kfake.Cluster) {
+func swallowOne(fake *kafkatest.Fake) {
 	fake.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, nil, true })
 }
 
@@ -297,7 +298,7 @@ func TestPipeline_LeavesNoGoroutine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := dialFake(t, fake, Options{})
+	c := dialConfig(t, config.Cluster{Name: "test", Brokers: fake.ListenAddrs()}, Options{})
 	p := withID(t, c, Part{Topic: "t"})
 	pipe := NewPipeline(c.Produce(), 0, 4)
 	stop := runPipeline(t, pipe)

@@ -22,13 +22,13 @@ import (
 
 // splitCluster is a fake of three brokers with topic "t". Broker 0 leads it.
 type splitCluster struct {
-	*kfake.Cluster
+	*kafkatest.Fake
 	was *kmsg.MetadataResponse // its metadata at the start
 }
 
 func newSplitCluster(t *testing.T) splitCluster {
 	t.Helper()
-	f := splitCluster{Cluster: newFake(t, kfake.NumBrokers(3), kfake.SeedTopics(1, "t"))}
+	f := splitCluster{Fake: newFake(t, kfake.NumBrokers(3), kfake.SeedTopics(1, "t"))}
 	f.lead(t, 0)
 	f.was = f.metadata(t)
 	return f
@@ -43,7 +43,7 @@ func (f splitCluster) lead(t *testing.T, broker int32) {
 
 func (f splitCluster) metadata(t *testing.T) *kmsg.MetadataResponse {
 	t.Helper()
-	resp, err := metadataRequest(nil).RequestWith(testContext(t), dialFake(t, f.Cluster, Options{}).Admin())
+	resp, err := metadataRequest(nil).RequestWith(testContext(t), dialFake(t, f.Fake, Options{}).Admin())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func TestController_AvoidsAFencedBroker(t *testing.T) {
 			return req.ResponseKind(), nil, true
 		})
 	}
-	c := dialFake(t, f.Cluster, Options{})
+	c := dialFake(t, f.Fake, Options{})
 	leaderOfT(t, c)
 	for range 12 {
 		if _, err := c.CreateTopics(testContext(t), time.Second, true, NewTopic{Name: "u"}); err != nil {
@@ -131,7 +131,7 @@ func TestMetadata_NeverReturnsToAnOlderEpoch(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
 	f.outdate(t, false)
-	c := dialFake(t, f.Cluster, Options{})
+	c := dialFake(t, f.Fake, Options{})
 	eventually(t, "the new leader is seen", func() bool { return leaderOfT(t, c) == 1 })
 	for range 9 {
 		if got := leaderOfT(t, c); got != 1 {
@@ -144,7 +144,7 @@ func TestMetadata_RestoredClusterIsBelieved(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
 	f.lead(t, 1)
-	c := dialFake(t, f.Cluster, Options{})
+	c := dialFake(t, f.Fake, Options{})
 	if got := leaderOfT(t, c); got != 1 {
 		t.Fatalf("the leader is broker %d", got)
 	}
@@ -174,7 +174,7 @@ func TestReadAt_LeavesAHungLeaderWhenItIsReplaced(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		f := newSplitCluster(t)
-		c, p := dialFake(t, f.Cluster, Options{Timeout: 9 * time.Second}), Part{Topic: "t"} // less than the library waits
+		c, p := dialFake(t, f.Fake, Options{Timeout: 9 * time.Second}), Part{Topic: "t"} // less than the library waits
 		put(t, c, p, 3, "v")
 		if _, err := c.ReadAt(testContext(t), p, 0, 1000, false); err != nil {
 			t.Fatal(err)
@@ -239,13 +239,13 @@ func TestWhileLeader_LooksUpFewTopicsAtATime(t *testing.T) {
 func TestReadAt_EmptyResponseOfAFormerLeaderIsNoProof(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
-	c, p := dialFake(t, f.Cluster, Options{}), Part{Topic: "t"}
+	c, p := dialFake(t, f.Fake, Options{}), Part{Topic: "t"}
 	if _, err := c.ReadAt(testContext(t), p, 0, 1000, false); err != nil {
 		t.Fatal(err)
 	}
 	c.leaders[p.key()] = cachedLeader{c.leaders[p.key()].leaderInfo, time.Now().Add(-leaderCheckEvery)}
 	f.lead(t, 1)
-	put(t, dialFake(t, f.Cluster, Options{}), p, 3, "v")
+	put(t, dialFake(t, f.Fake, Options{}), p, 3, "v")
 	f.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		f.KeepControl()
 		resp := req.ResponseKind().(*kmsg.FetchResponse)
@@ -261,7 +261,7 @@ func TestSkipSilent_NamesTheBrokerAndFailsAtOnceAfterwards(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		f := newSplitCluster(t)
-		c, p := dialFake(t, f.Cluster, Options{Timeout: time.Minute}), Part{Topic: "t"}
+		c, p := dialFake(t, f.Fake, Options{Timeout: time.Minute}), Part{Topic: "t"}
 		f.hang(t, kmsg.ListOffsets)
 		err := c.ListOffsets(SkipSilent(testContext(t)), []Part{p}, AtEnd, false)[p].Err
 		if !errors.Is(err, errSilent) || !strings.Contains(err.Error(), "broker 0 at "+f.ListenAddrs()[0]) {
@@ -298,10 +298,10 @@ func TestWrongAddresses_AddressReachesAnotherBroker(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		f := newSplitCluster(t)
 		addrs, ctx := f.ListenAddrs(), testContext(t)
-		if wrong := dialFake(t, f.Cluster, Options{}).WrongAddresses(ctx); len(wrong) > 0 {
+		if wrong := dialFake(t, f.Fake, Options{}).WrongAddresses(ctx); len(wrong) > 0 {
 			t.Errorf("with right addresses: %v", wrong)
 		}
-		c := dialFake(t, f.Cluster, Options{Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c := dialFake(t, f.Fake, Options{Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if addr == addrs[0] {
 				addr = addrs[1]
 			}
@@ -326,7 +326,7 @@ func TestWrongAddresses_TwoBrokersAdvertiseOne(t *testing.T) {
 	shared := f.was.Brokers[0]
 	f.was.Brokers[1].Port = shared.Port
 	f.respond(func(int32) *kmsg.MetadataResponse { return f.was })
-	wrong := dialFake(t, f.Cluster, Options{}).WrongAddresses(testContext(t))
+	wrong := dialFake(t, f.Fake, Options{}).WrongAddresses(testContext(t))
 	if address := net.JoinHostPort(shared.Host, strconv.Itoa(int(shared.Port))); len(wrong) != 2 || wrong[0].Address != address || wrong[1].Address != address {
 		t.Errorf("wrong addresses: %v, want %s twice", wrong, address)
 	}
@@ -349,7 +349,7 @@ func TestWrongAddresses_SharedOneHidesGroups(t *testing.T) {
 		f.was.Brokers[0].Port = f.was.Brokers[1].Port
 		f.respond(func(int32) *kmsg.MetadataResponse { return f.was })
 		f.ignoreBrokerIDs()
-		c := dialFake(t, f.Cluster, Options{})
+		c := dialFake(t, f.Fake, Options{})
 		if wrong := c.WrongAddresses(ctx); len(wrong) != 2 || wrong[0].Unproven || !wrong[1].Unproven {
 			t.Errorf("want broker 0 wrong, and broker 1 only shared: %v", wrong)
 		}
@@ -361,12 +361,12 @@ func TestWrongAddresses_SharedOneHidesGroups(t *testing.T) {
 
 func TestWrongAddresses_SameIDInAnotherCluster(t *testing.T) {
 	t.Parallel()
-	f, other := newSplitCluster(t), splitCluster{Cluster: newFake(t, kfake.NumBrokers(3), kfake.ClusterID("other"))}
+	f, other := newSplitCluster(t), splitCluster{Fake: newFake(t, kfake.NumBrokers(3), kfake.ClusterID("other"))}
 	f.ignoreBrokerIDs()
 	other.ignoreBrokerIDs()
 	f.was.Brokers[1] = other.metadata(t).Brokers[1]
 	f.respond(func(int32) *kmsg.MetadataResponse { return f.was })
-	wrong := dialFake(t, f.Cluster, Options{}).WrongAddresses(testContext(t))
+	wrong := dialFake(t, f.Fake, Options{}).WrongAddresses(testContext(t))
 	if len(wrong) != 1 || wrong[0].Broker != 1 || wrong[0].Address != other.ListenAddrs()[1] {
 		t.Errorf("wrong addresses: %v, want %s of broker 1", wrong, other.ListenAddrs()[1])
 	}
