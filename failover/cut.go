@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/feature/pending"
@@ -98,7 +99,17 @@ func (s *Standby) doubtAbout(c *pending.Cut, p *Picture) string {
 	if len(c.Uncovered) > 0 {
 		return "cuts do not cover transaction version 1, used by " + cut.UncoveredText(c.Uncovered)
 	}
-	return ""
+	return p.keptTail()
+}
+
+// keptTail names the mirrors with transactions that the source never had, so that applications have computed them again.
+func (p *Picture) keptTail() string {
+	selects := selector(p.Link)
+	lanes := xslices.Filter(p.Lanes, func(l Lane) bool { return l.State.Opening.KeptBelow > l.TargetStart && !l.Moved && selects(l.Topic) })
+	if len(lanes) == 0 {
+		return ""
+	}
+	return "a failback kept transactions that only the target has, in " + phrase.List(xslices.SortedKeys(lanes, func(l Lane) string { return l.Part.Topic }))
 }
 
 // splitsTransactions reports whether a gap may hold part of a transaction that is still needed. Kafka Streams deletes only the

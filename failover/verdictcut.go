@@ -91,18 +91,38 @@ func (p *Picture) planCut(t *model.Transactions) *model.Transactions {
 
 // checkCut names a cut that is missing or old. Only an old one needs a decision, since it costs records that the target has.
 func (v *verdict) checkCut() {
-	c := v.Cut()
-	if c == nil {
+	if c := v.Cut(); c != nil {
+		v.checkWhole(c)
+		v.checkCutAge(c)
+	} else if v.options.Planned && v.Link.KeepsTransactions() && v.keptTail() != "" {
+		v.add(v.keptTailDraft(), "")
+	}
+}
+
+func (v *verdict) checkWhole(c *model.LinkCut) {
+	if c.Whole || v.options.Transactions == config.TransactionsAll {
 		return
 	}
-	if !c.Whole && v.options.Transactions != config.TransactionsAll {
-		e := draft{kind: finding.NotWhole, text: "an unplanned failover may leave transactions in part: " + c.NotWhole}
-		if v.options.Transactions == config.TransactionsWhole {
-			e.kind.Level = model.LevelUnsafe
-			e.remedy = model.Say("omit --transactions whole to accept that")
-		}
-		v.add(e, "")
+	e := draft{kind: finding.NotWhole, text: "an unplanned failover may leave transactions in part: " + c.NotWhole}
+	if c.NotWhole == v.keptTail() {
+		e = v.keptTailDraft()
 	}
+	if v.options.Transactions == config.TransactionsWhole {
+		e.kind.Level = model.LevelUnsafe
+		e.remedy = model.Say("omit --transactions whole to accept that")
+	}
+	v.add(e, "")
+}
+
+func (v *verdict) keptTailDraft() draft {
+	e := draft{kind: finding.NotWhole, text: "applications may not stay exact on the target: " + v.keptTail()}
+	if v.Source == nil { // otherwise the mirrors are the only copy
+		e.remedy = model.Say("if applications have computed them again, delete those topics on the target, and rebuild their lanes")
+	}
+	return e
+}
+
+func (v *verdict) checkCutAge(c *model.LinkCut) {
 	costly := len(c.LeftOut) > 0 && v.cut.progress.ReadAt.Sub(c.At) > cutStaleAfter
 	if !costly && (v.Source != nil || c.AgeSeconds <= cutStaleAfter.Seconds()) {
 		return
@@ -113,7 +133,11 @@ func (v *verdict) checkCut() {
 	}
 	if costly && v.options.Transactions == "" {
 		e.kind.Level = model.LevelUnsafe
-		e.remedy = model.Say("end what holds the cut back; or fail over with --transactions whole to accept it, or with --transactions all to keep those records, which applications then write again")
+		remedy := "fail over with --transactions whole to accept it, or with --transactions all to keep those records, which applications then write again"
+		if v.Source == nil {
+			remedy = "end what holds the cut back; or " + remedy
+		}
+		e.remedy = model.Say(remedy)
 	}
 	v.add(e, "")
 }

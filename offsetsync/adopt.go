@@ -91,7 +91,7 @@ func (m *Map) inverseUnmapped() *Unmapped {
 	return &Unmapped{SrcFrom: m.unmapped.DstFrom, SrcTo: m.Translate(m.start.Src).Offset, DstFrom: m.unmapped.SrcFrom}
 }
 
-// inherit carries Adoption, Unmapped, PadTo, ShiftedBelow, TurnedStart and, unless the rules changed, RulesFrom over from the previous opening. A
+// inherit carries Adoption, Unmapped, PadTo, ShiftedBelow, KeptBelow, TurnedStart and, unless the rules changed, RulesFrom over from the previous opening. A
 // failback resets TurnedStart. Nothing is inherited after a rebuild, or if either topic was recreated.
 func (o *Opening) inherit(prev Opening) {
 	if _, same := mergeIdentity(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
@@ -103,6 +103,7 @@ func (o *Opening) inherit(prev Opening) {
 	o.RulesFrom = max(o.RulesFrom, min(prev.RulesFrom, o.Origin.Src)) // the origin moves back if the source's log was truncated
 	o.PadTo = prev.PadTo
 	o.ShiftedBelow = max(o.ShiftedBelow, prev.ShiftedBelow)
+	o.KeptBelow = max(o.KeptBelow, prev.KeptBelow)
 	if strings.HasPrefix(o.Term.Owner, FailoverOwner) || strings.HasPrefix(o.Term.Owner, DiscardOwner) { // it copies nothing
 		o.HeldFrom = prev.HeldFrom
 	}

@@ -67,6 +67,8 @@ type Opening struct {
 	// HeldFrom is the source offset from which the lane has sent transactional batches only within a cut. It is nil if this opening
 	// does not wait for cuts. Otherwise Store.Open lowers it to that of the previous opening. It carries it over to a failover's and a discard's.
 	HeldFrom *int64
+	// KeptBelow is the target offset after the transactions that a failback left only on the target, or 0. Store.Open carries it over.
+	KeptBelow int64
 }
 
 // Closed is an opening's final state, as its successor found it. Later writes by the closed opening's worker are ignored.

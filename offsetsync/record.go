@@ -57,6 +57,7 @@ type openingValue struct {
 	ShiftCause   model.ShiftCause `json:"shift_cause,omitempty"`
 	ShiftedBelow int64            `json:"shifted_below,omitempty"`
 	HeldFrom     *int64           `json:"held_from,omitempty"`
+	KeptBelow    int64            `json:"kept_below,omitempty"`
 }
 
 // closedValue is the stored form of Closed. Landings are encoded as one segment.
@@ -148,7 +149,7 @@ func encodeOpening(o Opening) []byte {
 	v := openingValue{V: recordVersion, Prev: o.Prev, Term: o.Term, Identity: o.Identity, Rules: o.Rules, Origin: o.Origin,
 		Assigned: o.Assigned, Anew: o.Anew, Epochs: o.Epochs, Prior: o.Prior.value(), Recreated: o.Recreated,
 		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional, RulesFrom: o.RulesFrom, EpochsFirst: o.EpochsFirst, TurnedStart: o.TurnedStart,
-		PadTo: o.PadTo, Dense: o.Dense, Continued: o.Continued, Fills: o.Fills, ShiftCause: o.ShiftCause, ShiftedBelow: o.ShiftedBelow, HeldFrom: o.HeldFrom}
+		PadTo: o.PadTo, Dense: o.Dense, Continued: o.Continued, Fills: o.Fills, ShiftCause: o.ShiftCause, ShiftedBelow: o.ShiftedBelow, HeldFrom: o.HeldFrom, KeptBelow: o.KeptBelow}
 	if c := o.Closed; c != nil {
 		v.Closed = &closedValue{Cursor: c.Cursor, PlanN: c.PlanN, LandN: c.LandN}
 		if len(c.Landings) > 0 {
@@ -167,7 +168,7 @@ func decodeOpening(key string, r parsedKey, b []byte) (Opening, error) {
 		Lane: r.lane, N: r.id.n, Nonce: r.id.nonce, Prev: v.Prev, Term: v.Term, Identity: v.Identity,
 		Rules: v.Rules, Origin: v.Origin, Assigned: v.Assigned, Anew: v.Anew, Epochs: v.Epochs, Recreated: v.Recreated,
 		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional, RulesFrom: v.RulesFrom, EpochsFirst: v.EpochsFirst, TurnedStart: v.TurnedStart,
-		PadTo: v.PadTo, Dense: v.Dense, Continued: v.Continued, Fills: v.Fills, ShiftCause: v.ShiftCause, ShiftedBelow: v.ShiftedBelow, HeldFrom: v.HeldFrom,
+		PadTo: v.PadTo, Dense: v.Dense, Continued: v.Continued, Fills: v.Fills, ShiftCause: v.ShiftCause, ShiftedBelow: v.ShiftedBelow, HeldFrom: v.HeldFrom, KeptBelow: v.KeptBelow,
 	}
 	prior, err := v.Prior.prior()
 	o.Prior = prior

@@ -26,6 +26,8 @@ type Turned struct {
 	Recreated bool
 	// ShiftCause is why the forward lane was shifted, if it preserved offsets and was.
 	ShiftCause model.ShiftCause
+	// KeptBelow is as in Opening.
+	KeptBelow int64
 }
 
 const (
@@ -85,6 +87,7 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 		resume.Prior = l.Prior.withEarlier(resume.Prior, l.At.Src)
 		resume.Anew = l.Anew
 		resume.ShiftCause = l.ShiftCause
+		resume.KeptBelow = l.KeptBelow
 		if !l.Anew {
 			resume.Unmapped = l.Forth.inverseUnmapped()
 			resume.ShiftedBelow = l.Forth.reorderedEqualFrom()

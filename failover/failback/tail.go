@@ -69,6 +69,16 @@ func (j *job) inexactNotes() []string {
 		j.Forth.Src.Name(), j.choices.Tail, phrase.List(topics))}
 }
 
+// keptTransactions returns the topics with transactions whose exported records stay only on the old source.
+func (j *job) keptTransactions(run *model.FailoverRun) map[string]bool {
+	transactional := j.Forth.Seen.TransactionalTopics()
+	kept := make(map[string]bool)
+	for _, r := range run.Plan.RPO {
+		kept[r.Topic] = j.choices.Tail == TailKeep && transactional[r.Topic] && r.Records != nil && *r.Records > 0
+	}
+	return kept
+}
+
 // tailBlockers lists why the choice of --tail cannot be carried out.
 func (j *job) tailBlockers(ctx context.Context) (out []string) {
 	if j.choices.Tail == TailRebuild {

@@ -119,6 +119,7 @@ func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topi
 	lanes := j.mappedLanes()
 	parts := xslices.Map(lanes, func(l *lane) kafka.Part { return l.newPart })
 	starts := j.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
+	kept := j.keptTransactions(run)
 	out := make([]offsetsync.Turned, 0, len(lanes))
 	for _, l := range lanes {
 		first := starts[l.newPart]
@@ -134,6 +135,9 @@ func (j *job) turnedLanes(ctx context.Context, run *model.FailoverRun, made topi
 			if err != nil {
 				return nil, err
 			}
+		}
+		if kept[l.Topic] && l.tailOffsets() > 0 {
+			t.KeptBelow = l.End
 		}
 		out = append(out, t)
 	}

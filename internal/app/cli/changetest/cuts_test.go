@@ -54,6 +54,8 @@ func TestCuts_AWaveGetsItsPendingRecords(t *testing.T) {
 	})
 }
 
+const keptTailText = "a failback kept transactions that only the target has, in "
+
 func TestCuts_FailbackHasTheLeftOutRecords(t *testing.T) {
 	for tail, want := range map[string]string{"keep": "0 late kept new", "forward": "0 late kept new", "rebuild": "0 kept new"} {
 		t.Run(tail, func(t *testing.T) {
@@ -73,15 +75,41 @@ func TestCuts_FailbackHasTheLeftOutRecords(t *testing.T) {
 				w.src, w.dst = w.dst, w.src
 				w.link = "back"
 				w.open(in(debits, "new"))()
-				w.awaitCut()
+				w.awaitAnyCut()
 				w.must("verify", "back")
-				w.prints("failover run back --yes", "transactions are whole")
+				if tail == "keep" {
+					w.prints("failover plan back --planned", keptTailText)
+					w.exits(5, "failover run back --yes", "the failover is done", keptTailText)
+				} else {
+					w.prints("failover run back --yes", "transactions are whole")
+				}
 				if got := strings.Join(w.dst.values(debits, 0, 0), " "); got != want {
 					w.t.Errorf("the old source has %q, want %q", got, want)
 				}
 			})
 		})
 	}
+}
+
+func TestCuts_AKeptTailCountsUntilItIsGone(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.must("failover", "run", "dr", "--yes")
+		w.open(in(debits, "late"), in(credits, "late"))()
+		kafkatest.Produce(w.t, w.source, steady, 1, []*kgo.Record{in(steady, "plain")})
+		w.must("failback", "run", "dr", "--quiet", "0.1", "--yes", "--export", filepath.Join(filepath.Dir(w.node.File), "export"))
+		w.src, w.dst = w.dst, w.src
+		w.link = "back"
+		w.restart()
+		w.awaitSummary("not whole: " + keptTailText + "t.credits, t.debits;")
+
+		w.dst.deleteRecords(credits, kafkatest.End(w.t, w.source, credits, 0))
+		w.awaitSummary("not whole: " + keptTailText + "t.debits;")
+
+		w.dst.remove(debits)
+		w.await(w.hasCause("target_lost", true))
+		w.must("lanes", "rebuild", "back", "--all", "--yes")
+		w.awaitCut()
+	})
 }
 
 func TestCuts_DiscardCopiesTheLeftOutRecords(t *testing.T) {
@@ -118,7 +146,11 @@ func TestCuts_AnOldCutNeedsAChoice(t *testing.T) {
 		w.awaitSummary("1 pending record")
 		w.restart()
 		w.awaitSummary("1 pending record")
-		w.exits(3, "failover run dr --yes", "--transactions all")
+		w.exits(3, "failover run dr --yes", "end what holds the cut back", "--transactions all")
+		w.source.Close()
+		if out, _ := w.run("failover", "plan", "dr"); strings.Contains(out, "end what holds") || !strings.Contains(out, "--transactions") {
+			w.t.Errorf("without the source, the plan says: %s", out)
+		}
 		w.prints("failover run dr --yes --transactions whole", "transactions are whole")
 		w.wantMirrors("0", "0")
 	})

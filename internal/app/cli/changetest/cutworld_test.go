@@ -86,6 +86,13 @@ func (w *cutWorld) awaitCut() {
 	w.awaitCutThat(func(c *model.LinkCut) bool { return c.Whole && c.At.After(since) })
 }
 
+// awaitAnyCut also accepts a cut that is in doubt.
+func (w *cutWorld) awaitAnyCut() {
+	w.t.Helper()
+	since := time.Now()
+	w.awaitCutThat(func(c *model.LinkCut) bool { return c.At.After(since) })
+}
+
 func (w *cutWorld) awaitSummary(text string) {
 	w.t.Helper()
 	w.awaitCutThat(func(c *model.LinkCut) bool { return strings.Contains(c.Summary, text) })
