@@ -32,15 +32,15 @@ import (
 // deniedGroup is a group that Lockstep can list but not describe. With DESCRIBE on the cluster, brokers list other teams' groups too.
 type deniedGroup struct{ cluster, name string }
 
-// withoutDenied removes the denied groups from p.Failed, and returns them. Any other failure is an error, since a retry may fix it.
-func withoutDenied(c *kafka.Cluster, p checkpoint.Picture, err error) (denied []deniedGroup, _ error) {
+// finishRead resolves unstable offsets, removes the denied groups from p.Failed, and returns those. Any other failure is an error, since a retry may fix it.
+func finishRead(ctx context.Context, c *kafka.Cluster, p checkpoint.Picture, err error) (denied []deniedGroup, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(p.Failed)) {
 		if errors.Is(p.Failed[name], kerr.GroupAuthorizationFailed) {
 			denied = append(denied, deniedGroup{c.Name(), name})
 			delete(p.Failed, name)
 		}
 	}
-	if err = cmp.Or(err, p.Incomplete()); err != nil {
+	if err = cmp.Or(err, p.Incomplete(), p.ResolveUnstable(ctx, c)); err != nil {
 		return nil, fmt.Errorf("read the groups of cluster %s: %w", c.Name(), err)
 	}
 	return denied, nil
@@ -74,7 +74,7 @@ func (j *job) readOldGroups(ctx context.Context) (checkpoint.Picture, error) {
 		name, ok := filter.Source(group)
 		return ok && filter.Excludes(name) == ""
 	})
-	_, err = withoutDenied(j.Forth.Src, p, err) // the reverse link cannot commit to denied groups
+	_, err = finishRead(ctx, j.Forth.Src, p, err) // the reverse link cannot commit to denied groups
 	return p, err
 }
 
@@ -85,7 +85,7 @@ func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.P
 		return newGroups, oldGroups, nil, err
 	}
 	newGroups, err = checkpoint.Observe(ctx, j.Forth.Dst, func(group string) bool { return filter.Excludes(group) == "" })
-	if denied, err = withoutDenied(j.Forth.Dst, newGroups, err); err != nil {
+	if denied, err = finishRead(ctx, j.Forth.Dst, newGroups, err); err != nil {
 		return newGroups, oldGroups, nil, err
 	}
 	var names []string
@@ -93,7 +93,7 @@ func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.P
 		names = append(names, filter.Target(name))
 	}
 	oldGroups = reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // unlike checkpoint.Reread, this waits for a rebuilt cluster's coordinator
-	more, err := withoutDenied(j.Forth.Src, oldGroups, nil)
+	more, err := finishRead(ctx, j.Forth.Src, oldGroups, nil)
 	return newGroups, oldGroups, append(denied, more...), err
 }
 

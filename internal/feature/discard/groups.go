@@ -44,6 +44,7 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the groups of cluster %s: %w", j.Dst.Name(), err)
 	}
+	_ = all.ResolveUnstable(ctx, j.Dst) // the link reports an offset that is missed here
 	mirrors, bases, staying := j.byMirror(), j.Bases.All(), xslices.SetOf(j.staying())
 	onSource := sync.OnceValue(func() map[string]checkpoint.Group {
 		p, _ := checkpoint.Observe(ctx, j.Src, func(group string) bool { return len(bases[group]) == 0 && filter.Excludes(group) == "" })
