@@ -10,7 +10,10 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/cut"
+	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
+	"lockstep/internal/statelog"
 	"lockstep/replicator/probe"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/configs"
@@ -169,11 +172,11 @@ func (p *pair) aclSync(ctx context.Context) (result, detail string) {
 	return givenYes, "synced in mode " + p.link.ACLs.Mode
 }
 
-// granted reports whether the link's user has an operation on all resources of a kind that it needs it for. What only drills and
-// probes need does not count.
+// granted reports whether the link's user has an operation on all resources of a kind that it needs it for. What only drills,
+// probes, cuts and links remove need does not count.
 func (p *pair) granted(side grants.Side, resource grants.Resource, op grants.Operation) string {
 	r, checked := p.acls[side]
-	is := func(g grants.Grant) bool { return g.Resource == resource && g.Operation == op && !scratch(g) }
+	is := func(g grants.Grant) bool { return g.Resource == resource && g.Operation == op && !p.besideCopy(g) }
 	switch {
 	case slices.ContainsFunc(r.Missing, is), slices.ContainsFunc(r.Options, is):
 		return givenNo
@@ -183,6 +186,12 @@ func (p *pair) granted(side grants.Side, resource grants.Resource, op grants.Ope
 	return givenYes
 }
 
-func scratch(g grants.Grant) bool {
+func (p *pair) besideCopy(g grants.Grant) bool {
+	switch g.Name.Text {
+	case cut.OffsetsTopic, pending.Topic(p.link.Name):
+		return true
+	case statelog.Topic(p.link.Name):
+		return g.Operation == grants.Delete
+	}
 	return strings.HasPrefix(g.Name.Text, config.DrillTopics) || strings.HasPrefix(g.Name.Text, probe.TopicPrefix)
 }

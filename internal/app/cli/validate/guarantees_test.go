@@ -38,3 +38,24 @@ func TestSeal_FollowsTheACLs(t *testing.T) {
 		}
 	}
 }
+
+func TestGranted_CountsOnlyWhatTheCopyNeeds(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		topic string
+		op    grants.Operation
+		want  string
+	}{
+		{"orders", grants.Delete, givenNo},
+		{"lockstep.dr.state", grants.Write, givenNo},
+		{"lockstep.dr.state", grants.Delete, givenYes},
+		{"lockstep.dr.pending", grants.Write, givenYes},
+		{"__consumer_offsets", grants.Read, givenYes},
+	} {
+		missing := grants.Grant{Resource: grants.Topic, Name: grants.Name{Text: c.topic}, Operation: c.op}
+		p := &pair{link: config.Link{Name: "dr"}, acls: map[grants.Side]grants.Report{grants.Target: {Missing: []grants.Grant{missing}}}}
+		if got := p.granted(grants.Target, grants.Topic, c.op); got != c.want {
+			t.Errorf("without %s: %s, want %s", missing, got, c.want)
+		}
+	}
+}
