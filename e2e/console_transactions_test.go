@@ -56,3 +56,27 @@ func TestConsole_ShowsAPartialTransaction(t *testing.T) {
 	b.showsRow(row{"On the target": r.topic + "/0 0", "Only on the old source": r.topic + "/1 1"})
 	b.screenshot("partial-transaction")
 }
+
+func TestConsole_FailsOverToACut(t *testing.T) {
+	kafkatest.Long(t)
+	a := newAccounts(t)
+	keys, settings := newAPIKeys(t), a.link()
+	settings.apiMore = keys.settings()
+	s := keys.connect(newService(t, settings)).start()
+	a.interleave(s)
+	b := keys.signIn(s, "admin")
+	b.shows("main", "whole, as of", "leaves out 1 pending record of debits", "a transaction is open in slow/0")
+	b.fitsNarrowAndWide("cut")
+
+	a.src.Kill(t, 1)
+	b.click("link", "Plan failover")
+	b.shows("#plan", "up to the cut")
+	b.control("combobox", "Transactions")
+	b.fill("textbox", s.confirmLabel(), s.link())
+	b.click("button", "Fail over")
+	b.completesRun()
+	b.shows("#run", "Transactions: whole")
+	if got := balancesOn(t, a.dst, a.prefix); len(got) != 3 || !got.addUp() {
+		t.Errorf("the target has %v", got)
+	}
+}

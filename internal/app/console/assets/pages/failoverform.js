@@ -61,6 +61,7 @@ export function failoverForm(page, link, kind, start) {
   /** @param {Plan | undefined} next @param {Child} [note] */
   function show(next, note) {
     plan = next;
+    if (next) choices.offerFor?.(next);
     plannedAt = Date.now();
     force.checked = false;
     typed.value = '';

@@ -36,10 +36,13 @@ export function failoverOptions(link) {
     read() {
       const patterns = topics.value.split(/,(?![^{]*})/).map((pattern) => pattern.trim()).filter(Boolean); // not the comma of a{1,2}
       if (topics.value !== '' && patterns.length === 0) throw new Error('the field "Topics" names no topic; empty it for the whole link');
-      return { planned: planned.checked, topics: patterns, suspect: suspect.value, fence: planned.checked ? fence.value : '', transactions: transactions.value || undefined };
+      return { planned: planned.checked, topics: patterns, suspect: suspect.value, fence: planned.checked ? fence.value : '',
+        transactions: planned.checked ? undefined : transactions.value || undefined };
+    },
+    offerFor(plan) {
+      transactionsField.hidden = !plan.transactions?.cut;
     },
     adjust(plan) { // a plan has just tried the source, so it knows better than the overview
-      transactionsField.hidden = !plan.transactions?.cut;
       if (chosen || !plan.findings?.some((f) => f.kind === (planned.checked ? 'source_needed' : 'source_alive'))) return false;
       setPlanned(!planned.checked);
       return true;

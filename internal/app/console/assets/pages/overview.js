@@ -150,7 +150,9 @@ function linkCard(linkName, signal) {
     const verdict = verdictOf(link);
     if (said && said !== verdict.text) announce(`Can ${link.name} fail over? ${verdict.text}.`);
     said = verdict.text;
-    patch(head, title(link), causeCards(link.name, causesOf(link)), !isIdle(link) && answers(link, verdict), copies(link) ? linkFacts(link) : countedLoss(link));
+    const cut = link.safe_to_fail_over.transactions;
+    patch(head, title(link), causeCards(link.name, causesOf(link)), !isIdle(link) && answers(link, verdict), copies(link) ? linkFacts(link) : countedLoss(link),
+      cut && muted(`Transactions: ${cut.summary}.`));
     traffic.element.hidden = !copies(link);
     traffic.draw();
     patch(lanes, copies(link) && lanesBehind(link));
@@ -191,12 +193,13 @@ function linkFacts(link) {
     return h('a', { href: href(page, { link: link.name }), class: tone }, tone && icon(), text);
   }
   const { drill, verification: v } = link;
+  const cut = link.safe_to_fail_over.transactions;
   const verified = v?.at ? `${v.failed_lanes ? 'incomplete' : 'no open mismatches'}, ${live.ago(v.at)}` : 'never';
   return facts([
     ['Lanes', to('lanes', byState(link.lanes) || 'none', Object.keys(link.lanes.by_state))],
     ['Groups', to('groups', link.groups_unread ? 'unknown' : byState(link.groups) || 'none',
       [...Object.keys(link.groups.by_state), link.groups_unread ? 'warning' : 'ok'])],
-    ['Transactions', link.safe_to_fail_over.transactions?.summary],
+    ['Transactions', cut && to('failover', cut.whole && cut.cut_at ? `whole, as of ${live.ago(cut.cut_at)}` : 'not whole', [cut.whole ? 'ok' : 'warning'])],
     ['Offsets', link.offsets && to('topics', Object.entries(link.offsets).filter(([, n]) => n > 0).map(([state, n]) => `${count(n, 'topic')} ${state}`).join(', ') || 'none',
       [offsetsState(link.offsets, link.safe_to_fail_over.answer)])],
     ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never', drill ? [drill.result] : [])],
