@@ -42,6 +42,9 @@ func (j *job) completeText() string {
 	if f.fault != "" {
 		text = "appends all " + phrase.GroupedCount(f.rest.Records, "pending record")
 	}
+	if f.unread {
+		text = "appends the pending records, which could not be counted"
+	}
 	if j.Link.PreservesOffsets() {
 		text += "; after a seal, the first may get higher offsets"
 	}
@@ -90,7 +93,7 @@ func (j *job) complete(ctx context.Context, run *model.FailoverRun) (Result, err
 		res.Detail = "not all pending records are appended: " + err.Error()
 	default:
 		f.fault = "the step complete is not done"
-		res.Left = "not all pending records are appended, so resume before applications start: " + err.Error()
+		res.Left = "not all pending records are appended, so resume before applications start: " + phrase.Clauses(err.Error(), grantAdvice(err.Error()).String())
 	}
 	settled := j.observeAfterSettle(ctx, run)
 	run.Plan.RPO = f.countLeftOut(risks(settled))

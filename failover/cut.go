@@ -28,8 +28,9 @@ type cutFacts struct {
 	// fault says why the failover does not end at the cut, and appends all pending records instead.
 	fault string
 	// doubt says why a transaction may be partial although the failover ends at the cut.
-	doubt string
-	rest  pending.Remainder
+	doubt  string
+	rest   pending.Remainder
+	unread bool // rest is not known
 }
 
 // pendingTimeout bounds a plan's reading of the pending topic.
@@ -149,6 +150,7 @@ func (s *Standby) observeCut(ctx context.Context, p *Picture, o model.FailoverOp
 	s.judgeCut(p.cut, p, o)
 	if err := s.readRest(ctx, p.cut, p.Lanes); err != nil {
 		p.cut.doubt = err.Error()
+		p.cut.unread = true
 	}
 }
 

@@ -69,6 +69,7 @@ func (s *Standby) FromNode(k Known) Picture {
 	p.offsets = s.observeOffsets(&p)
 	if p.cut != nil {
 		s.judgeCut(p.cut, &p, model.FailoverOptions{})
+		p.cut.doubt = cmp.Or(p.cut.progress.Unreadable, p.cut.doubt) // a plan reads the topic itself
 	}
 	return p
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/config"
@@ -103,7 +104,7 @@ func (v *verdict) checkWhole(c *model.LinkCut) {
 	if c.Whole || v.options.Transactions == config.TransactionsAll {
 		return
 	}
-	e := draft{kind: finding.NotWhole, text: "an unplanned failover may leave transactions in part: " + c.NotWhole}
+	e := draft{kind: finding.NotWhole, text: "an unplanned failover may leave transactions in part: " + c.NotWhole, remedy: grantAdvice(c.NotWhole + c.HeldBy)}
 	if c.NotWhole == v.keptTail() {
 		e = v.keptTailDraft()
 	}
@@ -114,10 +115,18 @@ func (v *verdict) checkWhole(c *model.LinkCut) {
 	v.add(e, "")
 }
 
+// grantAdvice is for a denial. It takes text, since that is how the leader stores its errors.
+func grantAdvice(cause string) model.Advice {
+	if !strings.Contains(cause, "_AUTHORIZATION_FAILED") {
+		return nil
+	}
+	return model.CmdValidate.With().In("grant the missing ACLs; ", " prints the commands")
+}
+
 func (v *verdict) keptTailDraft() draft {
 	e := draft{kind: finding.NotWhole, text: "applications may not stay exact on the target: " + v.keptTail()}
 	if v.Source == nil { // otherwise the mirrors are the only copy
-		e.remedy = model.Say("if applications have computed them again, delete those topics on the target, and rebuild their lanes")
+		e.remedy = model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("if applications have computed them again, delete those topics on the standby, cluster "+v.Link.Target+", and then run ", "")
 	}
 	return e
 }

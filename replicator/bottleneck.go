@@ -12,11 +12,21 @@ import (
 // behindAfter is the lag at which a lane's status starts to name its bottleneck.
 const behindAfter = 2 * time.Second
 
+// behindCutAfter replaces it where transactions wait for cuts, which takes seconds on a healthy link.
+const behindCutAfter = 30 * time.Second
+
+func (l *lane) behindAfterLocked() time.Duration {
+	if l.m.opt.Cuts != nil && l.source.transactional {
+		return behindCutAfter
+	}
+	return behindAfter
+}
+
 // bottleneckLocked names the limit that a lane meets. Limits of the whole link or process come first, since they also make
 // connections look slow or lanes look starved.
 func (m *Manager) bottleneckLocked(l *lane, now time.Time) model.Bottleneck {
 	if len(l.send.queue) == 0 && l.waitsForCutLocked() {
-		return model.Bottleneck{Limit: model.LimitCut, Detail: "the lane waits for a cut of whole transactions", Remedy: "none if that takes seconds; otherwise end what the next cut waits for"}
+		return model.Bottleneck{Limit: model.LimitCut, Detail: "the lane waits for a cut of whole transactions", Remedy: "end what the next cut waits for"}
 	}
 	if detail := l.throttledLocked(now); detail != "" {
 		return model.Bottleneck{Limit: model.LimitQuota, Detail: detail,

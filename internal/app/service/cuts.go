@@ -69,7 +69,7 @@ func (l *link) keepCuts(ctx context.Context) {
 		l.cuts.Run(ctx)
 		return
 	}
-	if c, _ := l.Cuts.Newest(); c == nil {
+	if !l.Cuts.Claimed() {
 		return
 	}
 	for l.Cuts.Forget(ctx) != nil {
@@ -80,7 +80,9 @@ func (l *link) keepCuts(ctx context.Context) {
 	topic := pending.Topic(l.cfg.Name)
 	if err := l.Dst.DeleteTopic(ctx, topic); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		l.log.Warn("the link no longer has transactions: whole; delete its pending topic on the target", "topic", topic, "error", err)
+		return
 	}
+	_ = l.Cuts.Unclaim(ctx) // the next start tries again
 }
 
 // startCutsOnce makes cuts during run --once, until stop is called.

@@ -26,7 +26,7 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 		return api.Safety{Answer: "unknown", Because: []string{"no leader is reachable, and this node knows only its own lanes; lockstep failover plan " + r.cfg.Name + " checks without one"}}, nil
 	}
 	if l == nil || !l.ready.Load() || len(s.Lanes) == 0 && l.Inventory.Stored().Topics == nil {
-		return api.Safety{Answer: "unknown", Because: []string{"the link has not started yet"}}, nil
+		return api.Safety{Answer: "unknown", Because: []string{"the link has not started yet on this node; if the source is down, lockstep failover plan " + r.cfg.Name + " checks without it"}}, nil
 	}
 	if why := l.missingInput(); why != "" && !r.over() && l.stateLost.Load() == nil {
 		return api.Safety{Answer: "unknown", Because: []string{why}}, nil

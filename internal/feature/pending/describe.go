@@ -77,7 +77,7 @@ func (s *search) unsynced(commits map[cut.Key]cut.Commit, ends cut.Offsets) (out
 
 // progressAfter describes what is pending beyond the newest cut.
 func (s *search) progressAfter(c *Cut, ends cut.Offsets) Progress {
-	out := Progress{LeftOut: make(map[string]int64), ReadAt: s.readAt, Bytes: s.pendingBytes()}
+	out := Progress{LeftOut: make(map[string]int64), ReadAt: s.readAt, Bytes: s.pendingBytes(), Unreadable: s.unreadable}
 	for _, p := range c.Partitions {
 		for _, r := range p.LeftOut {
 			out.LeftOut[p.Topic] += r.Records

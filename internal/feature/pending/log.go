@@ -27,6 +27,8 @@ type Progress struct {
 	LeftOut map[string]int64 `json:"left_out,omitempty"`
 	ReadAt  time.Time        `json:"read_at,omitzero"`
 	Bytes   int64            `json:"bytes,omitempty"` // of the pending records that are still needed
+	// Unreadable says why the leader may not read the pending topic, as a failover has to. The cut stays valid meanwhile.
+	Unreadable string `json:"unreadable,omitempty"`
 }
 
 // Log keeps the newest cut in a link's state topic. It is safe for concurrent use.
@@ -170,10 +172,22 @@ func (l *Log) tombstonesLocked(below int64) (changes []statelog.Change) {
 	return changes
 }
 
+// Claimed reports whether the link may have cuts or a pending topic.
+func (l *Log) Claimed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leader != "" || len(l.encoded) > 0
+}
+
+// Unclaim follows Forget, once the pending topic is deleted.
+func (l *Log) Unclaim(ctx context.Context) error {
+	return statelog.Commit(ctx, l.writer, l.view, "the removal of the pending topic", entry(keyLeader, nil))
+}
+
 // Forget removes the cuts of a link that no longer has the option.
 func (l *Log) Forget(ctx context.Context) error {
 	l.mu.Lock()
-	changes := append(l.tombstonesLocked(math.MaxInt64), entry(keyLeader, nil), l.progress.Delete(statelog.Only{}))
+	changes := append(l.tombstonesLocked(math.MaxInt64), entry(keyLeader, []byte("none")), l.progress.Delete(statelog.Only{}))
 	l.mu.Unlock()
 	return statelog.Commit(ctx, l.writer, l.view, "the removal of the cut", changes...)
 }

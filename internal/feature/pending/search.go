@@ -63,6 +63,7 @@ type search struct {
 	inherited                Progress  // of earlier searches, until this one has a cut
 	checkedAt                time.Time // see checkTopic
 	readAt                   time.Time
+	unreadable               string // see [Progress]
 }
 
 // search returns only with an error.
@@ -80,7 +81,7 @@ func (l *leader) search(ctx context.Context) error {
 	l.written = Span{ID: w.part.ID, From: w.end, To: w.end}
 	s := &search{leader: l, cutter: cut.New(), writer: w, codecs: codecs, scope: scope, selection: scope.selection(), pace: shortestPace,
 		atStart: StoredPositions(l.View), readers: make(map[cut.Partition]*reader), uncovered: make(map[string][]model.UncoveredProducer),
-		movedAt: time.Now(), settled: &position{offset: w.end}, inherited: l.progress, readAt: l.progress.ReadAt}
+		movedAt: time.Now(), settled: &position{offset: w.end}, inherited: l.progress, readAt: l.progress.ReadAt, unreadable: l.progress.Unreadable}
 	if l.stored.Promised() {
 		s.selection = l.stored.Selection
 	}
@@ -238,7 +239,7 @@ func (s *search) checkPromise() error {
 	return nil
 }
 
-// checkTopic gives up if the pending topic has lost records that a cut needs.
+// checkTopic gives up if the pending topic has lost records that a cut needs, and notes whether it may be read.
 func (s *search) checkTopic(ctx context.Context) error {
 	if time.Since(s.checkedAt) < checkEvery {
 		return nil
@@ -253,6 +254,15 @@ func (s *search) checkTopic(ctx context.Context) error {
 	part, start, end, err := bounds(ctx, s.Target, s.scope.Link.Name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.stored.Promised() || err == nil && (part.ID.Differs(needed.ID) || start > needed.From || end < needed.To) {
 		return giveUp("topic %s has lost records", part.Topic)
+	}
+	if err == nil {
+		_, err = s.Target.ReadAt(ctx, part, end, 1, false)
+	}
+	switch {
+	case err == nil:
+		s.unreadable = ""
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		s.unreadable = "read topic " + part.Topic + ": " + kerr.TopicAuthorizationFailed.Message
 	}
 	return nil
 }

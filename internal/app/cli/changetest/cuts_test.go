@@ -463,3 +463,49 @@ func TestCuts_ALinkThatNeverHadItsACLStillFailsOver(t *testing.T) {
 		w.exits(5, "failover run dr --yes", "the failover is done")
 	})
 }
+
+func TestCuts_AnUnreadablePendingTopicIsNotWhole(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.interleave()
+		relay, id := w.dst.Target.(*kafkatest.Relay), w.target.TopicInfo(pendingTopic).TopicID
+		relay.Edit(func(resp kmsg.Response) {
+			if fetched, ok := resp.(*kmsg.FetchResponse); ok && len(fetched.Topics) == 1 && (fetched.Topics[0].TopicID == id || fetched.Topics[0].Topic == pendingTopic) {
+				fetched.Topics[0].Partitions[0].ErrorCode = kerr.TopicAuthorizationFailed.Code
+			}
+		})
+		w.awaitSummary("not whole: read topic lockstep.dr.pending")
+		w.prints("failover plan dr", "not whole", "lockstep validate", "could not be counted")
+		relay.Edit(func(kmsg.Response) {})
+		w.awaitCutThat(func(c *model.LinkCut) bool { return c.Whole })
+		w.prints("failover run dr --yes", "transactions are whole")
+		w.wantMirrors("0 kept", "0 kept")
+	})
+}
+
+func TestCuts_ARestartDeletesALeftPendingTopic(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		var denied atomic.Bool
+		w.target.ControlKey(int16(kmsg.DeleteTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			resp := r.ResponseKind().(*kmsg.DeleteTopicsResponse)
+			resp.Topics = []kmsg.DeleteTopicsResponseTopic{{Topic: new(pendingTopic), ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+			denied.Store(true)
+			return resp, nil, true
+		})
+		w.links = bothLinks
+		w.node.Reload(w.links)
+		kafkatest.Eventually(w.t, time.Minute, func() (bool, string) { return denied.Load(), "no deletion was tried" })
+		w.exits(1, "failover plan dr --transactions whole", "needs transactions: whole")
+		w.restart()
+		kafkatest.Eventually(w.t, time.Minute, func() (bool, string) { return w.target.TopicInfo(pendingTopic) == nil, "the topic is left" })
+	})
+}
+
+func TestCuts_OnlyALongWaitIsABottleneck(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.holdCuts()
+		w.open(in(debits, "1"))()
+		w.awaitCutThat(func(c *model.LinkCut) bool { return c.AgeSeconds > 20 })
+		w.src.check(w.hasCause("bottleneck", false)())
+		w.await(w.hasCause("bottleneck", true))
+	})
+}
