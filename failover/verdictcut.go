@@ -125,8 +125,8 @@ func grantAdvice(cause string) model.Advice {
 
 func (v *verdict) keptTailDraft() draft {
 	e := draft{kind: finding.NotWhole, text: "applications may not stay exact on the target: " + v.keptTail()}
-	if v.Source == nil { // otherwise the mirrors are the only copy
-		e.remedy = model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("if applications have computed them again, delete those topics on the standby, cluster "+v.Link.Target+", and then run ", "")
+	if v.Source == nil && len(v.FailedOver) == 0 { // otherwise the mirrors may be the only copy
+		e.remedy = model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("before a failover, if applications have computed them again, delete those topics on the standby, cluster "+v.Link.Target+", and then run ", "")
 	}
 	return e
 }

@@ -78,8 +78,11 @@ func TestCuts_FailbackHasTheLeftOutRecords(t *testing.T) {
 				w.awaitAnyCut()
 				w.must("verify", "back")
 				if tail == "keep" {
-					w.prints("failover plan back --planned", keptTailText)
+					w.prints("failover plan back --planned", keptTailText, "delete those topics on the standby, cluster a,")
 					w.exits(5, "failover run back --yes", "the failover is done", keptTailText)
+					if out, _ := w.run("failover", "plan", "back", "--planned"); strings.Contains(out, "delete those topics") {
+						w.t.Errorf("the plan advises deleting topics that are in use: %s", out)
+					}
 				} else {
 					w.prints("failover run back --yes", "transactions are whole")
 				}
