@@ -154,6 +154,10 @@ func (lk *link) storeGap(ctx context.Context, g model.Gap) error {
 		return err
 	}
 	lk.metrics.gapRecords.WithLabelValues(lk.opt.Link).Add(float64(g.To - g.From))
+	// Kafka Streams purges its repartition topics all the time, and each purge can leave a gap.
+	if g.Reason == model.GapRetention && !lk.purgeLines.First(g.Lane, g.At, 10*time.Minute) {
+		return nil
+	}
 	lk.log.Warn("source offsets are skipped", "topic", g.Lane.Topic, "partition", g.Lane.Partition, "src_from", g.From, "src_to", g.To, "reason", g.Reason)
 	return nil
 }

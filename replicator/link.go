@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/loglimit"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -55,6 +56,8 @@ type link struct {
 	lanes   map[model.Lane]*lane
 	inOrder []*lane // see all
 	newLane func(Assignment) *lane
+
+	purgeLines loglimit.Limiter[model.Lane] // see storeGap
 }
 
 func newLink(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *link {

@@ -15,6 +15,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/loglimit"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
@@ -60,6 +61,8 @@ type Writer struct {
 
 	mu     sync.Mutex // guards status
 	status model.ArchiveStatus
+
+	incompleteLines loglimit.Limiter[struct{}]
 }
 
 // NewWriter returns the writer of an archive. It reads the key, and sends no request.
@@ -407,7 +410,7 @@ func (w *Writer) report(err error) {
 		w.log.Warn("archive cannot expire old commits", "error", st.ExpiryError)
 	}
 	w.logCut(was.Transactions, st.Transactions)
-	if len(st.Problems) > 0 && len(was.Problems) == 0 {
+	if len(st.Problems) > 0 && len(was.Problems) == 0 && w.incompleteLines.First(struct{}{}, time.Now(), time.Minute) {
 		w.log.Info("commits are not complete yet", "detail", st.Problems[0])
 	}
 }
