@@ -208,6 +208,9 @@ func TestPending_NotWholeIsSaid(t *testing.T) {
 	stand(t, a.src, "audit", at("debits", 0, 0))
 	s := newService(t, a.link()).start()
 	s.awaitCut()
+	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+		return len(committed(t, a.dst, "audit")) > 0, "the group waits for its first cut"
+	})
 	s.command("drill", "run", s.link()).want(t, 0)
 	s.command("validate").want(t, 0).says(t, "transaction.version=2", "whole; the cut is of")
 	s.stop()

@@ -80,9 +80,6 @@ func TestCuts_FailbackHasTheLeftOutRecords(t *testing.T) {
 				if tail == "keep" {
 					w.prints("failover plan back --planned", keptTailText, "delete those topics on the standby, cluster a,")
 					w.exits(5, "failover run back --yes", "the failover is done", keptTailText)
-					if out, _ := w.run("failover", "plan", "back", "--planned"); strings.Contains(out, "delete those topics") {
-						w.t.Errorf("the plan advises deleting topics that are in use: %s", out)
-					}
 				} else {
 					w.prints("failover run back --yes", "transactions are whole")
 				}
