@@ -180,6 +180,15 @@ func TestMake_CIRunsEachTestInSomePhase(t *testing.T) {
 	wantAll(t, out, "- TestBulkOnKafka\n", "3 passed, 0 failed, 2 skipped") // it and the linter
 }
 
+func TestMake_CIRacesTheBusiestPackageAlone(t *testing.T) {
+	m := newBareMachine(t)
+	must(t, os.WriteFile(m.bin+"/cc", []byte("#!/bin/sh\n"), 0o755))
+	must(t, os.CopyFS(filepath.Join(m.dir, busiestPackage), os.DirFS(m.dir+"/threaded")))
+	m.run(t, "CC=cc make ci")
+	_, later, _ := strings.Cut(m.calls(t), "-race -timeout=15m -p=2 -parallel=3 ./"+busiestPackage+"\n")
+	wantAll(t, later, "-parallel=3 ./threaded\n", " ./e2e ")
+}
+
 func TestMake_SkipsFailInCI(t *testing.T) {
 	m := newBareMachine(t)
 	for _, target := range []string{"ci", "e2e PART=race"} {

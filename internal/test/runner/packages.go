@@ -12,11 +12,14 @@ import (
 	"strings"
 )
 
+// busiestPackage keeps two cores busy for minutes under the race detector. Beside other tests it would run into its timeout.
+const busiestPackage = "internal/app/cli"
+
 var (
 	// scenarioPackages build Lockstep and run it, most of them with other programs.
 	scenarioPackages = []string{"e2e", "internal/test/releasetest", "internal/test/deploytest"}
 	// slowPackages start first, so that they do not run alone at the end.
-	slowPackages = []string{"internal/app/cli", "cluster", "replicator"}
+	slowPackages = []string{busiestPackage, "cluster", "replicator"}
 
 	startsGoroutine = regexp.MustCompile(`(?m)^\s*go |\.Go\(`)
 )
@@ -24,7 +27,7 @@ var (
 // tree is what the runner needs to know of the repository's files. Packages are given as go test takes them.
 type tree struct {
 	inProcess []string // all packages but scenarioPackages
-	// concurrent are those of them that the race detector checks. It makes tests several times slower.
+	// concurrent are those of them that the race detector checks, besides busiestPackage. It makes tests several times slower.
 	concurrent []string
 	// digest changes with every file that is not a test. Go's test cache knows the tests, but not what another process reads.
 	digest string
@@ -53,7 +56,7 @@ func readTree(repo fs.FS) (tree, error) {
 			continue
 		}
 		t.inProcess = append(t.inProcess, "./"+dir)
-		if concurrent[dir] && dir != "bench" && !strings.HasPrefix(dir, "internal/test/") {
+		if concurrent[dir] && dir != busiestPackage && dir != "bench" && !strings.HasPrefix(dir, "internal/test/") {
 			t.concurrent = append(t.concurrent, "./"+dir)
 		}
 	}

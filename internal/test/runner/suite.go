@@ -64,8 +64,9 @@ func (s *suite) ci() error {
 	s.report.timed("all", func() {
 		others.Go(func() { s.phase("lint", s.lint) })
 		s.testWithGoAlone(repo)
+		s.phase("race-cli", func() { s.race("./" + busiestPackage) })
 		others.Go(func() { s.phase("scenarios", func() { s.runScenarios(repo) }) })
-		s.phase("race", func() { s.race(repo) })
+		s.phase("race", func() { s.race(repo.concurrent...) })
 		s.phase("rest", s.runRest)
 		others.Wait()
 	})
@@ -88,9 +89,9 @@ func (s *suite) lint() {
 // withBrokers leaves the real brokers of two packages enough of two cores.
 var withBrokers = []string{"-timeout=15m", "-p=2", "-parallel=3"}
 
-func (s *suite) race(repo tree) {
+func (s *suite) race(packages ...string) {
 	if s.canDetectRaces() {
-		s.goTest([]string{"CGO_ENABLED=1"}, repo.concurrent, append([]string{"-race"}, withBrokers...)...)
+		s.goTest([]string{"CGO_ENABLED=1"}, packages, append([]string{"-race"}, withBrokers...)...)
 	}
 }
 
