@@ -18,19 +18,20 @@ func Eventually(t testing.TB, usual time.Duration, look func() (done bool, lastS
 	}
 }
 
-// poll is Eventually without a test, at another pace. The longer it waits the less often it looks, five times a second at least:
-// looking takes the processors from what is waited for.
+// poll is Eventually without a test, at another pace. The longer it waits the less often it looks, because looking takes the
+// processors from what is waited for.
 func poll(timeout, every time.Duration, look func() (bool, string)) (bool, string) {
 	start := time.Now()
 	end := time.NewTimer(timeout)
 	defer end.Stop()
+	longestPause := max(200*time.Millisecond, timeout/2000)
 	for {
 		done, state := look()
 		if done {
 			return true, state
 		}
 		select {
-		case <-time.After(max(every, min(time.Since(start)/10, 200*time.Millisecond))):
+		case <-time.After(max(every, min(time.Since(start)/10, longestPause))):
 		case <-end.C:
 			return false, state
 		}
