@@ -56,5 +56,6 @@ func NewJavaExactCounter(t testing.TB) *Java {
 	t.Helper()
 	const line = `p.put("state.dir", args[4]);`
 	return NewJava(t, ownSource(t, "Count.java", "groupByKey()", "groupBy((key, value) -> value)", line,
-		line+` p.put("processing.guarantee", "exactly_once_v2"); p.put("num.stream.threads", "4"); p.put("repartition.purge.interval.ms", "1000");`))
+		line+` p.put("processing.guarantee", "exactly_once_v2"); p.put("num.stream.threads", "4"); p.put("repartition.purge.interval.ms", "1000");`+
+			` p.put("producer.linger.ms", "0");`)) // by default a transaction is one batch, and the threads' records seldom interleave
 }
