@@ -1,10 +1,11 @@
-# make help lists the targets. docs/testing.md explains those for tests.
+# make help lists the targets. CONTRIBUTING.md explains those for tests.
 
 SHELL := /usr/bin/env bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := build
 
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+COMMIT := $(shell git describe --always --dirty --abbrev=8 --exclude '*' 2>/dev/null)
+VERSION ?= $(shell cat cmd/lockstep/VERSION)$(addprefix +,$(COMMIT))
 LDFLAGS = -s -w -X main.version=$(VERSION)
 GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)
 
@@ -28,7 +29,7 @@ help: ## List these targets
 
 # Building
 
-build bin/lockstep: go.mod go.sum $(GOFILES) ## Build bin/lockstep
+build bin/lockstep: go.mod go.sum cmd/lockstep/VERSION $(GOFILES) ## Build bin/lockstep
 	@command -v go >/dev/null || { echo "Go is not in PATH. Install Go 1.26 or newer. With sudo, run make build first."; exit 1; }
 	@echo "Compiling Lockstep. The first time, this takes two to three minutes on two cores."
 	go build -ldflags '$(LDFLAGS)' -o bin/lockstep ./cmd/lockstep

@@ -110,7 +110,7 @@ services:
     build:
       context: .
       dockerfile: deploy/Dockerfile
-      args: {VERSION: compose}
+      args: {COMMIT: compose}
     command: [keygen, /keys]
     restart: "no"
     network_mode: none

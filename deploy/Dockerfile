@@ -3,10 +3,12 @@
 FROM golang:1.26.8 AS build
 WORKDIR /src
 COPY . .
-ARG VERSION=unknown
+# The context has no git history, so pass the commit for lockstep version. VERSION replaces the whole version.
+ARG COMMIT
+ARG VERSION
 ENV CGO_ENABLED=0
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    go build -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /image/usr/local/bin/lockstep ./cmd/lockstep
+    go build -trimpath -ldflags "-s -w -X main.version=${VERSION} -X main.commit=${COMMIT}" -o /image/usr/local/bin/lockstep ./cmd/lockstep
 # A new named volume takes content and owner from the image: without these directories it would be root's.
 RUN mkdir -p /image/var/lib/lockstep /image/keys
 

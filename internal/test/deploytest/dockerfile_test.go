@@ -106,7 +106,7 @@ func TestDockerfile_BuildsAStaticBinary(t *testing.T) {
 		}
 	}
 	out, err := exec.CommandContext(t.Context(), lockstep, "version").Output()
-	if err != nil || !strings.Contains(string(out), "compose") {
+	if err != nil || !strings.Contains(string(out), strings.TrimSpace(readFile(t, root+"/cmd/lockstep/VERSION"))+"+compose") {
 		t.Errorf("version: %v, %s", err, out)
 	}
 }
