@@ -155,11 +155,11 @@ func listText(text string) string {
 }
 
 // markdownLegend explains the tables' columns.
-const markdownLegend = `In a key, ` + "`*`" + ` stands for a cluster's name and ` + "`[]`" + ` for an entry of a list. The column *reload* says how a running service applies
-a change: *now*, by restarting the affected *links* automatically, or when you restart the *process*.
+const markdownLegend = `In a key, ` + "`*`" + ` stands for a cluster's name and ` + "`[]`" + ` for an entry of a list.
+` + "`lockstep config reference`" + ` adds each key's allowed values, when to set it, and whether a change needs a restart.
 
-- *Patterns* are a list of RE2 regular expressions. Each must match a whole name: write ` + "`'orders\\..*'`" + ` for every name that starts with orders and a dot.
-- A *duration* has a unit: 500ms, 2s, 5m, 1h30m, 30d, 1d12h. A day is 24 hours, and Lockstep prints it as 24h.
+- Topics, groups and subjects are selected by lists of RE2 regular expressions. Each must match a whole name: write ` + "`'orders\\..*'`" + ` for every name that starts with orders and a dot.
+- A *duration* has a unit: 500ms, 2s, 5m, 1h30m, 30d, 1d12h.
 - A *size* is a number of bytes, or has a unit: KiB, MiB, GiB, TiB (powers of 1024) or kB, MB, GB, TB (powers of 1000).
 `
 
@@ -172,7 +172,7 @@ func WriteMarkdown(w io.Writer) error {
 		}
 		fmt.Fprintf(b, "\n### `%s`\n\n%s\n", n.Path, n.markdownText())
 		if !repeatsBrokerKeys(n.Path) {
-			b.WriteString("\n| key | default | reload | meaning | allowed values |\n|---|---|---|---|---|\n")
+			b.WriteString("\n| key | default | meaning |\n|---|---|---|\n")
 			n.markdownRows(b)
 		}
 	})
@@ -191,7 +191,7 @@ func (n *node) markdownRows(b *bytes.Buffer) {
 	for _, c := range n.children {
 		switch {
 		case c.leaf():
-			fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", c.Path, c.markdownDefault(), c.markdownReload(), c.markdownText(), markdownEscapes.Replace(c.markdownAllowed()))
+			fmt.Fprintf(b, "| `%s` | %s | %s |\n", c.Path, c.markdownDefault(), c.markdownText())
 		case !c.hasHeading():
 			c.markdownRows(b)
 		}
@@ -202,18 +202,10 @@ func (n *node) markdownRows(b *bytes.Buffer) {
 var markdownEscapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "__", `\_\_`, "|", `\|`, "$", `\$`)
 
 func (n *node) markdownText() string {
-	return markdownEscapes.Replace(strings.TrimSpace(n.Help + " " + n.Advice))
-}
-
-// markdownAllowed is allowed, without what the legend says.
-func (n *node) markdownAllowed() string {
-	switch {
-	case n.Allowed == patternsAllowed:
-		return "patterns"
-	case n.Allowed == "" && (n.Type == TypeSpan || n.Type == TypeSize):
-		return "a " + string(n.Type) + n.bounds()
+	if len(n.Values) == 0 {
+		return markdownEscapes.Replace(n.Help)
 	}
-	return n.allowed()
+	return markdownEscapes.Replace(n.Help) + " Values: " + strings.Join(n.Values, ", ") + "."
 }
 
 func (n *node) markdownDefault() string {
@@ -224,10 +216,6 @@ func (n *node) markdownDefault() string {
 		return ""
 	}
 	return "`" + n.Default + "`"
-}
-
-func (n *node) markdownReload() string {
-	return map[Reload]string{ReloadLive: "now", ReloadLink: "links", ReloadRestart: "process"}[n.Reload]
 }
 
 // WriteYAML writes the effective configuration. Secrets show as [redacted].

@@ -40,8 +40,8 @@ func ruleKeys() []Key {
 	const rule = "links[].rules[]"
 	return append([]Key{
 		{Path: "links[].mask_key", Reload: ReloadLive, Type: TypeSecret, Allowed: "env:NAME, file:PATH (reloaded when it changes), or the key itself",
-			Help:   "Secret key of the hash mask, of at least 16 bytes.",
-			Advice: "Required if a rule hashes; another key gives other hashes, so refresh the link after you change it."},
+			Help:   "Secret key of hashes and realistic masks, of at least 16 bytes.",
+			Advice: "Required if a rule has those; another key gives other values, so refresh the link after you change it."},
 		{Path: "links[].unmasked", Reload: ReloadLive, Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
 			Help:   "Topics that a staging link copies unchanged if no rule matches them.",
 			Advice: "List those without personal data: a topic that has no rule and is not listed is not copied."},

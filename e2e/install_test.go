@@ -23,10 +23,12 @@ func TestInstall_FromCloneAndPackages(t *testing.T) {
 	clone := t.TempDir()
 	runIn(t, "..", "git", "clone", "--quiet", ".", clone)
 
+	number := strings.TrimSpace(fileText(t, clone, "cmd/lockstep/VERSION"))
 	t.Run("make install", func(t *testing.T) {
 		prefix := filepath.Join(t.TempDir(), "my programs")
 		wantText(t, runIn(t, clone, "make", "install", "PREFIX="+prefix), "export PATH=")
 		checkInstalled(t, prefix, "site-functions", "")
+		wantText(t, runIn(t, prefix, "bin/lockstep", "version"), number+"+"+runIn(t, clone, "git", "rev-parse", "HEAD")[:8])
 		runDemo(t, prefix)
 		runIn(t, clone, "make", "uninstall", "PREFIX="+prefix)
 		if left := filesBelow(t, prefix); len(left) > 0 {
@@ -43,6 +45,10 @@ func TestInstall_FromCloneAndPackages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Run("default version", func(t *testing.T) {
+		runIn(t, clone, "make", "dist", "PLATFORMS="+runtime.GOOS+"/"+runtime.GOARCH, "CACHE="+cache)
+		wantText(t, fileText(t, clone, "dist/checksums.txt"), "lockstep_"+number+"+", "lockstep-"+number+"+20")
+	})
 	runIn(t, clone, "make", "dist", "VERSION=v1.2.3-rc1", "PLATFORMS="+runtime.GOOS+"/"+runtime.GOARCH, "CACHE="+cache)
 	dist, name := filepath.Join(clone, "dist"), "lockstep_v1.2.3-rc1_"+runtime.GOOS+"_"+runtime.GOARCH
 	t.Run("checksums", func(t *testing.T) {
@@ -60,6 +66,12 @@ func TestInstall_FromCloneAndPackages(t *testing.T) {
 		wantText(t, runIn(t, prefix, "bin/lockstep", "version"), "v1.2.3-rc1")
 		wantText(t, fileText(t, prefix, "share/doc/lockstep/deploy/prometheus/alerts.yml"), "LockstepSourceDown")
 		wantText(t, fileText(t, prefix, "share/doc/lockstep/deploy/grafana/dashboards/lockstep.json"), "Recovery point")
+		for line := range strings.Lines(fileText(t, clone, "internal/app/manual/moved.txt")) {
+			if link, ok := strings.CutPrefix(strings.Fields(line)[1], "../"); ok {
+				file, _, _ := strings.Cut(link, "#")
+				wantText(t, fileText(t, prefix, "share/doc/lockstep/"+file), "# ")
+			}
+		}
 	})
 	t.Run("chart", func(t *testing.T) {
 		kafkatest.RequireTool(t, "helm")

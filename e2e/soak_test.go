@@ -16,7 +16,7 @@ import (
 	"lockstep/internal/test/soakcheck"
 )
 
-// soak is three nodes that copy between two clusters of three brokers while faults happen. docs/testing.md describes it.
+// soak is three nodes that copy between two clusters of three brokers while faults happen. CONTRIBUTING.md describes it.
 type soak struct {
 	*trio
 	source, target *soakCluster

@@ -6,11 +6,13 @@ umask 022
 
 # package_version prints $VERSION in a form that dpkg and rpm accept, and that sorts after earlier commits.
 package_version() {
-	if [[ $VERSION =~ ^v?[0-9]+\.[0-9]+ ]]; then
+	local committed
+	committed=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd 2>/dev/null || echo 0)
+	if [[ $VERSION == "$(<cmd/lockstep/VERSION)"+* ]]; then
+		sed "s/+/+$committed./; s/-/./g" <<<"$VERSION"
+	elif [[ $VERSION =~ ^v?[0-9]+\.[0-9]+ ]]; then
 		sed -E 's/^v//; s/-(alpha|beta|rc)/~\1/; s/-/+/; s/-/./g' <<<"$VERSION"
 	else
-		local committed
-		committed=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd 2>/dev/null || echo 0)
 		echo "0.0.0+$committed.${VERSION//[^[:alnum:]]/.}"
 	fi
 }
@@ -23,9 +25,11 @@ trap 'rm -rf "$work"' EXIT
 
 DESTDIR=$work PREFIX=/common packaging/install.sh install
 mkdir -p "$work/common/share/doc/lockstep"
-install -m 644 LICENSE README.md CHANGELOG.md packaging/lockstep.yaml packaging/lockstep.service "$work/common/share/doc/lockstep"
+install -m 644 LICENSE ./*.md packaging/lockstep.yaml packaging/lockstep.service "$work/common/share/doc/lockstep"
 cp -R docs "$work/common/share/doc/lockstep" # the runbooks are needed during an outage
-for file in deploy/prometheus/alerts.yml deploy/grafana/dashboards/lockstep.json; do # where the pages link to
+# The pages link to these.
+for file in deploy/prometheus/alerts.yml deploy/grafana/dashboards/lockstep.json {bench,deploy,deploy/helm}/README.md \
+	packaging/DOWNGRADING.md e2e/PROMISES.md {*,internal/*,internal/feature/*}/DESIGN.md; do
 	mkdir -p "$work/common/share/doc/lockstep/${file%/*}"
 	cp "$file" "$work/common/share/doc/lockstep/$file"
 done
@@ -36,7 +40,7 @@ cp -R packaging "$work"
 chart_version=$(package_version | tr '~' -)
 mkdir "$work/chart"
 cp -R deploy/helm "$work/chart/lockstep"
-sed "s|^version: .*|version: $chart_version|" deploy/helm/Chart.yaml >"$work/chart/lockstep/Chart.yaml"
+sed -E "s/^(version|appVersion): .*/\\1: $chart_version/" deploy/helm/Chart.yaml >"$work/chart/lockstep/Chart.yaml"
 (cd "$work/chart" && find lockstep -type f | LC_ALL=C sort | COPYFILE_DISABLE=1 tar --owner=0 --group=0 --numeric-owner -czf "$dist/lockstep-$chart_version.tgz" -T -)
 
 for platform in $PLATFORMS; do

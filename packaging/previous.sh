@@ -12,5 +12,5 @@ fi
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 git archive "$commit" | tar -x -C "$tree"
-# Release 4 links gRPC, and is 10 MB smaller with this tag.
+# 0.4.0 links gRPC, and is 10 MB smaller with this tag.
 go build -C "$tree" -buildvcs=false -tags grpcnotrace -ldflags "-s -w -X main.version=${commit:0:8}" -o "${2:-$PWD/bin/lockstep-previous}" ./cmd/lockstep

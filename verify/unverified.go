@@ -63,7 +63,7 @@ func (r *Results) StoreForeign(ctx context.Context, found map[model.Lane]model.F
 	return statelog.Commit(ctx, r.log, r.view, "other producers' records", entries...)
 }
 
-// RemoveNoops removes the mismatches that consist of a schema registry's NOOP records, which Release 4 stored. dst is the target.
+// RemoveNoops removes the mismatches that consist of a schema registry's NOOP records, which 0.4.0 stored. dst is the target.
 // One that cannot be read stays.
 func (r *Results) RemoveNoops(ctx context.Context, dst logscan.Cluster) error {
 	own := xslices.Map(r.view.Terms(), func(t model.Term) int64 { return t.PID })

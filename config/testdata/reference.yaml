@@ -977,8 +977,8 @@ links:
       # Default: false. Variable: LOCKSTEP_LINKS__<N>__QUOTAS__SYNC.
       # Reload: immediately.
       sync: false
-    # Secret key of the hash mask, of at least 16 bytes.
-    # Required if a rule hashes; another key gives other hashes, so refresh the link after you change it.
+    # Secret key of hashes and realistic masks, of at least 16 bytes.
+    # Required if a rule has those; another key gives other values, so refresh the link after you change it.
     # Allowed: env:NAME, file:PATH (reloaded when it changes), or the key itself.
     # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MASK_KEY.
     # Reload: immediately.

@@ -18,7 +18,7 @@ func LaneAdviceOf(sentence string, a *Advice, r Reason, l Lane) Advice {
 			return known
 		}
 	}
-	if usual := LaneAdvice(r, l, 0); len(usual) == 1 && usual.HasCommand() { // Release 1 has other words around it
+	if usual := LaneAdvice(r, l, 0); len(usual) == 1 && usual.HasCommand() { // 0.1.0 has other words around it
 		if before, after, ok := strings.Cut(sentence, usual[0].Line+" "); ok {
 			return usual[0].In(before, " "+after)
 		}

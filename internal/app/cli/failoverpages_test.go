@@ -57,14 +57,21 @@ func TestFailoverPage_HookGetsThePrintedJSON(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var printed bytes.Buffer
-	if err := json.Compact(&printed, []byte(blocks["json"])); err != nil {
+	for field := range strings.SplitSeq(strings.NewReplacer(" ", "", "}", "", "\n", "").Replace(blocks["json"][1:]), ",") {
+		mustContain(t, string(saved), field)
+	}
+	whole, err := os.ReadFile("testdata/hook-input.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want bytes.Buffer
+	if err := json.Compact(&want, whole); err != nil {
 		t.Fatal(err)
 	}
 	stable := func(text string) []string {
 		return strings.Split(hookVarying.ReplaceAllString(strings.ReplaceAll(text, "/etc/lockstep/", "./"), "$1"), ",")
 	}
-	if d := cmp.Diff(stable(printed.String()), stable(string(saved))); d != "" {
-		t.Errorf("-printed +saved\n%s\n%s", d, saved)
+	if d := cmp.Diff(stable(want.String()), stable(string(saved))); d != "" {
+		t.Errorf("-want +saved\n%s\n%s", d, saved)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 )
@@ -74,16 +73,13 @@ const commandsIntro = `# Commands
 
 <!-- Generated: UPDATE_DOCS=1 go test -run TestCommandsPage ./internal/app/cli -->
 
-'lockstep help' followed by a command explains that command and its flags in full.
+'lockstep help' followed by a command prints its arguments, flags and examples.
 
-- The link is the first argument or '--link'. With one link, neither is needed. Commands that only read ignore [an idle direction](failback.md).
+- The link is the first argument or '--link'. With one link, neither is needed. Commands that only read ignore an idle direction.
 - A command that changes something prints its plan and prompts. It takes '--yes' ('-y'), '--dry-run', '--reason' and '--timeout'.
-- A command that waits says so on standard error within five seconds, and [gives up](#waiting-and-timeouts) after '--timeout'.
 - 'run', 'validate' and 'config show' take configuration keys as flags, such as '--log.level debug'.
-- 'ls' is 'list'; 'describe' and 'get' are 'show'. Any other near miss runs nothing, and prints the commands that you may have meant.
-- CSV has plain numbers, durations in seconds, and times in RFC 3339. '-' is unknown. Counts by state, and whether a lag is only a lower bound, are in JSON.
-- Tables fit the terminal. In a pipe each row is one line with whole values.
-- Control characters in names are escaped. In CSV with a header, an apostrophe precedes a name that a spreadsheet would run as a formula.
+- 'ls' is 'list'; 'describe' and 'get' are 'show'.
+- CSV has plain numbers, durations in seconds, and times in RFC 3339. '-' is unknown. With a header, an apostrophe precedes a name that a spreadsheet would run as a formula.
 - Exit codes: 0 done, 1 failed, 2 wrong command line or configuration, 3 rejected, 4 timed out, 5 partly done.
 
 | Flag of every command | Meaning |
@@ -92,11 +88,6 @@ const commandsIntro = `# Commands
 
 const commandsSections = `
 ## With and without a service
-
-'''console
-$ lockstep groups list -c lockstep.yaml
-no service answers at 127.0.0.1:7480: reading the clusters directly
-'''
 
 '-c' names the configuration, and with it two things: the service to query, at 'api.listen', and the clusters to connect to.
 So with a configuration, many commands also work while no service runs. A 'lockstep.yaml' in the current directory, or '--mm2', does the same.
@@ -113,13 +104,7 @@ responds does not run the configured links.
 
 ## Waiting and timeouts
 
-'''console
-$ lockstep failover plan dr --timeout 20s
-waiting 3s for cluster backup: broker 2 at b2.example:9092 does not respond
-'''
-
-A command that advances shows its progress instead. Without a terminal, those lines start with 'working for'.
-A command that gives up names what it waited for, and exits with 4. Time at a prompt does not count.
+A command that waits says so on standard error within five seconds. One that gives up names what it waited for, and exits with 4. Time at a prompt does not count.
 
 | Command | '--timeout' limits | Default |
 |---|---|---|
@@ -130,10 +115,9 @@ A command that gives up names what it waited for, and exits with 4. Time at a pr
 | 'drill run', 'support-bundle', 'ready' | the whole command | see '--help' |
 
 A single request to a broker fails after 15 seconds, and most requests to a service after 30, even with a longer '--timeout'.
-With '--server', a command reports only that it waits for the service; after 20 seconds the service responds with the cause.
 `
 
-// commandsPage has a table for each group of commands. Flags that the introduction names are left out of the rows.
+// commandsPage has a table for each group of commands.
 func commandsPage(root *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(commandsIntro, "'", "`"))
@@ -141,14 +125,12 @@ func commandsPage(root *cobra.Command) string {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimPrefix("-"+f.Shorthand+", --"+f.Name, "-, "), f.Usage)
 	})
 	b.WriteString(strings.ReplaceAll(commandsSections, "'", "`"))
-	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
-	config.AddFlags(keys)
 	for _, g := range root.Groups() {
-		fmt.Fprintf(&b, "\n## %s\n\n| Command | Purpose | Flags | Example |\n|---|---|---|---|\n", g.ID)
+		fmt.Fprintf(&b, "\n## %s\n\n| Command | Purpose |\n|---|---|\n", g.ID)
 		for _, top := range root.Commands() {
 			for _, c := range allCommands(top) {
-				if top.GroupID == g.ID && !c.HasSubCommands() {
-					b.WriteString(commandRow(c, keys))
+				if top.GroupID == g.ID && isListed(c) {
+					fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimPrefix(c.CommandPath(), "lockstep "), c.Short)
 				}
 			}
 		}
@@ -156,15 +138,7 @@ func commandsPage(root *cobra.Command) string {
 	return b.String()
 }
 
-func commandRow(c *cobra.Command, keys *pflag.FlagSet) string {
-	var flags []string
-	changes := c.Flags().Lookup("yes") != nil
-	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if common := changes && strings.Contains(" yes dry-run reason timeout ", " "+f.Name+" "); !f.Hidden && !common && f.Name != "link" && keys.Lookup(f.Name) == nil {
-			flags = append(flags, "`--"+f.Name+"`")
-		}
-	})
-	use := strings.TrimPrefix(c.Parent().CommandPath()+" "+c.Use, "lockstep ")
-	example, _, _ := strings.Cut(strings.TrimSpace(c.Example), "\n")
-	return fmt.Sprintf("| `%s` | %s | %s | `%s` |\n", strings.ReplaceAll(use, "|", `\|`), c.Short, strings.Join(flags, " "), redirection.ReplaceAllString(example, ""))
+// isListed leaves out the commands that only group others. completion stands for its shells.
+func isListed(c *cobra.Command) bool {
+	return c.Name() == "demo" || c.Name() == "completion" || !c.HasSubCommands() && c.Parent().Name() != "completion"
 }

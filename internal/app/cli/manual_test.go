@@ -53,13 +53,7 @@ func newOperator(t *testing.T, more string) *operator {
 	o.startPrimary()
 	o.backup = kafkatest.NewFake(t, kfake.NumBrokers(1), kfake.ClusterID("backup"))
 	o.write("lockstep.yaml", fmt.Sprintf(manualConfig, kafkatest.Address(t), o.address, o.backup.Brokers())+more)
-	program, err := os.Executable()
-	if err == nil {
-		err = os.Symlink(program, filepath.Join(o.dir, "lockstep"))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	linkProgram(t, o.dir)
 	o.addTopic("payments", "settlement")
 	o.orders = o.addTopic("orders", "billing")
 	if strings.Contains(more, "vault.key") {
@@ -71,6 +65,18 @@ func newOperator(t *testing.T, more string) *operator {
 	awaitAt(t, o.backup, "settlement", "payments", 15)
 	o.await("lockstep status", "dr: safe to fail over: yes")
 	return o
+}
+
+// linkProgram makes the test binary the command lockstep in dir.
+func linkProgram(t *testing.T, dir string) {
+	t.Helper()
+	program, err := os.Executable()
+	if err == nil {
+		err = os.Symlink(program, filepath.Join(dir, "lockstep"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func (o *operator) startPrimary() {

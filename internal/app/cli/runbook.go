@@ -16,7 +16,7 @@ func (a *app) runbookCommand() *cobra.Command {
 		Use:   "runbook [NAME[#SECTION]]",
 		Short: "Print a runbook or another page of the manual",
 		Long: `Print a runbook or another page of the manual. Without a name, list the runbooks by symptom.
-A running service has the same pages at /docs/.`,
+The page index lists all others. A running service has the same pages at /docs/.`,
 		Example: `  lockstep runbook
   lockstep runbook source-down
   lockstep runbook verify#after-a-mismatch`,

@@ -98,11 +98,14 @@ func TestCommandLines_FindWrongOnes(t *testing.T) {
 	}
 }
 
-// pages are the project's pages, but for the one that tells of former releases.
+// pages are the project's pages, with the changelog and the design notes.
 func pages(t *testing.T) []string {
 	t.Helper()
-	out := []string{"../../../README.md"}
-	err := filepath.WalkDir("../../../docs", func(path string, _ fs.DirEntry, err error) error {
+	var out []string
+	err := filepath.WalkDir("../../..", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && slices.Contains([]string{".cache", ".git", "e2e", "testdata"}, filepath.Base(path)) {
+			return fs.SkipDir
+		}
 		if filepath.Ext(path) == ".md" {
 			out = append(out, path)
 		}

@@ -19,8 +19,12 @@ var assets embed.FS
 // File returns what a browser gets at /docs/NAME: a page as HTML, or a file that pages refer to. The extension of fileName
 // gives its type. All links are relative, so they work behind a proxy that adds a prefix.
 func File(name string) (fileName string, body []byte, err error) {
-	if source, ok := readPage(name); ok {
-		body, err = renderHTML(source)
+	page, isRaw := strings.CutSuffix(name, ".md")
+	if source, err := Text(page); err == nil {
+		if isRaw {
+			return name, []byte(source), nil
+		}
+		body, err = renderHTML([]byte(source), movedSections(page))
 		return name + ".html", body, err
 	}
 	body, ok := readFile(name)
@@ -30,8 +34,8 @@ func File(name string) (fileName string, body []byte, err error) {
 	return name, body, err
 }
 
-func renderHTML(source []byte) ([]byte, error) {
-	page, title := parse(source), ""
+func renderHTML(source []byte, notices string) ([]byte, error) {
+	page, title := parse(source), "Manual"
 	for _, h := range headings(page, source) {
 		h.SetAttributeString("id", h.anchor)
 		if h.Level == 1 {
@@ -46,7 +50,7 @@ func renderHTML(source []byte) ([]byte, error) {
 	for _, name := range Names() {
 		fmt.Fprintf(&list, `<a href="./%s">%[1]s</a>`, html.EscapeString(name))
 	}
-	fill := strings.NewReplacer("{title}", html.EscapeString(title), "{content}", content.String(), "{pages}", list.String())
+	fill := strings.NewReplacer("{title}", html.EscapeString(title), "{content}", notices+content.String(), "{pages}", list.String())
 	return []byte(fill.Replace(frame)), nil
 }
 

@@ -36,9 +36,12 @@ func Names() (names []string) {
 	return names
 }
 
-// Text returns the Markdown of the page NAME, or of its section NAME#SECTION.
+// Text returns the Markdown of the page NAME, or of its section NAME#SECTION. It also takes their former names.
 func Text(name string) (string, error) {
 	name, section, _ := strings.Cut(name, "#")
+	if m, moved := findMove(name, section); moved {
+		return m.text()
+	}
 	source, ok := readPage(name)
 	if !ok {
 		return "", fmt.Errorf("there is no page %q; the pages are %s", name, strings.Join(Names(), ", "))

@@ -17,7 +17,7 @@ var (
 		Action:  "Wait for the source, or fail over without `--planned`."})
 	RunOpen = Failover.add(Kind{Name: "run_open", Level: unsafe, Runbook: "failover#interrupted-runs",
 		Meaning: "An earlier run of this link is unfinished.",
-		Action:  "[Resume or abort it](#interrupted-runs)."})
+		Action:  "[Resume or abort it](failover.md#interrupted-runs)."})
 	FailedOver = Failover.add(Kind{Name: "failed_over", Level: unsafe,
 		Meaning: "The link, or a topic in `--topics`, has failed over already.",
 		Action:  "[Fail back](failback.md), or name only other topics."})
@@ -38,10 +38,10 @@ var (
 		Action:  "Nothing. Changes that could take access from the applications are [held](migration.md#tidy-up-after-a-wave)."})
 	GroupOnSource = Failover.add(Kind{Name: "group_on_source", Level: warning, Runbook: "failover#planned-failover",
 		Meaning: "With `--planned`: a group has members on the source, and would read again on the target what they read after the failover.",
-		Action:  "Stop them after the producers. The run [waits for them](#planned-failover)."})
+		Action:  "Stop them after the producers. The run [waits for them](failover.md#planned-failover)."})
 	LaterCommits = Failover.add(Kind{Name: "later_commits", Level: warning, Runbook: "failover#afterwards",
 		Meaning: "Only in `status`: a group has committed on the old source since a failover, and would read those records again on the target.",
-		Action:  "Stop it, and [carry its offsets over](#afterwards)."})
+		Action:  "Stop it, and [carry its offsets over](failover.md#afterwards)."})
 	GroupHeld = Failover.add(Kind{Name: "group_held", Level: warning,
 		Meaning: "With `--planned`: a [pipeline](groups.md#pipelines-and-kafka-streams) would resume before its committed offsets, because a topic that may have its output is not being copied.",
 		Action:  "Resume or fix the lane that the finding names, or accept the repeats."})
@@ -57,10 +57,10 @@ var (
 		Meaning: "No broker of the target reaches an active controller, so configs and ACLs cannot be changed, and new mirrors wait.",
 		Action:  "After a controller hangs, brokers take up to 30 seconds (`controller.socket.timeout.ms`) to turn to the next one. If it lasts longer, restore the controller quorum."})
 	NoLeader = Failover.add(Kind{Name: "no_leader", Level: unsafe, Runbook: "target-down",
-		Meaning: "A partition that the failover [writes to](#what-the-target-must-accept) has no leader.",
+		Meaning: "A partition that the failover [writes to](failover.md#what-the-target-must-accept) has no leader.",
 		Action:  "Start its broker. If it is a mirror's, you can also force the rest, and resume later."})
 	BelowMinISR = Failover.add(Kind{Name: "below_min_isr", Level: unsafe, Runbook: "target-down",
-		Meaning: "A partition that the failover [writes to](#what-the-target-must-accept) has too few in-sync replicas.",
+		Meaning: "A partition that the failover [writes to](failover.md#what-the-target-must-accept) has too few in-sync replicas.",
 		Action:  "Bring the named brokers back in sync, or lower the topic's `min.insync.replicas`."})
 	WrongBroker = Failover.add(Kind{Name: "wrong_broker", Level: unsafe, Runbook: "lanes#brokers-that-respond-wrongly",
 		Meaning: "A broker's [address leads to another broker](lanes.md#brokers-that-respond-wrongly), so groups and offsets may be missing.",
@@ -172,7 +172,7 @@ var (
 		Meaning: "A group's committed offsets on the target cannot be read, also after 10 seconds of retries.",
 		Action:  "Check the group's coordinator and Lockstep's ACLs on the target."})
 	GroupSkips = Failover.add(Kind{Name: "group_skips", Level: unsafe,
-		Meaning: "A group's committed offset on the target is ahead of the source's, and it is not known to have [read that far](#groups).",
+		Meaning: "A group's committed offset on the target is ahead of the source's, and it is not known to have [read that far](failover.md#groups).",
 		Action:  "Move it back with the printed command. If its consumers did read that far on the target, start them there again."})
 	GroupSuspect = Failover.add(Kind{Name: "group_suspect", Level: unsafe, Runbook: "offsets-lost",
 		Meaning: "A group's source offset moved far back or vanished, and no operator has [accepted that](groups.md#suspect-offsets).",
@@ -182,7 +182,7 @@ var (
 		Action:  "Let it catch up on the source, or run `lockstep lanes rebuild`."})
 	GroupBlocked = Failover.add(Kind{Name: "group_blocked", Level: warning, Runbook: "failover#groups",
 		Meaning: "A group has members on the target, so Kafka rejects its newer offsets, and the run would exit with 5.",
-		Action:  "[Stop those members](#groups) until the failover is done."})
+		Action:  "[Stop those members](failover.md#groups) until the failover is done."})
 	GroupAhead = Failover.add(Kind{Name: "group_ahead", Level: warning, Runbook: "failover#groups",
 		Meaning: "A group has members on the target and is ahead of the source. Lockstep cannot tell whether they read or skipped the records between.",
 		Action:  "Compare the offsets in `lockstep groups show` with what the application has processed."})
@@ -202,7 +202,7 @@ var (
 		Meaning: "A group has members on the target, and what they commit there stays.",
 		Action:  "Nothing if you moved them on purpose."})
 	GroupReadAhead = Failover.add(Kind{Name: "group_read_ahead", Level: note,
-		Meaning: "A group's consumers have [read further on the target](#groups) than on the source, and their offsets stay.",
+		Meaning: "A group's consumers have [read further on the target](failover.md#groups) than on the source, and their offsets stay.",
 		Action:  "Nothing if you moved them on purpose."})
 	GroupWaiting = Failover.add(Kind{Name: "group_waiting", Level: note,
 		Meaning: "A group has committed offsets in partitions that are not copied yet, where `auto.offset.reset` would decide.",
@@ -240,7 +240,7 @@ var (
 		Meaning: "No ACLs are synced, because `acls.sync` is false or a cluster has no authorizer.",
 		Action:  "If the target has an authorizer, turn it on or create the applications' ACLs there."})
 	ConsumerQuota = Failover.add(Kind{Name: "consumer_quota", Level: warning,
-		Meaning: "A consumer's quota is too small for [batches that may have been merged earlier](merging.md#batches-that-are-merged-already). Only the plan checks this.",
+		Meaning: "A consumer's quota is too small for [batches that may have been merged earlier](performance.md#merged-batches). Only the plan checks this.",
 		Action:  "If such a consumer stalls on the target, raise its `consumer_byte_rate` to the printed value."})
 	SchemaMissing = Failover.add(Kind{Name: "schema_missing", Level: unsafe, Runbook: "schemas",
 		Meaning: "The target's [registry](schemas.md) lacks the named schema or has another under its id, or lacks that many in all, so consumers cannot decode their records.",
@@ -287,10 +287,10 @@ var (
 		Meaning: "A Kafka Streams application would process some input again, also with `exactly_once_v2`.",
 		Action:  "Use `--planned`, or expect [counts that are too high](runbooks/jobs.md#kafka-streams)."})
 	RestartConsumers = Failover.add(Kind{Name: "restart_consumers", Level: warning, Runbook: "failover#clients",
-		Meaning: "A group uses `group.protocol=consumer`, and cannot get that protocol on the target. Its [running members](#clients) would fail there.",
+		Meaning: "A group uses `group.protocol=consumer`, and cannot get that protocol on the target. Its [running members](failover.md#clients) would fail there.",
 		Action:  "Restart them. On a target before Kafka 4.0 they need `group.protocol=classic`."})
 	RestartProducers = Failover.add(Kind{Name: "restart_producers", Level: warning, Runbook: "failover#clients",
-		Meaning: "A [running producer](#clients) could share its id with another on the target, and lose records without an error.",
+		Meaning: "A [running producer](failover.md#clients) could share its id with another on the target, and lose records without an error.",
 		Action:  "Restart the idempotent producers when they move."})
 
 	// How current the plan's data is.

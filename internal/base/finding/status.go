@@ -13,7 +13,7 @@ var (
 	RecordsLost        = Status.add(Kind{Name: "records_lost", Level: warning, Runbook: "failover#afterwards", Meaning: "A failover has [lost records](failover.md#afterwards). The link's `losses` has the count."})
 	LossUnknown        = Status.add(Kind{Name: "loss_unknown", Level: note, Runbook: "failover#afterwards", Meaning: "What a failover has lost is not known yet."})
 	TopicNotCopied     = Status.add(Kind{Name: "topic_not_copied", Level: unsafe, Runbook: "topics", Meaning: "A selected topic has an error."})
-	NotInSync          = Status.add(Kind{Name: "not_in_sync", Level: warning, Runbook: "mirrormaker", Meaning: "One of [MirrorMaker 2's topics](mirrormaker.md) has an error."})
+	NotInSync          = Status.add(Kind{Name: "not_in_sync", Level: warning, Runbook: "mirrormaker", Meaning: "One of [MirrorMaker 2's topics](from-mirrormaker2.md#programs-that-read-mirrormaker-2s-topics) has an error."})
 	_                  = Status.add(Kind{Name: "partitions_differ", Level: warning, Runbook: "topics#differences-between-the-clusters", Meaning: "A mirror's partitions or replicas differ from the source's."})
 	Bottleneck         = Status.add(Kind{Name: "bottleneck", Level: warning, Runbook: "lag#why-a-lane-is-behind", Meaning: "Lanes are [behind](lag.md#why-a-lane-is-behind)."})
 	GroupAlarm         = Status.add(Kind{Name: "group_alarm", Level: warning, Runbook: "lag#group-alarms", Meaning: "Consumers on the source are [behind](lag.md#group-alarms)."})
@@ -26,7 +26,7 @@ var (
 	ContentUnread      = Status.add(Kind{Name: "content_unread", Level: warning, Runbook: "masks#documents",
 		Meaning: "A mask with `**` or a tag met [content that it cannot search](masks.md#documents), which was copied."})
 	OtherShape        = Status.add(Kind{Name: "other_shape", Level: note, Runbook: "masks#shapes", Meaning: "A rule removed a value of [another shape](masks.md#shapes) than it expects."})
-	ArchiveFailing    = Status.add(Kind{Name: "archive_failing", Level: unsafe, Runbook: "archive-stale", Meaning: "An [archive](#archives) is not being written."})
+	ArchiveFailing    = Status.add(Kind{Name: "archive_failing", Level: unsafe, Runbook: "archive-stale", Meaning: "An [archive](status.md#archives) is not being written."})
 	ArchiveIncomplete = Status.add(Kind{Name: "archive_incomplete", Level: warning, Runbook: "archive-stale", Meaning: "An archive's newest commit lacks something."})
 	ArchiveCutStale   = Status.add(Kind{Name: "archive_cut_stale", Level: warning, Runbook: "archive-stale", Meaning: "An archive has no recent cut of [whole transactions](whole-transactions.md)."})
 	ArchiveStale      = Status.add(Kind{Name: "archive_stale", Level: unsafe, Runbook: "archive-stale", Meaning: "An archive has no recent complete commit."})

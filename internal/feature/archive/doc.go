@@ -1,5 +1,5 @@
 // Package archive keeps a cluster's records, committed offsets, topic configs, ACLs and quotas in an object store, as one
-// append-only log of commits. docs/archive.md describes the format.
+// append-only log of commits. DESIGN.md describes the format.
 //
 // A [Writer] creates the next commit only if it is absent, which alone stores each record once through crashes and with several
 // writers. [Archive.At] returns the [State] after a commit, a [Reader] finds the batches of that state, and [Archive.Check] follows

@@ -148,7 +148,7 @@ func runProgram(t *testing.T, stdin, name string, args ...string) (string, error
 // guideBlocks returns the blocks of code in a language that a section of the Kubernetes guide has.
 func guideBlocks(t *testing.T, heading, language string) (blocks []string) {
 	t.Helper()
-	_, section, _ := strings.Cut(readFile(t, root+"/docs/kubernetes.md"), "# "+heading+"\n")
+	_, section, _ := strings.Cut(readFile(t, chartDir+"/README.md")+readFile(t, root+"/docs/kubernetes.md"), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
 	for _, rest := range strings.Split(section, "```"+language+"\n")[1:] {
 		block, _, _ := strings.Cut(rest, "```")

@@ -36,14 +36,12 @@ func alertMeaning(summary string) string {
 // The table ends the page. UPDATE_GOLDEN=1 rewrites it.
 func TestMonitoringPage_ListsEveryAlert(t *testing.T) {
 	t.Parallel()
-	const header = "| alert | severity | after | meaning | runbook |\n|---|---|---|---|---|\n"
+	const header = "| alert | severity | meaning |\n|---|---|---|\n"
 	var want strings.Builder
 	for _, g := range rules(t).Groups {
 		for _, r := range g.Rules {
 			link := strings.TrimPrefix(r.Annotations["runbook_url"], runbookBase)
-			page, _, _ := strings.Cut(link, ".md")
-			fmt.Fprintf(&want, "| `%s` | %s | %s | %s | [%s](%s) |\n",
-				r.Alert, r.Labels["severity"], cmp.Or(r.For, "0s"), alertMeaning(r.Annotations["summary"]), strings.TrimSuffix(page, "/README"), link)
+			fmt.Fprintf(&want, "| [`%s`](%s) | %s, %s | %s |\n", r.Alert, link, r.Labels["severity"], cmp.Or(r.For, "0s"), alertMeaning(r.Annotations["summary"]))
 		}
 	}
 	before, got, found := strings.Cut(readFile(t, monitoringPage), header)

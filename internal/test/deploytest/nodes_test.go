@@ -156,6 +156,24 @@ func everyDocumentedCommand(t *testing.T, cs []*container) {
 	}
 }
 
+// No test has Docker, so this checks what the tutorial's functions for Compose assume.
+func TestCompose_HasTheTutorialsBrokers(t *testing.T) {
+	t.Parallel()
+	page, p := readFile(t, root+"/docs/tutorial.md"), project(t)
+	for flag, name := range map[string]string{"--source": "kafka-primary", "--target": "kafka-backup"} {
+		s := p.Services[name]
+		if len(s.Ports) != 1 || s.HealthCheck == nil || len(s.DependsOn) > 0 {
+			t.Fatalf("%s must start alone, with one port and a health check", name)
+		}
+		inside := strings.Replace(strings.Join(s.HealthCheck.Test[1:], " "), "kafka-broker-api-versions.sh", "$2", 1)
+		for _, want := range []string{flag + " localhost:" + s.Ports[0].Published, inside} {
+			if !strings.Contains(page, want) {
+				t.Errorf("the tutorial lacks %q", want)
+			}
+		}
+	}
+}
+
 // Services that the documents name exist.
 func TestCompose_DocumentedServicesExist(t *testing.T) {
 	t.Parallel()

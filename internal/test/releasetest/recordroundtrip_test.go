@@ -37,7 +37,7 @@ const (
 	repartitionFile = "roundtrip/staging.json"
 )
 
-// recordRoundTrip stores the records that are new in Release 4, before and after a failover and a failback.
+// recordRoundTrip stores the records that are new in 0.4.0, before and after a failover and a failback.
 func recordRoundTrip(t *testing.T, program, out string) {
 	t.Helper()
 	r := &recording{t: t, program: program, dir: t.TempDir(), out: out}

@@ -134,7 +134,7 @@ func checkLanes(t *testing.T, view *offsetsync.View, copies []copied) {
 	}
 }
 
-// checkEnds expects each lane to be ended by the failover. Since Release 4, one that had stopped cleanly gets no seal for that.
+// checkEnds expects each lane to be ended by the failover. Since 0.4.0, one that had stopped cleanly gets no seal for that.
 func checkEnds(t *testing.T, view *offsetsync.View, records []stateRecord) {
 	t.Helper()
 	for _, l := range view.Lanes() {

@@ -94,17 +94,17 @@ func TestDocs_EveryDependencyIsExplained(t *testing.T) {
 	repo := repository(t)
 	used := directModules(t, repo)
 	var explained []string
-	for _, m := range tableModule.FindAllStringSubmatch(read(t, repo, "docs/dependencies.md"), -1) {
+	for _, m := range tableModule.FindAllStringSubmatch(read(t, repo, "DEPENDENCIES.md"), -1) {
 		explained = append(explained, quoted(m[1])...)
 	}
 	for _, module := range used {
 		if !slices.Contains(explained, module) {
-			t.Errorf("docs/dependencies.md does not say why %s is used", module)
+			t.Errorf("DEPENDENCIES.md does not say why %s is used", module)
 		}
 	}
 	for _, module := range explained {
 		if !slices.Contains(used, module) {
-			t.Errorf("docs/dependencies.md explains %s, which no file imports", module)
+			t.Errorf("DEPENDENCIES.md explains %s, which no file imports", module)
 		}
 	}
 }

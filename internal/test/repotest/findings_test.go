@@ -31,11 +31,11 @@ func TestDocs_FindingsAreTheDescriptions(t *testing.T) {
 		page, heading, header string
 		rows                  []model.Description
 	}{
-		{"docs/failover.md", "### Reasons against a failover", plain, of(model.LevelUnsafe)},
-		{"docs/failover.md", "### Warnings", plain, of(model.LevelWarning)},
-		{"docs/failover.md", "### Notes", plain, of(model.LevelNote)},
-		{"docs/failback.md", "### Findings", plain, failback.Descriptions()},
-		{"docs/status.md", "## In scripts", "| kind | meaning |", finding.Status.Descriptions()},
+		{"docs/findings.md", "## Reasons against a failover", plain, of(model.LevelUnsafe)},
+		{"docs/findings.md", "## Warnings", plain, of(model.LevelWarning)},
+		{"docs/findings.md", "## Notes", plain, of(model.LevelNote)},
+		{"docs/findings.md", "## Failback", plain, failback.Descriptions()},
+		{"docs/findings.md", "## Status", "| kind | meaning |", finding.Status.Descriptions()},
 		{"docs/drill.md", "## The checks", "| check | what it does | if it is not `ok` |", drill.Descriptions()},
 	} {
 		want := []string{c.header, strings.Repeat("|---", strings.Count(c.header, "|")-1) + "|"}

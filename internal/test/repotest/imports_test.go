@@ -31,7 +31,7 @@ func importPaths(dirs []string) (paths []string) {
 	return paths
 }
 
-// rules are the product's layers, as docs/architecture.md lists them.
+// rules are the product's layers, as ARCHITECTURE.md lists them.
 var rules = []rule{
 	{
 		name: "internal/model is standard library only", of: []string{"internal/model"},

@@ -14,18 +14,26 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Words are counted as wc -w counts them, so table borders and sample output count too.
-const maxReadmeWords = 899
-
 var (
 	heading    = regexp.MustCompile(`^#{1,6} +(.*\S)`)
 	anchorLink = regexp.MustCompile(`\]\(([^)#\s]*)#([^)\s]*)\)`)
 )
 
-func TestReadme_IsShort(t *testing.T) {
+// Words are counted as wc -w counts them, so table borders and sample output count too.
+func TestDocs_AreShort(t *testing.T) {
 	t.Parallel()
-	if n := len(strings.Fields(read(t, repository(t), "README.md"))); n > maxReadmeWords {
-		t.Errorf("README.md has %d words, want at most %d: move details to docs/", n, maxReadmeWords)
+	repo := repository(t)
+	all := documents(t, repo)
+	for prefix, limit := range map[string]int{"README.md": 899, "CHANGELOG.md": 2000, "docs/": 48000} {
+		words := 0
+		for _, doc := range all {
+			if strings.HasPrefix(doc, prefix) {
+				words += len(strings.Fields(read(t, repo, doc)))
+			}
+		}
+		if words > limit {
+			t.Errorf("%s has %d words, want at most %d: cut a repetition, or move a rare case to the design notes", prefix, words, limit)
+		}
 	}
 }
 
@@ -33,14 +41,14 @@ func TestDocs_EveryPageIsInAnIndex(t *testing.T) {
 	t.Parallel()
 	repo := repository(t)
 	var linked []string
-	for _, index := range []string{"README.md", "docs/runbooks/README.md"} {
+	for _, index := range []string{"README.md", "docs/index.md", "docs/runbooks/README.md"} {
 		for _, m := range mdLink.FindAllStringSubmatch(read(t, repo, index), -1) {
 			linked = append(linked, path.Join(path.Dir(index), m[1]))
 		}
 	}
 	for _, doc := range documents(t, repo) {
 		if strings.HasPrefix(doc, "docs/") && !slices.Contains(linked, doc) {
-			t.Errorf("neither the README nor the list of runbooks links to %s", doc)
+			t.Errorf("no index links to %s", doc)
 		}
 	}
 }

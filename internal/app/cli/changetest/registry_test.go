@@ -173,7 +173,7 @@ func TestRegistry_StartOnTheOldSourceIsNoUncopiedRecord(t *testing.T) {
 	})
 }
 
-// Release 4 stored a mismatch for each NOOP record.
+// 0.4.0 stored a mismatch for each NOOP record.
 func TestRegistry_StoredMismatchOfAStartIsRemoved(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

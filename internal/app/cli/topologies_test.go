@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+// serveTopology runs the links of a section of the manual. east and west have three orders each.
+func serveTopology(t *testing.T, section string) (east, west, central *kafkatest.Fake) {
+	t.Helper()
+	o := &operator{t: t, dir: t.TempDir()}
+	linkProgram(t, o.dir)
+	text := fmt.Sprintf("api: {listen: %q}\nclusters:\n", kafkatest.Address(t))
+	start := func(name string) *kafkatest.Fake {
+		c := kafkatest.NewFake(t, kfake.NumBrokers(1), kfake.ClusterID(name))
+		text += fmt.Sprintf("  %s: {brokers: %q}\n", name, c.Brokers())
+		return c
+	}
+	east, west, central = start("east"), start("west"), start("central")
+	for name, c := range map[string]*kafkatest.Fake{"east": east, "west": west} {
+		kafkatest.Topic(t, c, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+		o.writeOrders(c, name)
+	}
+	o.write("lockstep.yaml", text+fencedBlocks.FindStringSubmatch(pageText(t, "topologies#"+section))[2])
+	o.serve("lockstep run")
+	o.awaitMatch("lockstep lanes list", `(?s)orders/0 +copying.*orders/0 +copying`)
+	return east, west, central
+}
+
+func TestOnCall_ActiveActiveCopiesBothWays(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	east, west, _ := serveTopology(t, "activeactive")
+	holds(t, west, "east.orders", "east-0", "east-1", "east-2")
+	holds(t, east, "west.orders", "west-0", "west-1", "west-2")
+	commitOne(t, east, "billing", "orders", 1)
+	commitOne(t, east, "billing", "west.orders", 2)
+	awaitAt(t, west, "billing", "east.orders", 1)
+	awaitAt(t, west, "billing", "orders", 2)
+}
+
+func TestOnCall_AggregationCopiesBothSources(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	_, _, central := serveTopology(t, "aggregation")
+	holds(t, central, "east.orders", "east-0", "east-1", "east-2")
+	holds(t, central, "west.orders", "west-0", "west-1", "west-2")
+}
