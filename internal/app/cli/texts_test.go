@@ -103,7 +103,7 @@ func pages(t *testing.T) []string {
 	t.Helper()
 	var out []string
 	err := filepath.WalkDir("../../..", func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && slices.Contains([]string{".cache", ".git", "e2e", "testdata"}, filepath.Base(path)) {
+		if err == nil && d.IsDir() && slices.Contains([]string{".cache", ".git", "testdata"}, filepath.Base(path)) {
 			return fs.SkipDir
 		}
 		if filepath.Ext(path) == ".md" {
