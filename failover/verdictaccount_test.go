@@ -222,3 +222,15 @@ func TestJudge_ForceKeepsTheOptionsOfThePlan(t *testing.T) {
 		t.Errorf("the remedy is %q, want %q in it", got, want)
 	}
 }
+
+// A link stores the source's topics without waiting for its first pass over the groups.
+func TestJudge_SourceLostBeforeItsGroupsWereListed(t *testing.T) {
+	t.Parallel()
+	unlisted := func(p *Picture) { p.Inventory.Groups, p.Groups = nil, nil }
+	checkAccounts(t, map[string]accountCase{
+		"never listed":        {unlisted, []string{"warning groups_unread"}},
+		"listed, and none":    {func(p *Picture) { p.Groups = nil }, nil},
+		"synced, not listed":  {func(p *Picture) { p.Inventory.Groups = nil }, nil},
+		"without groups.sync": {func(p *Picture) { unlisted(p); p.Link.Groups.Sync = false }, []string{"note groups_off"}},
+	})
+}

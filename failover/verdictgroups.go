@@ -63,8 +63,12 @@ func (v *verdict) checkListing() {
 	if v.Unread != nil {
 		why = v.Unread.Error()
 	}
+	neverRead := v.Inventory.Groups == nil && len(v.Groups) == 0 && v.Link.Groups.Sync
 	switch {
-	case why != "" && v.Inventory.Groups == nil && len(v.Groups) == 0 && v.Link.Groups.Sync:
+	case neverRead && why == "" && v.Source != nil && v.Inventory.Topics != nil: // the source may have had no group, so this only warns
+		v.add(draft{kind: finding.GroupsUnread.At(model.LevelWarning), remedy: model.Say("set the consumers' offsets on the target before you start them"),
+			text: "the source failed before its groups were first synced, so consumers start where their auto.offset.reset says, and may skip records"}, "")
+	case neverRead && why != "":
 		v.add(draft{kind: finding.GroupsUnread, text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
 			remedy: model.CmdValidate.With().In("", " names missing ACLs").And(model.Say("groups.sync: false does without groups")), needsSource: true}, "")
 	case why != "":

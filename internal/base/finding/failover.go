@@ -166,14 +166,14 @@ var (
 		Meaning: "A group's committed offsets were never read from the source.",
 		Action:  "`lockstep groups show` has the cause. Fix that, or add the group to `groups.exclude`."})
 	GroupsUnread = Failover.add(Kind{Name: "groups_unread", Level: unsafe, Runbook: "groups#states",
-		Meaning: "The source's groups have never been read.",
+		Meaning: "The source's groups have never been read. It is a warning if the source failed just after the link's first start.",
 		Action:  "Grant the ACLs that `lockstep validate` prints, or set `groups.sync: false`."})
 	GroupUnknown = Failover.add(Kind{Name: "group_unknown", Level: unsafe,
 		Meaning: "A group's committed offsets on the target cannot be read, also after 10 seconds of retries.",
 		Action:  "Check the group's coordinator and Lockstep's ACLs on the target."})
 	GroupSkips = Failover.add(Kind{Name: "group_skips", Level: unsafe,
 		Meaning: "A group's committed offset on the target is ahead of the source's, and it is not known to have [read that far](failover.md#groups).",
-		Action:  "Move it back with the printed command. If its consumers did read that far on the target, start them there again."})
+		Action:  "Move it back with the printed `groups accept` or `offsets reset`. If its consumers did read that far on the target, let them run there during the failover."})
 	GroupSuspect = Failover.add(Kind{Name: "group_suspect", Level: unsafe, Runbook: "offsets-lost",
 		Meaning: "A group's source offset moved far back or vanished, and no operator has [accepted that](groups.md#suspect-offsets).",
 		Action:  "Add `--suspect hold` to keep the previous offset, or `--suspect follow` to use the new one."})
