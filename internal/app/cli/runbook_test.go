@@ -44,7 +44,7 @@ func TestRunbook_Names(t *testing.T) {
 	if out, _, _ = typed(t, nil, "runbook", "source-down#check"); !strings.HasPrefix(out, "Check\n-----\n") || strings.Contains(out, "What is lost") {
 		t.Errorf("want one section, got:\n%s", out)
 	}
-	for name, offered := range map[string]string{"sourcedown": "source-down", "source-down#lost": "what-is-lost", "../README": "source-down"} {
+	for name, offered := range map[string]string{"sourcedown": "mean source-down?", "docs/archive.md": "mean archive?", "source-down#lost": "what-is-lost", "../README": "source-down"} {
 		if _, errs, code := typed(t, nil, "runbook", name); code != ui.ExitUsage || !strings.Contains(errs, offered) {
 			t.Errorf("%s: exit %d: %s", name, code, errs)
 		}

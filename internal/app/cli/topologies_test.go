@@ -10,9 +10,9 @@ import (
 )
 
 // serveTopology runs the links of a section of the manual. east and west have three orders each.
-func serveTopology(t *testing.T, section string) (east, west, central *kafkatest.Fake) {
+func serveTopology(t *testing.T, section string) (o *operator, east, west, central *kafkatest.Fake) {
 	t.Helper()
-	o := &operator{t: t, dir: t.TempDir()}
+	o = &operator{t: t, page: "topologies", dir: t.TempDir()}
 	linkProgram(t, o.dir)
 	text := fmt.Sprintf("api: {listen: %q}\nclusters:\n", kafkatest.Address(t))
 	start := func(name string) *kafkatest.Fake {
@@ -28,25 +28,42 @@ func serveTopology(t *testing.T, section string) (east, west, central *kafkatest
 	o.write("lockstep.yaml", text+fencedBlocks.FindStringSubmatch(pageText(t, "topologies#"+section))[2])
 	o.serve("lockstep run")
 	o.awaitMatch("lockstep lanes list", `(?s)orders/0 +copying.*orders/0 +copying`)
-	return east, west, central
+	return o, east, west, central
 }
 
 func TestOnCall_ActiveActiveCopiesBothWays(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	east, west, _ := serveTopology(t, "activeactive")
+	o, east, west, _ := serveTopology(t, "activeactive")
 	holds(t, west, "east.orders", "east-0", "east-1", "east-2")
 	holds(t, east, "west.orders", "west-0", "west-1", "west-2")
 	commitOne(t, east, "billing", "orders", 1)
 	commitOne(t, east, "billing", "west.orders", 2)
 	awaitAt(t, west, "billing", "east.orders", 1)
 	awaitAt(t, west, "billing", "orders", 2)
+
+	// The group's last commits on east are not synced. It continues on west, less far in one topic and further in the other.
+	o.stop()
+	commitOne(t, east, "billing", "orders", 3)
+	commitOne(t, west, "billing", "east.orders", 2)
+	commitOne(t, west, "billing", "orders", 3)
+	o.serve("lockstep run")
+	o.await("lockstep groups list west-east", "_on_target")
+	o.sh(o.quoted("lockstep groups accept billing --link west-east"))
+	awaitAt(t, east, "billing", "orders", 2)
+	awaitAt(t, east, "billing", "west.orders", 3)
+	o.await("lockstep groups list west-east", "billing synced")
+	o.await("lockstep groups list east-west", "billing synced")
+
+	o.writeOrders(east, "later")
+	commitOne(t, east, "billing", "orders", 5) // it has moved back
+	awaitAt(t, west, "billing", "east.orders", 5)
 }
 
 func TestOnCall_AggregationCopiesBothSources(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	_, _, central := serveTopology(t, "aggregation")
+	_, _, _, central := serveTopology(t, "aggregation")
 	holds(t, central, "east.orders", "east-0", "east-1", "east-2")
 	holds(t, central, "west.orders", "west-0", "west-1", "west-2")
 }

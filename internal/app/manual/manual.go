@@ -18,6 +18,7 @@ import (
 	"github.com/yuin/goldmark/text"
 
 	"lockstep/docs"
+	"lockstep/internal/base/input"
 )
 
 const index = "README"
@@ -44,7 +45,7 @@ func Text(name string) (string, error) {
 	}
 	source, ok := readPage(name)
 	if !ok {
-		return "", fmt.Errorf("there is no page %q; the pages are %s", name, strings.Join(Names(), ", "))
+		return "", unknownPage(name)
 	}
 	if section == "" {
 		return string(source), nil
@@ -64,6 +65,13 @@ func Text(name string) (string, error) {
 		return string(source[h.start:]), nil
 	}
 	return "", fmt.Errorf("page %q has no section %q; its sections are %s", name, section, strings.Join(anchors, ", "))
+}
+
+func unknownPage(name string) error {
+	if near := input.Nearest(nameOf(name), Names()); near != "" {
+		return fmt.Errorf("there is no page %q; did you mean %s? The page index lists them by task", name, near)
+	}
+	return fmt.Errorf("there is no page %q; the pages are %s", name, strings.Join(Names(), ", "))
 }
 
 func nameOf(file string) string {
