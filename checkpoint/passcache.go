@@ -40,7 +40,7 @@ type passCache struct {
 type cachedGroup struct {
 	rows []Row
 	// steadyRows is rows, or the rows from before a read failure that has lasted less than grace.Period, and so is not reported
-	// yet. state is the worst state in steadyRows.
+	// yet. state is the worst state that was reported.
 	steadyRows  []Row
 	state       State
 	readFailure grace.Failure
@@ -73,6 +73,10 @@ func (c *passCache) put(group string, rows []Row) {
 	if !cached.readFailure.Pending() {
 		c.changes.add(group, cached.state, state)
 		cached.state, cached.steadyRows = state, rows
+	} else if cached.state == "" || cached.state == StateNoMirroredTopics {
+		if waiting := firstOffsets(rows); len(waiting) > 0 {
+			cached.steadyRows = waiting
+		}
 	}
 	cached.staleSince = time.Time{}
 	cached.replan = false
@@ -139,6 +143,19 @@ func (c *passCache) allRows() []Row {
 		c.rows = append(c.rows, c.groups[name].rows...)
 	}
 	return c.rows
+}
+
+// firstOffsets returns the offsets that have never been synced, as waiting. They stand in for the earlier rows that a new group
+// lacks, as while a new target loads its coordinators. Otherwise a failover would not know of the group.
+func firstOffsets(rows []Row) (waiting []Row) {
+	for _, r := range rows {
+		if r.Topic != "" && r.Source >= 0 && r.Base.At.IsZero() {
+			r.State = StateNotYetCopied
+			r.Detail = ""
+			waiting = append(waiting, r)
+		}
+	}
+	return waiting
 }
 
 // steadyRows is allRows without the read failures that are in their grace period. It returns false if there are none. Call

@@ -32,7 +32,14 @@ func TestFailover_CommitsAGroupWhoseTargetCoordinatorWasLoading(t *testing.T) {
 		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
 		p.Await("dr:orders/0 copying at 5")
 		commitOne(t, p.Src, "billing", "orders", 3)
-		<-time.After(grace.Period * 8 / 10) // prolongs the loading, but not until it is reported
+		<-time.After(grace.Period * 4 / 10)                                                             // prolongs the loading, but not until it is reported
+		p.Dst.ControlKey(kmsg.ListGroups.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) { // now whole passes fail
+			p.Dst.KeepControl()
+			resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
+			resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code
+			return resp, nil, !loaded.Load()
+		})
+		<-time.After(grace.Period * 4 / 10)
 		p.Src.Close()
 		<-time.After(grace.Period) // a pass that has read the source fails too
 		loaded.Store(true)

@@ -110,7 +110,7 @@ func (l *link) keepInventory(ctx context.Context) {
 	var startsDue time.Time
 	for ctx.Err() == nil {
 		began := time.Now()
-		if err := l.storeInventory(ctx, lastingOrNew(l.groups.Last())); err != nil && ctx.Err() == nil {
+		if err := l.storeInventory(ctx, l.groups.Last().Lasting()); err != nil && ctx.Err() == nil {
 			l.log.Debug("cannot store the source's topics and groups", "error", err)
 		}
 		l.expireShiftAcks(ctx)
@@ -130,26 +130,6 @@ func (l *link) removeNoopMismatches(ctx context.Context) {
 	if err := l.Verified.RemoveNoops(ctx, l.Dst); err != nil {
 		l.log.Debug("cannot remove the mismatches of a schema registry's starts", "error", err)
 	}
-}
-
-// lastingOrNew is Pass.Lasting with the offsets of groups that have no earlier rows, as while a new target loads its coordinators.
-// They count as waiting, so that a failover commits them, and the read failure is not reported before its time.
-func lastingOrNew(pass checkpoint.Pass) checkpoint.Pass {
-	if pass.Steady == nil {
-		return pass
-	}
-	lasting, known := pass.Lasting(), make(map[string]bool)
-	for _, r := range lasting.Rows {
-		known[r.Group] = known[r.Group] || r.Topic != ""
-	}
-	lasting.Rows = slices.Clip(lasting.Rows)
-	for _, r := range pass.Rows {
-		if r.Topic != "" && !known[r.Group] {
-			r.State = checkpoint.StateNotYetCopied
-			lasting.Rows = append(lasting.Rows, r)
-		}
-	}
-	return lasting
 }
 
 // storeInventory stores the source's topics and groups as the link saw them last.
