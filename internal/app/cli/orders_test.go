@@ -356,11 +356,14 @@ func TestCompletion_NamesOfARunningService(t *testing.T) {
 	url := (&orderBackend{}).serve(t)
 	for line, want := range map[string]string{
 		"links pause ": "dr\n", "links pause dr ": "", "lanes retry ": "dr:orders/1\n", "lanes retry dr:orders/1 ": "", "topics adopt ": "dr:orders\n",
+		"links pause --link ": "dr\n",
 	} {
-		args := append([]string{"__complete", "--server", url}, strings.Split(line, " ")...)
-		out, _, code := lockstep(t, args...)
-		if got, _, _ := strings.Cut(out, ":4\n"); code != ui.ExitOK || got != want {
-			t.Errorf("%q completes to %q, exit code %d", line, got, code)
+		for _, request := range []string{"__complete", "__completeNoDesc"} {
+			args := append([]string{request, "--server", url}, strings.Split(line, " ")...)
+			out, _, code := lockstep(t, args...)
+			if got, _, _ := strings.Cut(out, ":4\n"); code != ui.ExitOK || got != want {
+				t.Errorf("%s %q gives %q, exit code %d", request, line, got, code)
+			}
 		}
 	}
 	if out, _, code := lockstep(t, "__complete", "--server", "http://127.0.0.1:1", "links", "pause", ""); code != ui.ExitOK || out != ":4\n" {

@@ -34,9 +34,9 @@ func Run(a *command.Env, args []string) int {
 	defer stop()
 	context.AfterFunc(ctx, stop)
 	a.Stderr = ui.Synchronized(a.Stderr) // waits are reported from another goroutine
+	a.Args = args
 	root := newRoot(a)
 	root.SetArgs(args)
-	a.Args = args
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return ui.ExitOK

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -38,6 +41,19 @@ func lockstep(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	simnet.Tick()
 	code = Run(command.NewEnv(&out, &errs), args)
 	return out.String(), errs.String(), code
+}
+
+// The tests run thousands of commands in one process, and each builds a tree of all commands.
+func TestRun_KeepsNothingInMemory(t *testing.T) {
+	env := command.NewEnv(io.Discard, io.Discard)
+	kept := weak.Make(env)
+	if code := Run(env, []string{"version"}); code != ui.ExitOK {
+		t.Fatalf("exit code %d", code)
+	}
+	kafkatest.Eventually(t, 10*time.Second, func() (bool, string) {
+		runtime.GC()
+		return kept.Value() == nil, "the command's environment is still in use"
+	})
 }
 
 func TestExitCodes(t *testing.T) {

@@ -87,6 +87,10 @@ func (e *Env) AddLinkFlag(cmd *cobra.Command, usage string) {
 		cmd.Flags().String(linkFlag, "", "")
 	}
 	cmd.Flag(linkFlag).Usage = usage
+	// Cobra keeps the function, and with it every command, until the process ends. So it is registered only if a shell asks.
+	if !slices.Contains(e.Args, cobra.ShellCompRequestCmd) && !slices.Contains(e.Args, cobra.ShellCompNoDescRequestCmd) {
+		return
+	}
 	_ = cmd.RegisterFlagCompletionFunc(linkFlag, func(cmd *cobra.Command, _ []string, part string) ([]string, cobra.ShellCompDirective) {
 		return e.CompleteLinks(cmd, nil, part)
 	}) // fails only for a flag that does not exist
