@@ -362,7 +362,8 @@ func (run *passRun) dropDeletedExcluded() {
 // result returns the Pass to publish.
 func (run *passRun) result() Pass {
 	p := Pass{At: run.sourceReadAt, Took: run.syncer.now().Sub(run.startedAt), Groups: run.source.Groups, Target: run.targetList.Groups,
-		Rows: run.cache.allRows(), Lanes: run.lanes, Stale: run.cache.staleGroups(), Partial: run.source.Partial}
+		Rows: run.cache.allRows(), Lanes: run.lanes, Stale: run.cache.staleGroups(), Partial: run.source.Partial,
+		OnHold: run.settings.Sync && run.hold.Writes != ""}
 	if rows, differs := run.cache.steadyRows(); differs {
 		steady := p
 		steady.Rows = rows

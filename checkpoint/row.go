@@ -115,6 +115,8 @@ type Pass struct {
 	Err error
 	// Partial says why the source's list of groups was incomplete.
 	Partial error
+	// OnHold is set if the link syncs groups, but not at present: see Hold.Writes.
+	OnHold bool
 	// Steady is the result of Lasting while a cluster or group has been unreadable for less than grace.Period; nil otherwise.
 	Steady *Pass
 }

@@ -70,6 +70,9 @@ func (pp *partitionPlan) finishRow() {
 		}
 	}
 	r.Save = false
+	if !pp.hasBase {
+		r.Base = Base{} // or the offset would look as if it had been synced
+	}
 }
 
 // fillFromBase shows the base's offsets in a row whose source offset is unknown or not to be synced.

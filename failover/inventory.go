@@ -139,7 +139,7 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 		case r.State == checkpoint.StateUnsupportedType:
 			g.Type = seen.Type
 		case r.State == checkpoint.StateExcluded, r.Topic == "" && unreadable(r.State):
-		case r.Topic != "" && r.Source >= 0 && !describedByBase(r):
+		case r.Topic != "" && r.Source >= 0 && !describedByBase(r, pass.OnHold):
 			g.Unsynced = append(g.Unsynced, SourceOffset{r.Topic, r.Partition, r.Source, r.State, resumeOffsetOf(r)})
 		case !g.Streams:
 			continue
@@ -160,10 +160,12 @@ func unreadable(s checkpoint.State) bool {
 }
 
 // describedByBase reports whether the row's stored base is enough to judge the committed offset without the source.
-func describedByBase(r checkpoint.Row) bool {
+func describedByBase(r checkpoint.Row, onHold bool) bool {
 	switch r.State {
-	case checkpoint.StateSynced, checkpoint.StateSyncOff, checkpoint.StateFailedOver:
+	case checkpoint.StateSynced, checkpoint.StateFailedOver:
 		return true
+	case checkpoint.StateSyncOff:
+		return !onHold || !r.Base.At.IsZero() // an offset that was first committed during a pause has no base
 	case checkpoint.StateMovedOnTarget, checkpoint.StateActiveOnTarget, checkpoint.StateTypeConflict, checkpoint.StateTargetUnreadable:
 		return false // the base is not updated while the source moves on
 	default:

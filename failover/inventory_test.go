@@ -104,3 +104,22 @@ func TestInventory_GroupsOutliveAFailedPass(t *testing.T) {
 		t.Errorf("the error is %q; %s", got.GroupsError, d)
 	}
 }
+
+func TestInventory_StoresOnlyFirstOffsetsOfAPausedLink(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		onHold bool
+		base   checkpoint.Base
+		stored int
+	}{
+		"first committed during a pause": {onHold: true, stored: 1},
+		"synced before the pause":        {onHold: true, base: checkpoint.Base{Source: 1, At: t0}},
+		"groups.sync is false":           {},
+	} {
+		row := checkpoint.Row{Group: "billing", Key: checkpoint.Key{Topic: "orders"}, Source: 3, State: checkpoint.StateSyncOff, Base: c.base}
+		inv := Inventory{}.WithGroups(checkpoint.Pass{At: t0, OnHold: c.onHold, Rows: []checkpoint.Row{row}})
+		if got := inv.Groups["billing"].Unsynced; len(got) != c.stored {
+			t.Errorf("%s: stored %v, want %d offsets", name, got, c.stored)
+		}
+	}
+}

@@ -132,6 +132,9 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 				all = append(all, v.unplannedOffset(name, s))
 			case all[i].state == checkpoint.StateSuspectSource:
 				continue // a suspect offset has its own finding
+			case all[i].state == checkpoint.StateSyncOff && s.State == checkpoint.StateSyncOff && all[i].target < 0:
+				all[i].state = checkpoint.StateNotYetCopied // the link is paused, and a failover commits the stored offset
+				continue
 			case !overwritten(all[i].state) && (v.linkRunning() || v.Source != nil):
 				continue // the link syncs this offset, so the row is newer than the inventory
 			}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -46,4 +47,37 @@ func TestFailover_CommitsAGroupWhoseTargetCoordinatorWasLoading(t *testing.T) {
 		mustContain(t, commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes"), "commits the offsets of 1 group")
 		awaitAt(t, p.Dst, "billing", "orders", 3)
 	})
+}
+
+func TestFailover_CommitsAGroupThatBeganDuringAPause(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ committed, resumes int64 }{
+		"at the log start":          {0, 0},
+		"within the copied records": {3, 3},
+		"beyond the copied records": {7, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				p := servicetest.Start(t, "  - {name: dr, source: a, target: b, topics: {include: ['.*']}, groups: {interval: 500ms}}\n")
+				kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+				kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
+				p.Await("dr:orders/0 copying at 5")
+				commitOne(t, p.Src, "audit", "orders", 1)
+				awaitAt(t, p.Dst, "audit", "orders", 1)
+				commandOf(t, p, ui.ExitOK, "links", "pause", "dr", "--yes")
+				p.Await("dr:orders/0 paused at 5")
+				kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
+				commitOne(t, p.Src, "billing", "orders", c.committed)
+				kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+					plan, _, _ := lockstep(t, "failover", "plan", "dr", "-c", p.File)
+					status, _, _ := lockstep(t, "status", "-c", p.File)
+					return strings.Contains(plan, "commits the offsets of 2 groups") && strings.Contains(status, "safe to fail over: yes"), plan + status
+				})
+				p.Src.Close()
+				mustContain(t, commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes"), "commits the offsets of 2 groups")
+				awaitAt(t, p.Dst, "billing", "orders", c.resumes)
+			})
+		})
+	}
 }
