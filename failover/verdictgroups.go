@@ -132,7 +132,7 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 				all = append(all, v.unplannedOffset(name, s))
 			case all[i].state == checkpoint.StateSuspectSource:
 				continue // a suspect offset has its own finding
-			case all[i].state == checkpoint.StateSyncOff && s.State == checkpoint.StateSyncOff && all[i].target < 0:
+			case s.State == checkpoint.StateSyncOff && all[i].target < 0 && (all[i].state == s.State || all[i].state == checkpoint.StateSourceUnreadable):
 				all[i].state = checkpoint.StateNotYetCopied // the link is paused, and a failover commits the stored offset
 				continue
 			case !overwritten(all[i].state) && (v.linkRunning() || v.Source != nil):

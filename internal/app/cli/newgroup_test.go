@@ -75,6 +75,13 @@ func TestFailover_CommitsAGroupThatBeganDuringAPause(t *testing.T) {
 					return strings.Contains(plan, "commits the offsets of 2 groups") && strings.Contains(status, "safe to fail over: yes"), plan + status
 				})
 				p.Src.Close()
+				kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+					groups, _, _ := lockstep(t, "groups", "list", "-c", p.File)
+					return strings.Contains(groups, "source_unreadable"), groups
+				})
+				<-time.After(2 * grace.Period) // the outage lasts until the verdict counts it
+				status, _, _ := lockstep(t, "status", "-c", p.File)
+				mustContain(t, status, "safe to fail over: yes")
 				mustContain(t, commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes"), "commits the offsets of 2 groups")
 				awaitAt(t, p.Dst, "billing", "orders", c.resumes)
 			})
