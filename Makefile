@@ -70,9 +70,10 @@ e2e: ## Run the long tests, or those of PART='name ...', or those that match RUN
 
 SEED ?= 1
 MINUTES ?= 6
-soak: ## Run three nodes for MINUTES under the faults that SEED draws; RACK=1 fetches from followers, PRESERVE=1 preserves offsets, WHOLE=1 transactions
+SOAK_WITH = $(WITH) $(if $(filter 1,$(RACK)),rack) $(if $(filter 1,$(PRESERVE)),preserve) $(if $(filter 1,$(WHOLE)),whole)
+soak: ## Run several nodes for MINUTES under the faults and options that SEED draws; WITH='name ...' chooses the options
 	@.ci/tools
-	@LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_RACK='$(RACK)' LOCKSTEP_SOAK_PRESERVE='$(PRESERVE)' LOCKSTEP_SOAK_WHOLE='$(WHOLE)' \
+	@LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_WITH='$(SOAK_WITH)' \
 		go test -vet=off -v -count=1 -timeout $$(($(MINUTES) + 30))m $(TESTFLAGS) -run '^TestSoak_Seed$$' ./e2e
 
 model: ## Run the model of the copy 30,000 times

@@ -3,16 +3,12 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
@@ -32,20 +28,22 @@ const (
 
 // soakApps are the producers and the consumer group. They run on one cluster at a time, and enter every record in the ledger.
 type soakApps struct {
-	s     *soak
-	seed  uint64
-	phase int // failovers so far
-	on    *soakCluster
+	s            *soak
+	topic, group string               // a plain topic, and the group that reads it
+	writers      []func(*soakWorkers) // further producers
+	phase        int                  // failovers so far
+	on           *soakCluster
 
 	producers, reader *soakWorkers
 	plain, bursts     *kgo.Client
 	created           int
 	transactionPause  atomic.Int64
+	written           atomic.Int64 // acknowledged records in the first partition of topic
+	read              soakcheck.Reads
 
 	mu        sync.Mutex       // guards the fields below
 	temporary map[string]int32 // topics that come and go, with their partitions
 	begun     [][]int          // the ids of each transaction's records
-	read      [2]map[int]bool  // ids of the records that the group has read in each phase
 }
 
 // soakWorkers are goroutines with their clients.
@@ -55,12 +53,31 @@ type soakWorkers struct {
 	wg                  sync.WaitGroup
 }
 
-func newSoakApps(s *soak, seed uint64) *soakApps {
-	for _, topic := range []string{soakPlain, soakTxns, soakBursts} {
+// addApps creates a topic, and an application that writes and reads it.
+func (s *soak) addApps(topic, group string) *soakApps {
+	kafkatest.Topic(s.t, s.src, kafkatest.TopicOptions{Name: topic, Partitions: soakPartitions, Replicas: 3})
+	a := &soakApps{s: s, topic: topic, group: group, on: s.source, temporary: map[string]int32{}}
+	s.allApps = append(s.allApps, a)
+	return a
+}
+
+func (s *soak) eachApp(do func(*soakApps)) {
+	for _, a := range s.allApps {
+		do(a)
+	}
+}
+
+// addMainApps is addApps with a topic of every kind.
+func (s *soak) addMainApps() *soakApps {
+	a := s.addApps(soakPlain, soakGroup)
+	for _, topic := range []string{soakTxns, soakBursts} {
 		kafkatest.Topic(s.t, s.src, kafkatest.TopicOptions{Name: topic, Partitions: soakPartitions, Replicas: 3})
 	}
 	kafkatest.CompactedTopic(s.t, s.src, kafkatest.TopicOptions{Name: soakCompacted, Partitions: soakPartitions, Replicas: 3, Configs: map[string]string{"segment.ms": "5000"}})
-	a := &soakApps{s: s, seed: seed, temporary: map[string]int32{}, read: [2]map[int]bool{{}, {}}}
+	a.writers = append(a.writers, a.writeCompacted)
+	for i, codec := range []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression()} {
+		a.writers = append(a.writers, func(w *soakWorkers) { a.transactions(w, i, codec) })
+	}
 	a.transactionPause.Store(int64(700 * time.Millisecond))
 	return a
 }
@@ -93,10 +110,35 @@ func (a *soakApps) client(w *soakWorkers, opts ...kgo.Opt) *kgo.Client {
 	return ownClient(a.s.t, a.on, append(quick, opts...)...)
 }
 
-func (a *soakApps) start(on *soakCluster) {
-	a.on = on
+func (a *soakApps) start() {
 	a.startProducers()
 	a.startReader()
+}
+
+// moveTo starts the applications on the other cluster, after a failover.
+func (a *soakApps) moveTo(c *soakCluster) {
+	a.phase++
+	a.on = c
+	a.start()
+}
+
+// awaitWritten waits until the producers have written some more records.
+func (a *soakApps) awaitWritten() {
+	had := a.written.Load()
+	kafkatest.Eventually(a.s.t, 15*time.Second, func() (bool, string) { return a.written.Load() > had+50, "the producers write nothing" })
+}
+
+// stopWithUnread stops the applications so that the group has records left to read.
+func (a *soakApps) stopWithUnread() {
+	a.awaitWritten()
+	a.reader.stop()
+	a.awaitWritten()
+	a.producers.stop()
+}
+
+func (a *soakApps) kill() {
+	a.producers.kill()
+	a.reader.kill()
 }
 
 func (a *soakApps) startProducers() {
@@ -104,22 +146,29 @@ func (a *soakApps) startProducers() {
 	a.producers = w
 	a.plain = a.client(w, kgo.ProducerBatchCompression(kgo.Lz4Compression()))
 	a.bursts = a.client(w, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(2048), kgo.ProducerLinger(0))
-	compacted := a.client(w, kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 	w.wg.Go(func() {
-		r := rand.New(rand.NewPCG(a.seed, 3))
+		r := rand.New(rand.NewPCG(a.s.seed, 3))
 		for ; w.finishing.Err() == nil; rest(w.finishing, 250*time.Millisecond) {
-			a.send(a.plain, a.records(r, soakPlain, soakPartitions, 24))
-			a.send(compacted, a.records(r, soakCompacted, soakPartitions, 12))
+			a.send(a.plain, a.records(r, a.topic, soakPartitions, 24))
 			a.sendTemporary(r)
 		}
-		for _, cl := range []*kgo.Client{a.plain, a.bursts, compacted} {
+		for _, cl := range []*kgo.Client{a.plain, a.bursts} {
 			_ = cl.Flush(w.aborting) // what is left stays in doubt
 			cl.Close()
 		}
 	})
-	for i, codec := range []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression()} {
-		w.wg.Go(func() { a.transactions(w, i, codec) })
+	for _, write := range a.writers {
+		w.wg.Go(func() { write(w) })
 	}
+}
+
+func (a *soakApps) writeCompacted(w *soakWorkers) {
+	cl := a.client(w, kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	defer cl.Close()
+	for r := rand.New(rand.NewPCG(a.s.seed, 8)); w.finishing.Err() == nil; rest(w.finishing, 250*time.Millisecond) {
+		a.send(cl, a.records(r, soakCompacted, soakPartitions, 12))
+	}
+	_ = cl.Flush(w.aborting) // what is left stays in doubt
 }
 
 // records makes n records, which go round the partitions. In the compacted topic some are tombstones.
@@ -139,8 +188,12 @@ func (a *soakApps) records(r *rand.Rand, topic string, partitions int32, n int) 
 func (a *soakApps) send(cl *kgo.Client, rs []*kgo.Record) {
 	for _, r := range rs {
 		cl.TryProduce(context.Background(), r, func(r *kgo.Record, err error) {
-			if err == nil {
-				a.s.ledger.Resolve(soakcheck.Committed, r)
+			if err != nil {
+				return
+			}
+			a.s.ledger.Resolve(soakcheck.Committed, r)
+			if r.Topic == a.topic && r.Partition == 0 {
+				a.written.Add(1)
 			}
 		})
 	}
@@ -161,7 +214,7 @@ func (a *soakApps) burst() {
 
 // transactions commits most and aborts some. After an error it starts a new client with the same id, as applications do.
 func (a *soakApps) transactions(w *soakWorkers, n int, codec kgo.CompressionCodec) {
-	r := rand.New(rand.NewPCG(a.seed, uint64(4+n)))
+	r := rand.New(rand.NewPCG(a.s.seed, uint64(4+n)))
 	for w.finishing.Err() == nil {
 		cl := a.client(w, kgo.TransactionalID(fmt.Sprint("app-writer-", n)), kgo.TransactionTimeout(10*time.Second), kgo.ProducerBatchCompression(codec))
 		limit := time.AfterFunc(time.Hour, cl.Close)
@@ -208,89 +261,15 @@ func (a *soakApps) startReader() {
 	if phase > 0 {
 		from = kgo.NewOffset().AtCommitted()
 	}
-	cl := a.client(w, kgo.ConsumerGroup(soakGroup), kgo.ConsumeTopics(soakPlain), kgo.ConsumeResetOffset(from), kgo.SessionTimeout(10*time.Second),
+	cl := a.client(w, kgo.ConsumerGroup(a.group), kgo.ConsumeTopics(a.topic), kgo.ConsumeResetOffset(from), kgo.SessionTimeout(10*time.Second),
 		kgo.AutoCommitInterval(time.Second), kgo.FetchMaxWait(time.Second))
 	w.wg.Go(func() {
 		defer cl.Close()
 		for ; w.finishing.Err() == nil; rest(w.finishing, 300*time.Millisecond) {
-			fetches := cl.PollFetches(w.finishing)
-			a.mu.Lock()
-			fetches.EachRecord(func(r *kgo.Record) { a.read[phase][soakcheck.RecordOf(r).ID] = true })
-			a.mu.Unlock()
+			cl.PollFetches(w.finishing).EachRecord(func(r *kgo.Record) { a.read.Add(phase, soakcheck.RecordOf(r).ID) })
 		}
 		if err := cl.CommitUncommittedOffsets(w.aborting); err != nil && w.aborting.Err() == nil {
 			a.s.t.Errorf("the group's last commit: %v", err)
 		}
 	})
-}
-
-// hasRead reports in which phases the group has read a record.
-func (a *soakApps) hasRead(id int) (before, after bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.read[0][id], a.read[1][id]
-}
-
-// changeTopics creates a topic first if the change needs one and there is none.
-func (a *soakApps) changeTopics(change topicChange) {
-	a.mu.Lock()
-	topics := slices.Sorted(maps.Keys(a.temporary))
-	a.mu.Unlock()
-	if len(topics) == 0 || change == topicComes || change == topicComesAndGo {
-		topics = []string{a.createTopic()}
-	}
-	switch change {
-	case topicGrows:
-		a.growTopic(topics[len(topics)-1])
-	case topicComesAndGo:
-		rest(a.s.t.Context(), time.Duration(a.s.rand.Int64N(int64(2*time.Second)))) // about when its mirror is created
-		a.deleteTopic(topics[0])
-	case topicGoes:
-		a.deleteTopic(topics[0])
-	}
-}
-
-func (a *soakApps) createTopic() string {
-	a.created++
-	topic := fmt.Sprintf("%stemporary-%02d", soakPrefix, a.created)
-	a.s.step("  " + topic + " is created")
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 2, ReplicationFactor: 3}}
-	a.on.admin(req, func(r kmsg.Response) int16 { return r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode }, kerr.TopicAlreadyExists)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.temporary[topic] = 2
-	return topic
-}
-
-func (a *soakApps) growTopic(topic string) {
-	a.s.step("  " + topic + " grows")
-	a.mu.Lock()
-	partitions := a.temporary[topic] + 1
-	a.mu.Unlock()
-	req := kmsg.NewPtrCreatePartitionsRequest()
-	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: partitions}}
-	a.on.admin(req, func(r kmsg.Response) int16 { return r.(*kmsg.CreatePartitionsResponse).Topics[0].ErrorCode }, kerr.InvalidPartitions)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.temporary[topic] = partitions
-}
-
-// deleteTopic first waits for the responses to what was sent, because the topic's log cannot resolve a doubt afterwards.
-func (a *soakApps) deleteTopic(topic string) {
-	a.mu.Lock()
-	delete(a.temporary, topic)
-	ctx, cancel := context.WithTimeout(a.s.t.Context(), kafkatest.Deadline(30*time.Second))
-	defer cancel()
-	err := a.plain.Flush(ctx)
-	a.mu.Unlock()
-	if err != nil {
-		a.s.t.Fatalf("wait for the producer: %v", err)
-	}
-	a.plain.PurgeTopicsFromClient(topic)
-	a.s.step("  " + topic + " is deleted")
-	a.s.observer.setDeleted(topic)
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &topic}}
-	a.on.admin(req, func(r kmsg.Response) int16 { return r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode }, kerr.UnknownTopicOrPartition)
 }

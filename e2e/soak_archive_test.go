@@ -2,10 +2,14 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
 )
@@ -29,16 +33,19 @@ func withArchive(t *testing.T) soakFeature {
 	a := &soakArchive{dir: t.TempDir(), key: filepath.Join(t.TempDir(), "vault.key")}
 	lockstep(t, "archive", "keygen", a.key).want(t, 0)
 	return soakFeature{
-		configure: func(_ int, c *conf) {
-			c.more += fmt.Sprintf("\narchives: [{name: vault, source: primary, url: %q, key: %q, topics: {include: ['%s']}, groups: {include: ['%s']}, every: %s, keep_for: %s}]",
-				a.dir, "file:"+a.key, beginning(soakPrefix), soakGroup, soakArchiveEvery, soakKeepFor)
+		configure: func(_ *soak, _ int, c *conf) {
+			c.more += fmt.Sprintf("\narchives: [{name: vault, source: primary, url: %q, key: %q, topics: {include: ['%s'], exclude: ['%s']}, groups: {include: ['%s']}, every: %s, keep_for: %s}]",
+				a.dir, "file:"+a.key, beginning(soakPrefix), beginning(soakWide), soakGroup, soakArchiveEvery, soakKeepFor)
 		},
 		afterStart:     func(s *soak) { a.awaitComplete(s); a.began = time.Now() },
 		afterRound:     a.awaitComplete,
 		beforeFailover: func(s *soak) { a.check(s, "restored-1.") },
-		afterFailback:  func(s *soak) { a.check(s, "restored-2.") },
+		afterAll:       func(s *soak) { a.check(s, "restored-2.") },
 	}
 }
+
+// isArchived leaves out the wide topics, whose two restores would triple the target's partitions.
+func isArchived(lane soakcheck.Lane) bool { return !strings.HasPrefix(lane.Topic, soakWide) }
 
 // awaitComplete waits until the archive has what the source holds now. The first commit after now may have read the source
 // earlier, so it waits for two.
@@ -62,19 +69,19 @@ func (a *soakArchive) awaitComplete(s *soak) {
 func (a *soakArchive) check(s *soak, prefix string) {
 	s.step("the archive is checked and restored")
 	a.checkExpired(s)
-	source := s.readAgain(s.source)
+	source := s.readLanes(s.source, xslices.Filter(slices.Collect(maps.Keys(s.source.view(s.t.Context()).partitions)), isArchived))
 	earliest := s.awaitGroupPlace(source)
 	a.awaitComplete(s)
 	if got := s.nodes[0].command("archive", "check", a.dir, "--key", a.key, "--read-data").show(s.t); got.code != 0 {
 		s.t.Errorf("archive check fails: %s", got)
 	}
-	got := s.nodes[0].command("restore", a.dir, "--key", a.key, "--to", "backup", "--rename", prefix+"{topic}", "--rename-groups", prefix+"{group}", "--yes")
+	got := s.commandAsAdmin("restore", a.dir, "--key", a.key, "--to", "backup", "--rename", prefix+"{topic}", "--rename-groups", prefix+"{group}", "--yes")
 	if got.show(s.t); got.code != 0 {
 		s.t.Errorf("the restore fails: %s", got)
 	}
 
 	restored := s.readRenamed(s.target, prefix)
-	s.report(s.compare(restored, nil))
+	s.report(s.compare(restored, func(e soakcheck.Entry) bool { return isArchived(e.Lane) && s.onSource(e) }))
 	s.report(soakcheck.CompareLanes(source.records(), restored.records()))
 	place, latest := s.awaitGroupPlace(restored), s.awaitGroupPlace(source)
 	for p, id := range place {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/api"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
 )
@@ -43,7 +44,7 @@ func (s *soak) unhealthy(node *service, h *soakcheck.History) string {
 	if err != nil {
 		return err.Error()
 	}
-	if link.SafeToFailOver.Answer != "yes" || link.Groups.ByState["synced"] != 1 {
+	if link.SafeToFailOver.Answer != "yes" || link.Groups.ByState["synced"] < len(s.appsOn(s.source)) {
 		return fmt.Sprintf("the verdict is %+v, and groups are %v", link.SafeToFailOver, link.Groups.ByState)
 	}
 	lanes, err := node.client.Lanes(s.t.Context(), soakLink)
@@ -52,8 +53,8 @@ func (s *soak) unhealthy(node *service, h *soakcheck.History) string {
 	}
 	for lane := range h.Source {
 		i := slices.IndexFunc(lanes, func(l api.Lane) bool { return l.Topic == lane.Topic && l.Partition == lane.Partition })
-		switch _, deleted := h.Deleted[lane.Topic]; {
-		case deleted:
+		switch {
+		case !h.Copies(lane.Topic):
 		case i < 0:
 			return lane.String() + " is not listed"
 		case lanes[i].State != "copying" || lanes[i].LagRecords == nil:
@@ -63,14 +64,11 @@ func (s *soak) unhealthy(node *service, h *soakcheck.History) string {
 	return ""
 }
 
-func (s *soak) logSizes() (sizes [3]int) {
-	for i, node := range s.nodes {
-		sizes[i] = len(node.now().log())
-	}
-	return sizes
+func (s *soak) logSizes() []int {
+	return xslices.Map(s.nodes, func(node *service) int { return len(node.now().log()) })
 }
 
-func (s *soak) checkNoWarnings(since [3]int) {
+func (s *soak) checkNoWarnings(since []int) {
 	for i, node := range s.nodes {
 		for line := range strings.Lines(node.now().log()[since[i]:]) {
 			if strings.Contains(line, " level=WARN ") || strings.Contains(line, " level=ERROR ") {
@@ -110,7 +108,7 @@ func (s *soak) groupPlace(logs *soakLogs) (place groupPlace, err error) {
 			return place, fmt.Errorf("the group has no committed offset for partition %d on the %s: %+v", p, logs.c.name, o)
 		}
 		for _, r := range logs.of(soakcheck.Lane{Topic: logs.prefix + soakPlain, Partition: p}).records {
-			if r.Offset < o.At {
+			if r.Offset < o.At && !s.lostToApps(r) {
 				place[p] = r.ID
 			}
 		}
@@ -135,7 +133,7 @@ func (s *soak) checkGroupFollows() {
 	kafkatest.Eventually(s.t, 10*time.Second, func() (bool, string) {
 		got, err := s.groupPlace(s.observer.target)
 		for p, id := range got {
-			if read, _ := s.apps.hasRead(id); id > 0 && !read {
+			if id > 0 && !s.apps.read.Has(id) {
 				s.t.Fatalf("on the target the group would skip record %d of partition %d", id, p)
 			}
 			if id < want[p] {
@@ -168,6 +166,20 @@ func (s *soak) readRenamed(c *soakCluster, prefix string) *soakLogs {
 	s.t.Helper()
 	logs := newSoakLogs(c)
 	logs.prefix = prefix
+	return s.readToEnd(logs)
+}
+
+// readLanes is readAgain for some partitions.
+func (s *soak) readLanes(c *soakCluster, lanes []soakcheck.Lane) *soakLogs {
+	s.t.Helper()
+	logs := newSoakLogs(c)
+	logs.only = lanes
+	return s.readToEnd(logs)
+}
+
+func (s *soak) readToEnd(logs *soakLogs) *soakLogs {
+	s.t.Helper()
+	c := logs.c
 	kafkatest.Eventually(s.t, 30*time.Second, func() (bool, string) {
 		v := c.view(s.t.Context())
 		return logs.listsEnds(s.t.Context(), v) && logs.poll(s.t.Context(), v), "the " + c.name + " cannot be read up to its high watermarks"
@@ -191,7 +203,11 @@ func (s *soak) compare(logs *soakLogs, keep func(soakcheck.Entry) bool) (problem
 			expect = soakcheck.LatestPerKey
 		}
 		want := slices.DeleteFunc(committed[lane], func(e soakcheck.Entry) bool { return keep != nil && !keep(e) })
-		for _, p := range s.ledger.Compare(lane, want, log, expect) {
+		var found []soakcheck.Problem
+		if logs.c == s.target && logs.prefix == "" {
+			log, found = s.ledger.CheckLeftovers(lane, log, s.leftovers[lane])
+		}
+		for _, p := range append(found, s.ledger.Compare(lane, want, log, expect)...) {
 			if logs.prefix != "" {
 				p.Detail = "among the topics " + logs.prefix + "*, " + p.Detail
 			}
@@ -209,15 +225,25 @@ func (s *soak) confirm(phase int, logs *soakLogs) {
 	}
 }
 
-// checkNoGaps wants no gap in a topic that the source still has: no fault of the soak loses a record.
-func (s *soak) checkNoGaps(link string) {
+// checkGaps wants a link to list only the gaps that the soak has caused. It returns those of unclean elections.
+func (s *soak) checkGaps(link string) map[soakcheck.Lane][]soakcheck.Leftover {
 	var answer api.Gaps
 	decode(s.t, s.nodes[0].command("gaps", link, "-o", "json"), &answer)
+	h, leftovers := s.observer.history(), map[soakcheck.Lane][]soakcheck.Leftover{}
 	for _, gap := range answer.Gaps {
-		if _, deleted := s.observer.history().Deleted[gap.Topic]; !deleted {
+		lane := soakcheck.Lane{Topic: gap.Topic, Partition: gap.Partition}
+		switch _, deleted := h.Deleted[gap.Topic]; {
+		case deleted:
+		case link == soakLink && strings.HasPrefix(gap.Reason, "left_out") && len(s.tail) > 0: // checkExport compares the tail
+		case link == soakLink && gap.Reason == "source_truncated" && h.Damaged(lane):
+			leftovers[lane] = append(leftovers[lane], soakcheck.Leftover{
+				Source: soakcheck.Range{From: gap.From, To: gap.To}, Target: soakcheck.Range{From: gap.TargetFrom, To: gap.TargetTo},
+			})
+		default:
 			s.t.Errorf("gaps lists %+v, but every record was copied", gap)
 		}
 	}
+	return leftovers
 }
 
 // Figures of the soak: the longest time that a lane did not copy although Kafka was ready.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
 )
@@ -26,6 +28,7 @@ type soakCluster struct {
 	*kafkatest.Cluster
 	t       testing.TB
 	name    string
+	link    string // that copies from it
 	step    func(string)
 	brokers []*kgo.Broker // by id, from 1
 
@@ -36,8 +39,8 @@ type soakCluster struct {
 	unreachable bool // Lockstep cannot reach a broker that Kafka counts on
 }
 
-func newSoakCluster(s *soak, name string, c *kafkatest.Cluster) *soakCluster {
-	return &soakCluster{Cluster: c, t: s.t, name: name, step: s.step, brokers: ownClient(s.t, c).SeedBrokers()}
+func newSoakCluster(s *soak, name, link string, c *kafkatest.Cluster) *soakCluster {
+	return &soakCluster{Cluster: c, t: s.t, name: name, link: link, step: s.step, brokers: ownClient(s.t, c).SeedBrokers()}
 }
 
 // setAway is called before a broker leaves, and with "" after it has returned.
@@ -49,7 +52,7 @@ func (c *soakCluster) setAway(id int32, how string) {
 }
 
 func (c *soakCluster) setUnreachable(on bool) {
-	c.step(fmt.Sprintf("  a %s broker swallows packets: %t", c.name, on))
+	c.step(fmt.Sprintf("  a %s broker is out of Lockstep's reach: %t", c.name, on))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.unreachable = on
@@ -68,6 +71,7 @@ type clusterView struct {
 type partitionView struct {
 	kmsg.MetadataResponseTopicPartition
 	topicID [16]byte
+	lane    soakcheck.Lane
 }
 
 func (c *soakCluster) present() (ids []int32, unreachable bool) {
@@ -104,7 +108,7 @@ func (c *soakCluster) view(ctx context.Context) clusterView {
 				lane := soakcheck.Lane{Topic: *t.Topic, Partition: p.Partition}
 				v.leaderless = v.leaderless || p.Leader < 0
 				if known, ok := v.partitions[lane]; !ok || p.LeaderEpoch > known.LeaderEpoch {
-					v.partitions[lane] = partitionView{p, t.TopicID}
+					v.partitions[lane] = partitionView{p, t.TopicID, lane}
 				}
 			}
 		}
@@ -187,13 +191,10 @@ func (c *soakCluster) admin(req kmsg.Request, code func(kmsg.Response) int16, do
 // withReplicas changes the replicas of the soak's topics and the state topic while meanwhile runs.
 func (c *soakCluster) withReplicas(change func([]int32) []int32, meanwhile func()) {
 	before := c.view(c.t.Context())
+	lanes := slices.DeleteFunc(slices.Collect(maps.Keys(before.partitions)), func(l soakcheck.Lane) bool { return strings.HasPrefix(l.Topic, "__") })
 	for _, change := range []func([]int32) []int32{change, slices.Clone[[]int32]} {
 		c.step("  " + c.name + " partitions are reassigned")
-		for lane, p := range before.partitions {
-			if !strings.HasPrefix(lane.Topic, "__") {
-				c.assign(lane, change(p.Replicas))
-			}
-		}
+		c.assign(lanes, func(lane soakcheck.Lane) []int32 { return change(before.partitions[lane].Replicas) })
 		c.awaitInSync()
 		meanwhile()
 		meanwhile = func() {}
@@ -201,7 +202,7 @@ func (c *soakCluster) withReplicas(change func([]int32) []int32, meanwhile func(
 	// Kafka gives a new partition as many replicas as the first one of its topic has at that moment.
 	for lane, p := range c.view(c.t.Context()).partitions {
 		if len(p.Replicas) < 3 && !strings.HasPrefix(lane.Topic, "__") && before.lacksPartition(lane) {
-			c.assign(lane, []int32{1, 2, 3})
+			c.assign([]soakcheck.Lane{lane}, func(soakcheck.Lane) []int32 { return []int32{1, 2, 3} })
 		}
 	}
 }
@@ -213,16 +214,33 @@ func (v clusterView) lacksPartition(lane soakcheck.Lane) bool {
 	return hadTopic && !hadPartition
 }
 
-func (c *soakCluster) assign(lane soakcheck.Lane, replicas []int32) {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
-		Topic: lane.Topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: lane.Partition, Replicas: replicas}},
-	}}
-	c.admin(req, func(r kmsg.Response) int16 {
-		resp := r.(*kmsg.AlterPartitionAssignmentsResponse)
-		if resp.ErrorCode != 0 {
-			return resp.ErrorCode
+func (v clusterView) lanesOf(topic string) []soakcheck.Lane {
+	return byTopic(slices.Collect(maps.Keys(v.partitions)))[topic]
+}
+
+func byTopic(lanes []soakcheck.Lane) map[string][]soakcheck.Lane {
+	return xslices.Group(lanes, func(l soakcheck.Lane) string { return l.Topic })
+}
+
+// assign starts the reassignment of partitions.
+func (c *soakCluster) assign(lanes []soakcheck.Lane, replicas func(soakcheck.Lane) []int32) {
+	for topic, ofTopic := range byTopic(lanes) {
+		partitions := xslices.Map(ofTopic, func(lane soakcheck.Lane) kmsg.AlterPartitionAssignmentsRequestTopicPartition {
+			return kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: lane.Partition, Replicas: replicas(lane)}
+		})
+		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic, Partitions: partitions}}
+		c.admin(req, reassignmentError, kerr.UnknownTopicOrPartition) // deleted in this round
+	}
+}
+
+func reassignmentError(r kmsg.Response) int16 {
+	resp := r.(*kmsg.AlterPartitionAssignmentsResponse)
+	code := resp.ErrorCode
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			code = cmp.Or(code, p.ErrorCode)
 		}
-		return resp.Topics[0].Partitions[0].ErrorCode
-	}, kerr.UnknownTopicOrPartition) // deleted in this round
+	}
+	return code
 }

@@ -7,28 +7,54 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
+	"lockstep/api"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
 )
 
-// finish checks the copy, fails over, moves the applications, and fails back.
+// withTwoRoundTrips ends the soak with four failovers, each with its failback.
+func withTwoRoundTrips(*testing.T) soakFeature {
+	return soakFeature{ending: func(e *soakEnding) { e.twice = true }}
+}
+
+// finish checks the copy, fails over, and fails back.
 func (s *soak) finish(e soakEnding) {
 	s.step("traffic pauses")
-	s.apps.producers.stop()
+	s.eachApp(func(a *soakApps) { a.producers.stop() })
 	s.report(s.checkCopy())
-	s.checkNoGaps(soakLink)
 	s.checkVerify(soakLink)
 	s.each(func(f soakFeature) func(*soak) { return f.beforeFailover })
 	s.observer.stop()
 
-	s.apps.startProducers()
+	s.eachApp((*soakApps).startProducers)
+	s.changeSides(e)
+	if e.twice {
+		for _, next := range []soakEnding{{planned: true}, {planned: false}, {planned: true, down: e.down}} {
+			s.eachApp((*soakApps).start)
+			s.changeSides(next)
+		}
+	}
+	s.each(func(f soakFeature) func(*soak) { return f.afterAll })
+	for _, node := range s.nodes {
+		node.stop()
+	}
+	s.step("done")
+}
+
+func (s *soak) appsOn(c *soakCluster) []*soakApps {
+	return xslices.Filter(s.allApps, func(a *soakApps) bool { return a.on == c })
+}
+
+// changeSides fails over, moves the applications, and fails back. It ends with the applications stopped.
+func (s *soak) changeSides(e soakEnding) {
 	if e.down > 0 {
-		s.target.setAway(e.down, "stopped")
-		s.dst.Stop(s.t, e.down)
+		s.standby.setAway(e.down, "stopped")
+		s.standby.Stop(s.t, e.down)
 	}
 	if e.planned {
 		s.failOverPlanned()
@@ -36,35 +62,44 @@ func (s *soak) finish(e soakEnding) {
 		s.failOverUnplanned()
 	}
 	s.each(func(f soakFeature) func(*soak) { return f.afterFailover })
-	s.step("the applications run on the target")
-	s.apps.phase = 1
-	s.apps.start(s.target)
+	s.step("the applications run on the " + s.standby.name)
+	for _, a := range s.appsOn(s.active) {
+		a.moveTo(s.standby)
+		s.checkGroupResumes(a, e.planned)
+	}
 	s.apps.burst()
-	s.checkGroupResumes(e.planned)
 	if e.down > 0 {
-		s.target.bringBack(e.down)
+		s.standby.bringBack(e.down)
 	}
 	if !e.planned {
-		s.source.bringBack(1, 2, 3)
+		s.active.bringBack(1, 2, 3)
 	}
 	s.source.awaitInSync()
 	s.target.awaitInSync()
 	s.each(func(f soakFeature) func(*soak) { return f.beforeFailback })
 	s.failBack(e.planned)
+	s.active, s.standby = s.standby, s.active
+	s.checkNewStandby()
 	s.each(func(f soakFeature) func(*soak) { return f.afterFailback })
-	for _, node := range s.nodes {
-		node.stop()
-	}
 }
 
 // checkCopy waits until the link has copied everything, and compares both clusters with the ledger. No producer may run.
 func (s *soak) checkCopy() []soakcheck.Problem {
 	source := s.readAgain(s.source)
 	s.awaitCopied(soakLink, source)
+	s.leftovers = s.checkGaps(soakLink)
 	s.confirm(0, s.observer.source)
 	s.confirm(0, source)
 	// The observer has also seen the duplicates that compaction removed since.
-	return slices.Concat(s.compare(source, nil), s.compare(s.readAgain(s.target), nil), s.compareObserved())
+	return slices.Concat(s.compare(source, s.onSource), s.compare(s.readAgain(s.target), nil), s.compareObserved())
+}
+
+// onSource reports whether the source should have a record: it gets those of a wave only with the failback.
+func (s *soak) onSource(e soakcheck.Entry) bool { return e.Phase <= s.apps.phase }
+
+// lostToApps reports whether a record is one that only one cluster has, after an unclean election or an unplanned failover.
+func (s *soak) lostToApps(r soakcheck.Record) bool {
+	return s.tail[r.ID] || s.ledger.Entry(r.ID).Outcome == soakcheck.Truncated
 }
 
 func (s *soak) compareObserved() []soakcheck.Problem {
@@ -74,7 +109,10 @@ func (s *soak) compareObserved() []soakcheck.Problem {
 // awaitCopied waits until status says that a link has passed the last record of each partition.
 func (s *soak) awaitCopied(link string, from *soakLogs) {
 	s.t.Helper()
-	deleted := s.observer.history().Deleted
+	h := s.observer.history()
+	if s.apps.phase > 0 {
+		h.Wave = soakcheck.Wave{} // its topic is copied again
+	}
 	kafkatest.Eventually(s.t, 30*time.Second, func() (bool, string) {
 		lanes, err := s.nodes[0].client.Lanes(s.t.Context(), link)
 		reached := map[soakcheck.Lane]int64{}
@@ -82,7 +120,7 @@ func (s *soak) awaitCopied(link string, from *soakLogs) {
 			reached[soakcheck.Lane{Topic: l.Topic, Partition: l.Partition}] = l.SourceOffset
 		}
 		for lane, log := range from.records() {
-			if _, gone := deleted[lane.Topic]; !gone && len(log) > 0 && reached[lane] <= log[len(log)-1].Offset {
+			if h.Copies(lane.Topic) && len(log) > 0 && reached[lane] <= log[len(log)-1].Offset {
 				return false, fmt.Sprintf("%s is at offset %d of %d (%v)\n%s", lane, reached[lane], log[len(log)-1].Offset, err, s.nodes[0].command("status"))
 			}
 		}
@@ -97,102 +135,106 @@ func (s *soak) checkVerify(link string) {
 	}
 }
 
-// awaitUnread lets the producers write records that the group has not read.
-func (s *soak) awaitUnread() {
-	lane := soakcheck.Lane{Topic: soakPlain}
-	had := len(s.ledger.Committed()[lane])
-	kafkatest.Eventually(s.t, 15*time.Second, func() (bool, string) {
-		return len(s.ledger.Committed()[lane]) > had+50, "the producers write nothing"
-	})
-}
-
 func (s *soak) failOverPlanned() {
-	s.awaitUnread()
-	s.apps.reader.stop()
-	s.awaitUnread()
-	s.apps.producers.stop()
+	for _, a := range s.appsOn(s.active) {
+		a.stopWithUnread()
+	}
 	s.step("planned failover")
-	s.nodes[0].command("failover", "run", soakLink, "--planned", "--quiet", "1", "--yes").want(s.t, 0)
+	s.nodes[0].command("failover", "run", s.active.link, "--planned", "--quiet", "1", "--yes").want(s.t, 0)
 }
 
 // failOverUnplanned cuts Lockstep off from the source first, so that some records certainly never arrive.
 func (s *soak) failOverUnplanned() {
-	s.awaitUnread()
+	s.apps.awaitWritten()
 	s.source.setUnreachable(true)
 	s.each(func(f soakFeature) func(*soak) { return f.beforeLoss })
 	for id := int32(1); id <= 3; id++ {
 		s.src.Proxy(id).Drop(true)
 	}
-	s.awaitUnread()
+	s.apps.awaitWritten()
 	for id := int32(1); id <= 3; id++ {
 		s.source.setAway(id, "killed")
 		s.src.Kill(s.t, id)
 		s.src.Proxy(id).Drop(false)
 	}
 	s.source.setUnreachable(false)
-	s.apps.producers.kill()
-	s.apps.reader.kill()
+	for _, a := range s.appsOn(s.source) {
+		a.kill()
+	}
 	s.step("unplanned failover")
 	s.nodes[0].command("failover", "run", soakLink, "--yes").want(s.t, 0)
 }
 
-// checkGroupResumes wants the group to have read every record that the target has, and after a planned failover none twice.
-func (s *soak) checkGroupResumes(planned bool) {
-	s.awaitUnread()
-	target := s.readAgain(s.target)
-	kafkatest.Eventually(s.t, 20*time.Second, func() (bool, string) {
-		for p := range int32(soakPartitions) {
-			for _, r := range target.of(soakcheck.Lane{Topic: soakPlain, Partition: p}).records {
-				before, after := s.apps.hasRead(r.ID)
-				if planned && before && after {
-					s.t.Fatalf("the group read record %d on both clusters", r.ID)
-				}
-				if !before && !after {
-					return false, fmt.Sprintf("the group has not read record %d at target offset %d of partition %d", r.ID, r.Offset, p)
-				}
-			}
-		}
-		return true, ""
-	})
+// checkGroupResumes wants a group to have read every record of its new cluster, and after a planned failover none twice.
+func (s *soak) checkGroupResumes(a *soakApps, planned bool) {
+	a.awaitWritten()
+	for lane, log := range s.readLanes(a.on, a.on.view(s.t.Context()).lanesOf(a.topic)).records() {
+		log = slices.DeleteFunc(log, s.lostToApps)
+		kafkatest.Eventually(s.t, 20*time.Second, func() (bool, string) {
+			problems := a.read.Check(lane, log, a.phase, planned)
+			return len(problems) == 0, fmt.Sprint(problems)
+		})
+	}
 }
 
-// failBack makes the old source the standby while the applications run, and checks both clusters for the last time.
+// failBack makes the old source the standby while the applications run.
 func (s *soak) failBack(planned bool) {
-	old := s.readAgain(s.source)
-	s.confirm(0, old)
-	ranges := xslices.Group(s.nodes[0].aftermath().Lost, func(l model.Lost) soakcheck.Lane { return soakcheck.Lane{Topic: l.Topic, Partition: l.Partition} })
-	lost := func(lane soakcheck.Lane, offset int64) bool {
-		return slices.ContainsFunc(ranges[lane], func(l model.Lost) bool { return l.From <= offset && (l.To == nil || offset < *l.To) })
+	old := s.readAgain(s.active)
+	s.confirm(s.apps.phase-1, old)
+	lost := s.reportedLoss()
+	for lane, entries := range s.ledger.Committed() {
+		for _, e := range entries {
+			if e.Phase == s.apps.phase-1 && lost(lane, e.Offset) {
+				s.tail[e.ID] = true
+			}
+		}
 	}
-	arrived := func(e soakcheck.Entry) bool { return e.Phase > 0 || !lost(e.Lane, e.Offset) }
-	kafkatest.Eventually(s.t, 15*time.Second, func() (bool, string) { // a failback leaves a group with members alone
-		groups, err := s.src.Kadm().DescribeGroups(s.t.Context(), soakGroup)
-		return err == nil && groups[soakGroup].State == "Empty", fmt.Sprintf("on the old source the group is %s (%v)", groups[soakGroup].State, err)
+	s.eachApp(func(a *soakApps) {
+		kafkatest.Eventually(s.t, 15*time.Second, func() (bool, string) { // a failback leaves a group with members alone
+			groups, err := s.active.Kadm().DescribeGroups(s.t.Context(), a.group)
+			return err == nil && groups[a.group].State == "Empty", fmt.Sprintf("on the old source %s is %s (%v)", a.group, groups[a.group].State, err)
+		})
 	})
 	s.step("failback")
 	export := filepath.Join(s.t.TempDir(), "tail.jsonl")
-	s.nodes[0].command("failback", "run", soakLink, "--quiet", "1", "--export", export, "--yes").want(s.t, 0)
+	s.nodes[0].command("failback", "run", s.active.link, "--quiet", "1", "--export", export, "--yes").want(s.t, 0)
 	s.checkExport(export, old, lost, planned)
-	s.awaitUnread()
-	s.apps.reader.stop()
-	s.apps.producers.stop()
-	target := s.readAgain(s.target)
-	s.confirm(1, target)
-	s.awaitCopied(soakBack, target)
-	source := s.readAgain(s.source)
-	s.report(s.compare(target, arrived))
-	s.report(s.compare(source, nil))
-	s.checkVerify(soakBack)
-	s.checkNoGaps(soakBack)
-	kafkatest.Eventually(s.t, 10*time.Second, func() (bool, string) {
-		want, errTarget := s.groupPlace(target)
-		got, errSource := s.groupPlace(source)
-		return errTarget == nil && errSource == nil && got == want, fmt.Sprintf("the group is after records %v, want %v (%v, %v)", got, want, errSource, errTarget)
-	})
-	if run := s.nodes[0].failoverRun(); run.State != model.RunDone {
-		s.t.Errorf("the failover is %s", run.State)
+}
+
+// reportedLoss returns a function that tells whether the failover reports an offset of the old source as lost.
+func (s *soak) reportedLoss() func(soakcheck.Lane, int64) bool {
+	var answer api.FailoverRunAnswer
+	decode(s.t, s.nodes[0].command("failover", "status", s.active.link, "-o", "json").want(s.t, 0), &answer)
+	if answer.Run.State != model.RunDone {
+		s.t.Errorf("the failover is %s", answer.Run.State)
 	}
-	s.step("done")
+	ranges := xslices.Group(answer.Lost, func(l model.Lost) soakcheck.Lane { return soakcheck.Lane{Topic: l.Topic, Partition: l.Partition} })
+	return func(lane soakcheck.Lane, offset int64) bool {
+		return slices.ContainsFunc(ranges[lane], func(l model.Lost) bool { return l.From <= offset && (l.To == nil || offset < *l.To) })
+	}
+}
+
+// checkNewStandby stops the applications after a failback, and compares both clusters with the ledger.
+func (s *soak) checkNewStandby() {
+	s.apps.awaitWritten()
+	s.eachApp(func(a *soakApps) {
+		a.reader.stop()
+		a.producers.stop()
+	})
+	active := s.readAgain(s.active)
+	s.confirm(s.apps.phase, active)
+	s.awaitCopied(s.active.link, active)
+	standby := s.readAgain(s.standby)
+	for _, logs := range []*soakLogs{active, standby} {
+		s.report(s.compare(logs, func(e soakcheck.Entry) bool { return logs.c == s.source || !s.tail[e.ID] }))
+	}
+	s.checkVerify(s.active.link)
+	s.checkGaps(s.active.link)
+	kafkatest.Eventually(s.t, 10*time.Second, func() (bool, string) {
+		want, errActive := s.groupPlace(active)
+		got, errStandby := s.groupPlace(standby)
+		return errActive == nil && errStandby == nil && got == want, fmt.Sprintf("the group is after records %v, want %v (%v, %v)", got, want, errStandby, errActive)
+	})
 }
 
 // checkExport wants the failback to have exported exactly the records that the failover reported as lost.

@@ -15,6 +15,7 @@ import (
 type soakFault struct {
 	name    string
 	domain  string
+	beside  []string // for the fault of an option: the domains in which another fault may last meanwhile
 	routine bool
 	victim  int32 // a broker or node, from 1; the plan draws it
 	// inject breaks something, calls meanwhile once, and repairs it.
@@ -186,9 +187,11 @@ func (s *soak) rollNodes(victim int32, meanwhile func()) {
 	}
 }
 
-func (s *soak) killNode(victim int32, meanwhile func()) {
-	node := s.nodes[victim-1]
-	s.awayWhile(int(victim-1), "killed", func() {
+func (s *soak) killNode(victim int32, meanwhile func()) { s.deadWhile(s.victimNode(victim), meanwhile) }
+
+func (s *soak) deadWhile(i int, meanwhile func()) {
+	node := s.nodes[i]
+	s.awayWhile(i, "killed", func() {
 		node.kill()
 		lasting(s.t, shortOutage, meanwhile)
 		node.launch()
@@ -196,8 +199,9 @@ func (s *soak) killNode(victim int32, meanwhile func()) {
 }
 
 func (s *soak) emptyNodeDisk(victim int32, meanwhile func()) {
-	s.killNode(victim, func() {
-		if err := os.RemoveAll(s.nodes[victim-1].conf.dataDir); err != nil {
+	i := s.victimNode(victim)
+	s.deadWhile(i, func() {
+		if err := os.RemoveAll(s.nodes[i].conf.dataDir); err != nil {
 			s.t.Fatal(err)
 		}
 		meanwhile()
@@ -205,8 +209,9 @@ func (s *soak) emptyNodeDisk(victim int32, meanwhile func()) {
 }
 
 func (s *soak) freezeNode(victim int32, meanwhile func()) {
-	p := s.nodes[victim-1].now()
-	s.awayWhile(int(victim-1), "frozen", func() {
+	i := s.victimNode(victim)
+	p := s.nodes[i].now()
+	s.awayWhile(i, "frozen", func() {
 		p.freeze(s.t)
 		lasting(s.t, shortOutage, meanwhile)
 		p.thaw(s.t)
@@ -214,7 +219,7 @@ func (s *soak) freezeNode(victim int32, meanwhile func()) {
 }
 
 func (s *soak) cutOffNode(victim int32, meanwhile func()) {
-	node, cut := int(victim-1), cuts()[s.rand.IntN(len(cuts()))]
+	node, cut := s.victimNode(victim), cuts()[s.rand.IntN(len(cuts()))]
 	s.awayWhile(node, "cut off "+cut.name, func() {
 		cut.on(s.trio, node, true)
 		lasting(s.t, shortOutage, meanwhile)

@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -18,8 +19,10 @@ import (
 
 // soakLogs reads the committed records of the soak's topics on one cluster, from the leaders that a view names.
 type soakLogs struct {
-	c      *soakCluster
-	prefix string // before the names of the topics and the group, if they were restored
+	c            *soakCluster
+	decompressor kgo.Decompressor
+	prefix       string           // before the names of the topics and the group, if they were restored
+	only         []soakcheck.Lane // nil for all of the soak's
 
 	mu    sync.Mutex // guards lanes
 	lanes map[soakcheck.Lane]*soakLog
@@ -33,23 +36,27 @@ type soakLog struct {
 }
 
 func newSoakLogs(c *soakCluster) *soakLogs {
-	return &soakLogs{c: c, lanes: map[soakcheck.Lane]*soakLog{}}
+	return &soakLogs{c: c, decompressor: kgo.DefaultDecompressor(), lanes: map[soakcheck.Lane]*soakLog{}}
 }
 
 func (l *soakLogs) reads(lane soakcheck.Lane) bool {
-	return strings.HasPrefix(lane.Topic, l.prefix+soakPrefix)
+	return strings.HasPrefix(lane.Topic, l.prefix+soakPrefix) && (l.only == nil || slices.Contains(l.only, lane))
+}
+
+func (l *soakLogs) byLeader(v clusterView) map[int32][]soakcheck.Lane {
+	lanes := map[int32][]soakcheck.Lane{}
+	for lane, p := range v.partitions {
+		if l.reads(lane) {
+			lanes[p.Leader] = append(lanes[p.Leader], lane)
+		}
+	}
+	return lanes
 }
 
 // poll fetches once from every leader, and reports whether all partitions are read up to their high watermarks.
 func (l *soakLogs) poll(ctx context.Context, v clusterView) (done bool) {
 	done = v.err == nil
-	byLeader := map[int32][]soakcheck.Lane{}
-	for lane, p := range v.partitions {
-		if l.reads(lane) {
-			byLeader[p.Leader] = append(byLeader[p.Leader], lane)
-		}
-	}
-	for leader, lanes := range byLeader {
+	for leader, lanes := range l.byLeader(v) {
 		done = slices.Contains(v.present, leader) && l.fetch(ctx, v, leader, lanes) && done
 	}
 	return done
@@ -58,21 +65,27 @@ func (l *soakLogs) poll(ctx context.Context, v clusterView) (done bool) {
 // listsEnds reports whether every leader responds to ListOffsets. A new leader rejects that while its high watermark is below its
 // predecessor's; a fetch response would just have the lower one.
 func (l *soakLogs) listsEnds(ctx context.Context, v clusterView) bool {
-	for lane, p := range v.partitions {
-		if !l.reads(lane) {
-			continue
-		}
-		if !slices.Contains(v.present, p.Leader) {
-			return false
-		}
-		req, rp := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
-		rp.Partition, rp.CurrentLeaderEpoch, rp.Timestamp = lane.Partition, p.LeaderEpoch, -1
-		req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: lane.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{rp}}}
-		if resp, err := l.c.request(ctx, p.Leader, req); err != nil || resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode != 0 {
-			return false
+	for leader, lanes := range l.byLeader(v) {
+		for topic, ofTopic := range byTopic(lanes) {
+			if v.isAway(leader) || !l.listsEndsOf(ctx, v, leader, topic, ofTopic) {
+				return false
+			}
 		}
 	}
 	return true
+}
+
+func (l *soakLogs) listsEndsOf(ctx context.Context, v clusterView, leader int32, topic string, lanes []soakcheck.Lane) bool {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
+	for _, lane := range lanes {
+		rp := kmsg.NewListOffsetsRequestTopicPartition()
+		rp.Partition, rp.CurrentLeaderEpoch, rp.Timestamp = lane.Partition, v.partitions[lane].LeaderEpoch, -1
+		req.Topics[0].Partitions = append(req.Topics[0].Partitions, rp)
+	}
+	resp, err := l.c.request(ctx, leader, req)
+	failed := func(p kmsg.ListOffsetsResponseTopicPartition) bool { return p.ErrorCode != 0 }
+	return err == nil && !slices.ContainsFunc(resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions, failed)
 }
 
 func (l *soakLogs) fetch(ctx context.Context, v clusterView, leader int32, lanes []soakcheck.Lane) (done bool) {
@@ -115,7 +128,7 @@ func (l *soakLogs) add(lane soakcheck.Lane, p *kmsg.FetchResponseTopicPartition,
 		return false
 	}
 	options := kgo.ProcessFetchPartitionOpts{Offset: log.next, Topic: lane.Topic, Partition: lane.Partition, IsolationLevel: kgo.ReadCommitted()}
-	fetched, next := kgo.ProcessFetchPartition(options, p, kgo.DefaultDecompressor(), nil)
+	fetched, next := kgo.ProcessFetchPartition(options, p, l.decompressor, nil)
 	if fetched.Err != nil {
 		return false
 	}
@@ -144,6 +157,13 @@ func (l *soakLogs) of(lane soakcheck.Lane) soakLog {
 		return *log
 	}
 	return soakLog{}
+}
+
+// replace takes over the lanes that another reader has read. Neither may be polling.
+func (l *soakLogs) replace(with *soakLogs) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.Copy(l.lanes, with.lanes)
 }
 
 // records returns the records by lane, without the prefix.

@@ -21,33 +21,33 @@ type soakObserver struct {
 	s              *soak
 	source, target *soakLogs
 	stop           func()
+	polling        sync.Mutex // held while the logs are read
 
 	mu           sync.Mutex // guards the fields below
 	h            soakcheck.History
-	nodeAway     [3]bool
+	nodes        []*api.Client
+	nodeAway     []bool
 	nodeMoved    bool // one left or returned since the last moment
 	routine      bool
 	noController bool
 	started      bool // the first round has; the nodes' own start is no stall
 }
 
-const (
-	soakPollEvery = 400 * time.Millisecond
-	soakAskEvery  = 700 * time.Millisecond
-)
-
 func startSoakObserver(s *soak) *soakObserver {
 	o := &soakObserver{s: s, source: newSoakLogs(s.source), target: newSoakLogs(s.target)}
 	o.h.Deleted, o.h.Mirrored = map[string]time.Time{}, map[soakcheck.Lane]time.Time{}
+	for _, node := range s.nodes {
+		o.addNode(node)
+	}
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { o.pollClusters(ctx) })
 	brokers := ownClient(s.t, s.dst).SeedBrokers() // a request that waits for the controller holds up its connection
 	wg.Go(func() { o.pollController(ctx, brokers) })
 	wg.Go(func() {
-		for node := 0; ctx.Err() == nil; node = (node + 1) % 3 {
-			o.ask(ctx, node)
-			rest(ctx, soakAskEvery)
+		for turn := 0; ctx.Err() == nil; turn++ {
+			o.ask(ctx, turn)
+			rest(ctx, s.pollEvery*7/4)
 		}
 	})
 	o.stop = func() { cancel(); wg.Wait() }
@@ -57,10 +57,9 @@ func startSoakObserver(s *soak) *soakObserver {
 
 func (o *soakObserver) pollClusters(ctx context.Context) {
 	var srcBefore, dstBefore clusterView
-	for ; ctx.Err() == nil; rest(ctx, soakPollEvery) {
+	for ; ctx.Err() == nil; rest(ctx, o.s.pollEvery) {
 		src, dst := o.s.source.view(ctx), o.s.target.view(ctx)
-		o.source.poll(ctx, src)
-		o.target.poll(ctx, dst)
+		o.pollLogs(ctx, src, dst)
 		o.mu.Lock()
 		o.h.Moments = append(o.h.Moments, soakcheck.Moment{
 			At:           time.Now(),
@@ -69,7 +68,7 @@ func (o *soakObserver) pollClusters(ctx context.Context) {
 			BelowMinISR:  dst.belowMinISR(),
 			NoController: o.noController,
 			Leaderless:   src.leaderless || dst.leaderless,
-			NodeAway:     o.nodeMoved || slices.Contains(o.nodeAway[:], true),
+			NodeAway:     o.nodeMoved || slices.Contains(o.nodeAway, true),
 			Routine:      o.routine,
 		})
 		for lane := range dst.partitions {
@@ -80,6 +79,23 @@ func (o *soakObserver) pollClusters(ctx context.Context) {
 		o.nodeMoved = false
 		o.mu.Unlock()
 		srcBefore, dstBefore = src, dst
+	}
+}
+
+func (o *soakObserver) pollLogs(ctx context.Context, src, dst clusterView) {
+	o.polling.Lock()
+	defer o.polling.Unlock()
+	o.source.poll(ctx, src)
+	o.target.poll(ctx, dst)
+}
+
+// addLoss records an unclean election, and starts the history of the lanes whose logs have changed again.
+func (o *soakObserver) addLoss(loss soakcheck.Loss, changed []soakcheck.Lane) {
+	o.record(func(h *soakcheck.History) { h.Losses = append(h.Losses, loss) })
+	o.polling.Lock()
+	defer o.polling.Unlock()
+	for _, logs := range []*soakLogs{o.source, o.target} {
+		logs.replace(o.s.readLanes(logs.c, changed))
 	}
 }
 
@@ -100,16 +116,17 @@ func (o *soakObserver) pollController(ctx context.Context, brokers []*kgo.Broker
 }
 
 // ask records one node's status. A node that the soak has broken is not asked, and one that does not respond tells nothing false.
-func (o *soakObserver) ask(ctx context.Context, node int) {
+func (o *soakObserver) ask(ctx context.Context, turn int) {
 	o.mu.Lock()
-	away := o.nodeAway[node]
+	node := turn % len(o.nodes)
+	client, away := o.nodes[node], o.nodeAway[node]
 	o.mu.Unlock()
 	if away {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	client, asked := o.s.nodes[node].client, time.Now()
+	asked := time.Now()
 	link, err := client.Link(ctx, soakLink)
 	if err != nil {
 		return
@@ -153,10 +170,21 @@ func (o *soakObserver) askForPlan() {
 	o.note(r)
 }
 
-func (o *soakObserver) note(r soakcheck.Report) {
+func (o *soakObserver) record(change func(*soakcheck.History)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.h.Reports = append(o.h.Reports, r)
+	change(&o.h)
+}
+
+func (o *soakObserver) note(r soakcheck.Report) {
+	o.record(func(h *soakcheck.History) { h.Reports = append(h.Reports, r) })
+}
+
+func (o *soakObserver) addNode(node *service) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.nodes = append(o.nodes, node.client)
+	o.nodeAway = append(o.nodeAway, false)
 }
 
 func (o *soakObserver) setNodeAway(node int, away bool) {
@@ -173,9 +201,7 @@ func (o *soakObserver) setRoutine(on bool) {
 }
 
 func (o *soakObserver) setDeleted(topic string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.h.Deleted[topic] = time.Now()
+	o.record(func(h *soakcheck.History) { h.Deleted[topic] = time.Now() })
 }
 
 // history returns what has been recorded so far.

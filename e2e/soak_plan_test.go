@@ -40,6 +40,7 @@ func (r soakRound) String() string {
 type soakPlan struct {
 	rand      *rand.Rand
 	all, left []soakFault
+	due       []soakFault // of the options; they come first
 }
 
 func newSoakPlan(seed uint64, faults []soakFault) *soakPlan {
@@ -52,8 +53,11 @@ func (p *soakPlan) next() soakRound {
 		p.left = slices.Clone(p.all)
 		p.rand.Shuffle(len(p.left), func(i, j int) { p.left[i], p.left[j] = p.left[j], p.left[i] })
 	}
-	first := p.take(0)
 	changes := []topicChange{topicComes, topicGrows, topicGoes, topicComesAndGo}
+	if len(p.due) > 0 {
+		return soakRound{faults: p.takeDue(), topics: changes[p.rand.IntN(len(changes))]}
+	}
+	first := p.take(0)
 	if first.routine && p.rand.IntN(3) > 0 {
 		return soakRound{faults: []soakFault{first}, topics: changes[p.rand.IntN(2)]}
 	}
@@ -62,6 +66,17 @@ func (p *soakPlan) next() soakRound {
 		r.faults = append(r.faults, p.take(i))
 	}
 	return r
+}
+
+// takeDue returns the next fault of an option, and one during which it happens.
+func (p *soakPlan) takeDue() []soakFault {
+	due := p.due[0]
+	p.due = p.due[1:]
+	due.victim = 1 + p.rand.Int32N(3)
+	if i := slices.IndexFunc(p.left, func(f soakFault) bool { return slices.Contains(due.beside, f.domain) }); i >= 0 {
+		return []soakFault{due, p.take(i)}
+	}
+	return []soakFault{due}
 }
 
 func (p *soakPlan) take(i int) soakFault {
@@ -74,8 +89,11 @@ func (p *soakPlan) take(i int) soakFault {
 // soakEnding says how the soak fails over.
 type soakEnding struct {
 	planned bool
-	down    int32 // a target broker that is stopped meanwhile, or 0
+	down    int32 // a broker of the standby that is stopped meanwhile, or 0
+	twice   bool  // the applications return, and then make a second round trip
 }
+
+func endUnplanned(e *soakEnding) { e.planned = false }
 
 func (p *soakPlan) ending() soakEnding {
 	return soakEnding{planned: p.rand.IntN(2) == 0, down: p.rand.Int32N(4)}

@@ -2,16 +2,18 @@ package e2e
 
 import (
 	"slices"
+	"testing"
 
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
 )
 
-// withPreservedOffsets gives both links offsets: preserve. The soak must end with an unplanned failover.
-func withPreservedOffsets() soakFeature {
-	reserved := map[soakcheck.Lane]int64{} // the target's end offsets after the failover
+// withPreservedOffsets gives both links offsets: preserve.
+func withPreservedOffsets(*testing.T) soakFeature {
+	var earlier, reserved map[soakcheck.Lane]int64 // the standby's end offsets after the last two failovers
 	return soakFeature{
-		configure: func(_ int, c *conf) {
+		ending: endUnplanned,
+		configure: func(_ *soak, _ int, c *conf) {
 			for i := range c.links {
 				c.links[i].more = append(slices.Clone(c.links[i].more), preserveOffsets)
 			}
@@ -21,26 +23,32 @@ func withPreservedOffsets() soakFeature {
 			s.checkShifts(s.readAgain(s.source), s.readAgain(s.target), nil)
 		},
 		afterFailover: func(s *soak) {
-			for lane := range s.readAgain(s.target).records() {
-				reserved[lane] = kafkatest.End(s.t, s.dst, lane.Topic, lane.Partition)
+			earlier, reserved = reserved, map[soakcheck.Lane]int64{}
+			for lane := range s.readAgain(s.standby).records() {
+				reserved[lane] = kafkatest.End(s.t, s.standby.Cluster, lane.Topic, lane.Partition)
 			}
 		},
-		beforeFailback: func(s *soak) { s.checkReserve(reserved) },
-		afterFailback:  func(s *soak) { s.checkShifts(s.readAgain(s.target), s.readAgain(s.source), reserved) },
+		beforeFailback: func(s *soak) {
+			old := s.readAgain(s.active)
+			s.checkReserve(old, reserved)
+			s.checkShifts(old, s.readAgain(s.standby), earlier)
+		},
+		afterFailback: func(s *soak) { s.checkShifts(s.readAgain(s.active), s.readAgain(s.standby), reserved) },
 	}
 }
 
 // checkShifts compares the offsets of the records that both logs have, from each lane's offset in since. No shift may be below
-// zero, and plain topics must have none.
+// zero, and plain topics must have none without an unclean election.
 func (s *soak) checkShifts(from, to *soakLogs, since map[soakcheck.Lane]int64) {
 	s.step("offsets are compared from the " + from.c.name + " to the " + to.c.name)
+	h := s.observer.history()
 	compared, shifted := map[string]int{}, map[string]int{}
 	for lane, originals := range from.records() {
 		copies := map[int]int64{}
 		for _, r := range to.of(lane).records {
 			copies[r.ID] = r.Offset
 		}
-		plain := lane.Topic != soakTxns && lane.Topic != soakCompacted
+		plain := lane.Topic != soakTxns && lane.Topic != soakCompacted && !h.Damaged(lane)
 		for _, r := range originals {
 			at, ok := copies[r.ID]
 			if !ok || r.Offset < since[lane] { // the comparison with the ledger finds missing records
@@ -65,13 +73,11 @@ func (s *soak) checkShifts(from, to *soakLogs, since map[soakcheck.Lane]int64) {
 }
 
 // checkReserve wants every offset of the old source to lie before the target's first new record.
-func (s *soak) checkReserve(reserved map[soakcheck.Lane]int64) {
+func (s *soak) checkReserve(old *soakLogs, reserved map[soakcheck.Lane]int64) {
 	s.step("the reserve is compared with the lost tail")
-	old := s.readAgain(s.source)
 	for lane := range old.records() {
 		if end := old.of(lane).next; end > reserved[lane] {
 			s.t.Errorf("%s: the old source ends at offset %d, and the reserve at %d", lane, end, reserved[lane])
 		}
 	}
-	s.checkShifts(old, s.readAgain(s.target), nil)
 }

@@ -3,16 +3,18 @@ package e2e
 import (
 	"fmt"
 	"slices"
+	"testing"
 	"time"
 
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/soakcheck"
 )
 
-// withWholeTransactions gives both links transactions: whole. The soak must end with an unplanned failover.
-func withWholeTransactions() soakFeature {
+// withWholeTransactions gives both links transactions: whole.
+func withWholeTransactions(*testing.T) soakFeature {
 	return soakFeature{
-		configure: func(_ int, c *conf) {
+		ending: endUnplanned,
+		configure: func(_ *soak, _ int, c *conf) {
 			for i := range c.links {
 				c.links[i].more = append(slices.Clone(c.links[i].more), wholeTransactions)
 			}
@@ -22,7 +24,7 @@ func withWholeTransactions() soakFeature {
 		beforeLoss: func(s *soak) { // without the option, the other partitions would get their part of the next transactions
 			s.nodes[0].awaitCut()
 			s.src.Proxy(s.src.Leader(s.t, soakTxns, 0)).Drop(true)
-			s.awaitUnread()
+			s.apps.awaitWritten()
 		},
 		afterFailover: (*soak).checkTransactionsWhole,
 	}

@@ -17,13 +17,13 @@ func cuts() []cut {
 	return []cut{
 		{"in both directions", func(c *trio, node int, on bool) { c.apart(node, on) }},
 		{"so that it is not heard", func(c *trio, node int, on bool) {
-			for _, o := range others(node) {
+			for _, o := range c.besides(node) {
 				c.ways[way{node, o}].Deafen(on)
 				c.ways[way{o, node}].Mute(on)
 			}
 		}},
 		{"so that it does not hear", func(c *trio, node int, on bool) {
-			for _, o := range others(node) {
+			for _, o := range c.besides(node) {
 				c.ways[way{node, o}].Mute(on)
 				c.ways[way{o, node}].Deafen(on)
 			}
@@ -33,7 +33,7 @@ func cuts() []cut {
 
 // apart loses everything between a node and the others, with connections open.
 func (c *trio) apart(node int, on bool) {
-	for _, o := range others(node) {
+	for _, o := range c.besides(node) {
 		c.ways[way{node, o}].Drop(on)
 		c.ways[way{o, node}].Drop(on)
 	}

@@ -120,10 +120,12 @@ func nodeName(i int) string { return fmt.Sprintf("n%d", i+1) }
 
 // connect puts a proxy between each two nodes, for each direction.
 func (c *trio) connect() {
-	c.ways = make(map[way]*kafkatest.Proxy)
-	for from := range 3 {
-		for to := range 3 {
-			if from != to {
+	if c.ways == nil {
+		c.ways = make(map[way]*kafkatest.Proxy)
+	}
+	for from := range c.listen {
+		for to := range c.listen {
+			if from != to && c.ways[way{from, to}] == nil {
 				c.ways[way{from, to}] = kafkatest.NewProxy(c.t, c.listen[to])
 			}
 		}
@@ -133,7 +135,7 @@ func (c *trio) connect() {
 // clusterKeys are one node's settings of the cluster: where it listens, and by which ways it reaches the others.
 func (c *trio) clusterKeys(i int) string {
 	var peers []string
-	for to := range 3 {
+	for to := range c.listen {
 		address := c.listen[to]
 		if to != i {
 			address = c.ways[way{i, to}].Addr()
@@ -194,6 +196,16 @@ func (c *trio) living() (is []int) {
 // others are the nodes besides one.
 func others(i int) []int {
 	return slices.DeleteFunc([]int{0, 1, 2}, func(o int) bool { return o == i })
+}
+
+// besides is others for a cluster that may have grown.
+func (c *trio) besides(node int) (rest []int) {
+	for i := range c.nodes {
+		if i != node {
+			rest = append(rest, i)
+		}
+	}
+	return rest
 }
 
 // equal waits until everything has been copied while nothing is written, and compares both sides record by record.

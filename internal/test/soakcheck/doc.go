@@ -19,11 +19,21 @@ type Kind string
 
 // Problems with records.
 const (
-	Missing   Kind = "missing"
-	Duplicate Kind = "duplicate"
-	Extra     Kind = "extra" // aborted, or from no producer of the ledger
-	Changed   Kind = "changed"
-	Reordered Kind = "reordered"
+	Missing    Kind = "missing"
+	Duplicate  Kind = "duplicate"
+	Extra      Kind = "extra" // aborted, or from no producer of the ledger
+	Changed    Kind = "changed"
+	Reordered  Kind = "reordered"
+	Unreported Kind = "unreported" // lost on the source, and left on the target
+	Skipped    Kind = "skipped"    // by a group
+	Reread     Kind = "read again"
+)
+
+// Problems with the nodes.
+const (
+	WrongMember Kind = "wrong member"
+	Leak        Kind = "leak"
+	Denied      Kind = "denied"
 )
 
 // Problems with what Lockstep reported.

@@ -13,6 +13,25 @@ type History struct {
 	Mirrored       map[Lane]time.Time   // when the target first had each partition
 	Moments        []Moment             // in order
 	Reports        []Report
+	Losses         []Loss
+	Wave           Wave // zero if there was none
+}
+
+// Wave is a failover of one topic.
+type Wave struct {
+	Topic        string
+	Began, Ended time.Time
+}
+
+// Copies reports whether the link should still copy a topic.
+func (h *History) Copies(topic string) bool {
+	_, deleted := h.Deleted[topic]
+	return !deleted && topic != h.Wave.Topic
+}
+
+// Damaged reports whether an unclean election may have changed a lane.
+func (h *History) Damaged(lane Lane) bool {
+	return slices.ContainsFunc(h.Losses, func(l Loss) bool { return l.InState || slices.Contains(l.Lanes, lane) })
 }
 
 // Moment is what really was at one poll of both clusters.

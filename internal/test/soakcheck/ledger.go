@@ -31,7 +31,7 @@ type Record struct {
 func RecordOf(r *kgo.Record) Record {
 	out := Record{Offset: r.Offset, Key: string(r.Key)}
 	h := fnv.New64a()
-	fmt.Fprintf(h, "%d %t %q %t %q", r.Timestamp.UnixMilli(), r.Key == nil, r.Key, r.Value == nil, r.Value)
+	fmt.Fprintf(h, "%d %t %q %t %d %s", r.Timestamp.UnixMilli(), r.Key == nil, r.Key, r.Value == nil, len(r.Value), r.Value)
 	for _, header := range r.Headers {
 		fmt.Fprintf(h, " %q %q", header.Key, header.Value)
 		if header.Key == idHeader {
@@ -42,6 +42,10 @@ func RecordOf(r *kgo.Record) Record {
 	return out
 }
 
+func (r Record) in(lane Lane) string {
+	return fmt.Sprintf("record %d at offset %d of %s", r.ID, r.Offset, lane)
+}
+
 // Outcome is what a producer knows of a record that it sent.
 type Outcome int
 
@@ -50,6 +54,7 @@ const (
 	InDoubt Outcome = iota
 	Committed
 	Aborted
+	Truncated // acknowledged, and then lost in an unclean election of the source
 )
 
 // Entry is a record as its producer sent it.
@@ -94,6 +99,23 @@ func (l *Ledger) Confirm(phase int, log []Record) {
 			e.Outcome, e.Offset = Committed, r.Offset
 		}
 	}
+}
+
+// Len returns the id of the last record.
+func (l *Ledger) Len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.entries)
+}
+
+// Entry returns the record with an id, or the zero Entry.
+func (l *Ledger) Entry(id int) Entry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := l.entryLocked(id); e != nil {
+		return *e
+	}
+	return Entry{}
 }
 
 func (l *Ledger) entryLocked(id int) *Entry {

@@ -23,24 +23,23 @@ func (l *Ledger) Compare(lane Lane, want []Entry, log []Record, expect Expect) [
 	}
 	found, last := map[int]int64{}, -1
 	for _, r := range log {
-		where := fmt.Sprintf("record %d at offset %d of %s", r.ID, r.Offset, lane)
 		e := l.entryLocked(r.ID)
 		i, wanted := place[r.ID]
 		first, repeated := found[r.ID]
 		switch {
 		case e == nil || e.Lane != lane:
-			p.add(Extra, where+" was not produced to this partition")
+			p.add(Extra, r.in(lane)+" was not produced to this partition")
 			continue
 		case repeated:
-			p.add(Duplicate, fmt.Sprintf("%s is also at offset %d", where, first))
+			p.add(Duplicate, fmt.Sprintf("%s is also at offset %d", r.in(lane), first))
 			continue
 		case e.Sum != r.Sum:
-			p.add(Changed, where+" differs from what was produced")
+			p.add(Changed, r.in(lane)+" differs from what was produced")
 		case e.Outcome == InDoubt && expect == LatestPerKey: // compaction may have removed it before it could be confirmed
 		case !wanted:
-			p.add(Extra, where+" was aborted, not acknowledged, or reported as not copied")
+			p.add(Extra, r.in(lane)+" was aborted, not acknowledged, or reported as not copied")
 		case i < last:
-			p.add(Reordered, fmt.Sprintf("%s comes after record %d", where, want[last].ID))
+			p.add(Reordered, fmt.Sprintf("%s comes after record %d", r.in(lane), want[last].ID))
 		}
 		found[r.ID] = r.Offset
 		if wanted {

@@ -46,6 +46,9 @@ func (h *History) CheckReports() []Problem {
 	for _, r := range h.Reports {
 		add := func(kind Kind, detail string) { p.add(kind, fmt.Sprintf("%s at %s: %s", r.By, clock(r.Asked), detail)) }
 		h.checkVerdict(r, add)
+		for _, loss := range h.Losses {
+			loss.check(r, add)
+		}
 		var overdue int64
 		for _, l := range r.Lanes {
 			overdue += h.checkLag(r, l, waits[l.Lane], add)
@@ -74,7 +77,7 @@ func (h *History) checkVerdict(r Report, add func(Kind, string)) {
 	if claimsMinISR && !h.recently(r, func(m Moment) bool { return m.BelowMinISR }) {
 		add(FalseAlarm, fmt.Sprintf("every partition has two replicas in sync, but the verdict says %q", r.Because))
 	}
-	if r.SuspectGroups > 0 {
+	if r.SuspectGroups > 0 && !slices.ContainsFunc(h.Losses, func(l Loss) bool { return !l.OnTarget && l.explains(r) }) {
 		add(FalseAlarm, "a group is suspect, but none rewound")
 	}
 }
@@ -128,8 +131,13 @@ func (h *History) checkState(r Report, l LaneReport, add func(Kind, string)) {
 		return
 	}
 	said := fmt.Sprintf("%s is %s (%s: %s)", l.Lane, l.State, l.Reason, l.Detail)
-	if l.State == "stopped" {
-		add(FalseAlarm, said+", but no fault of the soak needs an operator")
+	moved := l.Topic == h.Wave.Topic && r.Answered.After(h.Wave.Began)
+	mayStop := moved && l.Reason == "failed_over" || slices.ContainsFunc(h.Losses, func(loss Loss) bool { return loss.stops(r, l.Lane) })
+	if l.State == "stopped" && !mayStop {
+		add(FalseAlarm, said+", but nothing happened to it that needs an operator")
+	}
+	if l.State == "copying" && moved && r.Asked.After(h.Wave.Ended.Add(statusGrace)) {
+		add(FalseStatus, said+", but it was failed over")
 	}
 	deniesLeader := strings.Contains(l.Detail, "no known leader") || strings.Contains(l.Detail, "has no leader")
 	if deniesLeader && !h.recently(r, func(m Moment) bool { return m.Leaderless }) {

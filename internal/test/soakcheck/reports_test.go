@@ -87,3 +87,24 @@ func TestLongestStalls_OnlyALaneWithoutAMirrorNeedsAController(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckReports_WantsAMovedTopicStopped(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		at            int
+		state, reason string
+		want          []Kind
+	}{
+		{5, "stopped", "failed_over", []Kind{FalseAlarm}},
+		{15, "copying", "", nil},
+		{15, "stopped", "failed_over", nil},
+		{60, "stopped", "diverged", []Kind{FalseAlarm}},
+		{60, "copying", "", []Kind{FalseStatus}},
+	} {
+		report := Report{Asked: second(c.at), Answered: second(c.at), Lanes: []LaneReport{{Lane: orders, State: c.state, Reason: c.reason}}}
+		h := History{Reports: []Report{report}, Wave: Wave{Topic: orders.Topic, Began: second(10), Ended: second(20)}}
+		if got := h.CheckReports(); !slices.Equal(kinds(got), c.want) {
+			t.Errorf("%+v: found %v", c, got)
+		}
+	}
+}

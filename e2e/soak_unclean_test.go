@@ -1,0 +1,145 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/api"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
+)
+
+// withUncleanElections lets each cluster lose records that were acknowledged and copied.
+func withUncleanElections(*testing.T) soakFeature {
+	nodes := []string{"nodes"}
+	return soakFeature{faults: []soakFault{
+		{name: "source: unclean election", domain: "source", beside: nodes, inject: (*soak).truncateSource},
+		{name: "target: unclean election", domain: "target", beside: nodes, inject: func(s *soak, victim int32, meanwhile func()) {
+			s.truncateTarget(victim, nil, meanwhile)
+		}},
+		{name: "target: unclean election, also in the state topic", domain: "target", inject: func(s *soak, victim int32, meanwhile func()) {
+			s.truncateTarget(victim, s.target.view(s.t.Context()).lanesOf(stateTopic(soakLink)), meanwhile)
+		}},
+	}}
+}
+
+func lanesNumbered(partition int32, topics ...string) []soakcheck.Lane {
+	return xslices.Map(topics, func(topic string) soakcheck.Lane { return soakcheck.Lane{Topic: topic, Partition: partition} })
+}
+
+// truncateSource spares the topics with transactions and compaction, for which docs/concepts.md lists exceptions.
+func (s *soak) truncateSource(victim int32, meanwhile func()) {
+	loss := soakcheck.Loss{Lanes: lanesNumbered(victim-1, soakPlain, soakBursts)}
+	s.fallBehind(s.source, victim, loss.Lanes, meanwhile)
+	s.apps.producers.stop() // a producer that finds its sequence lost sends its other batches twice
+	sent := s.ledger.Len()
+	loss.Began = time.Now()
+	restore := s.source.electUncleanly(victim, loss.Lanes, s.apps.startProducers)
+	restore()
+	logs := s.readLanes(s.source, loss.Lanes)
+	for _, lane := range loss.Lanes {
+		lost := s.ledger.Truncate(lane, sent, logs.of(lane).records)
+		s.step(fmt.Sprintf("  %s has lost %d records", lane, lost))
+		if lost == 0 {
+			s.t.Errorf("the election took no record from %s", lane)
+		}
+	}
+	loss.Ended = time.Now()
+	s.observer.addLoss(loss, loss.Lanes)
+}
+
+// truncateTarget leaves the damage for long enough to be reported. Then it follows docs/runbooks/target-down.md.
+func (s *soak) truncateTarget(victim int32, state []soakcheck.Lane, meanwhile func()) {
+	loss := soakcheck.Loss{Lanes: lanesNumbered(victim-1, soakPlain, soakTxns, soakCompacted), OnTarget: true, InState: len(state) > 0}
+	s.fallBehind(s.target, victim, loss.Lanes, meanwhile)
+	loss.Began = time.Now()
+	restore := s.target.electUncleanly(victim, slices.Concat(loss.Lanes, state), func() {})
+	loss.Elected = time.Now()
+	lasting(s.t, soakcheck.VerdictGrace+2*time.Second, restore)
+	s.observer.askForPlan()
+	s.repair = func() {
+		loss.Repair = time.Now()
+		rebuilt := s.rebuildStoppedLanes()
+		loss.Ended = time.Now()
+		s.observer.addLoss(loss, slices.Concat(loss.Lanes, rebuilt))
+	}
+}
+
+// fallBehind stops a broker, and returns when each lane has copied a record that was sent since.
+func (s *soak) fallBehind(c *soakCluster, broker int32, lanes []soakcheck.Lane, meanwhile func()) {
+	s.checkHistory() // the lanes' history ends with the election
+	c.setAway(broker, "stopped")
+	c.Stop(s.t, broker)
+	sent := s.ledger.Len()
+	meanwhile()
+	for _, lane := range lanes {
+		kafkatest.Eventually(s.t, hungAfter, func() (bool, string) {
+			copied := s.observer.target.of(lane).records
+			return len(copied) > 0 && copied[len(copied)-1].ID > sent, lane.String() + " copies nothing"
+		})
+	}
+}
+
+// electUncleanly makes a stopped broker the leader of partitions, after their last replica in sync was killed. All other
+// partitions keep such a replica. restore brings back the killed broker and the partitions' replicas.
+func (c *soakCluster) electUncleanly(stale int32, lanes []soakcheck.Lane, leaderless func()) (restore func()) {
+	before, last := c.view(c.t.Context()), stale%3+1
+	await := func(ok func(partitionView) bool, otherwise func()) {
+		c.await(func(p partitionView) bool { return !slices.Contains(lanes, p.lane) || ok(p) }, otherwise)
+	}
+	for _, replicas := range [][]int32{{last}, {last, stale}} { // Kafka removes no replica while it waits for another one
+		c.assign(lanes, func(soakcheck.Lane) []int32 { return replicas })
+		await(func(p partitionView) bool { return len(p.Replicas) == len(replicas) }, func() {})
+	}
+	c.setAway(last, "killed")
+	c.Kill(c.t, last)
+	leaderless()
+	c.bringBack(stale)
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.ElectionType = 1 // unclean
+	for topic, ofTopic := range byTopic(lanes) {
+		numbers := xslices.Map(ofTopic, func(l soakcheck.Lane) int32 { return l.Partition })
+		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: numbers})
+	}
+	await(func(p partitionView) bool { return p.Leader == stale }, func() { c.admin(req, func(kmsg.Response) int16 { return 0 }) })
+	c.step(fmt.Sprintf("  %s broker %d is elected uncleanly", c.name, stale))
+	return func() {
+		c.assign(lanes, func(lane soakcheck.Lane) []int32 { return before.partitions[lane].Replicas })
+		c.bringBack(last)
+		c.awaitInSync()
+	}
+}
+
+// rebuildStoppedLanes returns the lanes that it has rebuilt, once they copy again.
+func (s *soak) rebuildStoppedLanes() (rebuilt []soakcheck.Lane) {
+	s.nodes[0].command("status").show(s.t)
+	stopped := s.awaitLanes(func(l api.Lane) bool { return l.State == "copying" || l.State == "stopped" })
+	for _, l := range stopped {
+		if l.State == "stopped" {
+			s.step(fmt.Sprintf("  %s/%d is rebuilt: %s: %s", l.Topic, l.Partition, l.Reason, l.Detail))
+			rebuilt = append(rebuilt, soakcheck.Lane{Topic: l.Topic, Partition: l.Partition})
+		}
+	}
+	if len(rebuilt) > 0 {
+		s.nodes[0].command("lanes", "rebuild", "--link", soakLink, "--all", "--yes").show(s.t).want(s.t, 0)
+	}
+	s.awaitLanes(func(l api.Lane) bool { return l.State == "copying" })
+	return rebuilt
+}
+
+// awaitLanes waits until ok accepts every lane that the link should copy, and returns those.
+func (s *soak) awaitLanes(ok func(api.Lane) bool) (lanes []api.Lane) {
+	h := s.observer.history()
+	kafkatest.Eventually(s.t, 15*time.Second, func() (bool, string) {
+		all, err := s.nodes[0].client.Lanes(s.t.Context(), soakLink)
+		lanes = xslices.Filter(all, func(l api.Lane) bool { return h.Copies(l.Topic) })
+		left := slices.DeleteFunc(slices.Clone(lanes), ok)
+		return len(lanes) > 0 && len(left) == 0, fmt.Sprintf("%+v (%v)", left, err)
+	})
+	return lanes
+}

@@ -1,0 +1,94 @@
+package soakcheck
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Loss is an unclean election that removed acknowledged records from some lanes.
+type Loss struct {
+	Lanes    []Lane
+	OnTarget bool
+	InState  bool      // the state topic lost records too, so any lane may need an operator
+	Began    time.Time // before the old leader was killed
+	Elected  time.Time
+	Repair   time.Time // when the operator began to repair the mirrors
+	Ended    time.Time
+}
+
+// explains reports whether a report may show the effects of the loss.
+func (l Loss) explains(r Report) bool {
+	return r.Answered.After(l.Began) && r.Asked.Before(l.Ended.Add(statusGrace))
+}
+
+// stops reports whether the loss is a reason for a report to show a lane as stopped.
+func (l Loss) stops(r Report, lane Lane) bool {
+	return l.OnTarget && l.explains(r) && (l.InState || slices.Contains(l.Lanes, lane))
+}
+
+// check wants a report to show records that the target has lacked for the grace period.
+func (l Loss) check(r Report, add func(Kind, string)) {
+	if !l.OnTarget || r.Asked.Before(l.Elected.Add(VerdictGrace)) || r.Answered.After(l.Repair) {
+		return
+	}
+	if r.Verdict == "yes" && len(l.Lanes) > 0 {
+		add(FalseYes, fmt.Sprintf("safe to fail over, but the mirrors of %v lost records at %s", l.Lanes, clock(l.Elected)))
+	}
+	for _, lane := range r.Lanes {
+		if lane.State == "copying" && slices.Contains(l.Lanes, lane.Lane) {
+			add(FalseStatus, fmt.Sprintf("%s is copying, but its mirror lost records at %s", lane.Lane, clock(l.Elected)))
+		}
+	}
+}
+
+// Truncate marks the records of a lane that its log lacks after an unclean election, and returns how many there are.
+// sent is the ledger's length at the election.
+func (l *Ledger) Truncate(lane Lane, sent int, log []Record) (lost int) {
+	kept := map[int]bool{}
+	for _, r := range log {
+		kept[r.ID] = true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range sent {
+		if e := &l.entries[i]; e.Lane == lane && e.Outcome == Committed && !kept[e.ID] {
+			e.Outcome = Truncated
+			lost++
+		}
+	}
+	return lost
+}
+
+// Range is the offsets [From, To).
+type Range struct{ From, To int64 }
+
+func (r Range) has(offset int64) bool { return r.From <= offset && offset < r.To }
+
+// Leftover is Lockstep's report that a mirror holds records which the source has lost.
+type Leftover struct{ Source, Target Range }
+
+// CheckLeftovers wants the reports to name exactly the truncated records of a mirror. It returns the other records.
+func (l *Ledger) CheckLeftovers(lane Lane, mirror []Record, reported []Leftover) (rest []Record, found []Problem) {
+	var p problems
+	seen := map[int]bool{}
+	for _, r := range mirror {
+		e := l.Entry(r.ID)
+		i := slices.IndexFunc(reported, func(left Leftover) bool { return left.Target.has(r.Offset) })
+		if e.Outcome != Truncated {
+			rest = append(rest, r)
+			if i >= 0 {
+				p.add(FalseAlarm, r.in(lane)+" is reported as lost on the source, which has it")
+			}
+			continue
+		}
+		if seen[r.ID] {
+			p.add(Duplicate, r.in(lane)+" was copied twice")
+		}
+		if i < 0 || !reported[i].Source.has(e.Offset) {
+			p.add(Unreported, fmt.Sprintf("the source lost %s from its offset %d, but the gaps are %v", r.in(lane), e.Offset, reported))
+		}
+		seen[r.ID] = true
+	}
+	return rest, p.list
+}
