@@ -235,7 +235,7 @@ func (s *soak) checkGaps(link string) map[soakcheck.Lane][]soakcheck.Leftover {
 		switch _, deleted := h.Deleted[gap.Topic]; {
 		case deleted:
 		case link == soakLink && strings.HasPrefix(gap.Reason, "left_out") && len(s.tail) > 0: // checkExport compares the tail
-		case link == soakLink && gap.Reason == "source_truncated" && h.Damaged(lane):
+		case link == soakLink && gap.Reason == "source_truncated" && h.Damaged(lane, time.Time{}):
 			leftovers[lane] = append(leftovers[lane], soakcheck.Leftover{
 				Source: soakcheck.Range{From: gap.From, To: gap.To}, Target: soakcheck.Range{From: gap.TargetFrom, To: gap.TargetTo},
 			})
@@ -264,7 +264,9 @@ func (s *soak) checkHistory() {
 	allNodes, nodeAway := h.LongestStalls()
 	for figure, stall := range map[string]soakcheck.Stall{soakBrokerStall: allNodes, soakNodeStall: nodeAway} {
 		kafkatest.Measure(s.t, figure, stall.Duration.Seconds())
-		s.t.Log(stall)
+		if stall.Duration > 0 {
+			s.t.Log(stall)
+		}
 		if stall.Duration >= hungAfter {
 			s.t.Errorf("a lane hung: %s", stall)
 		}

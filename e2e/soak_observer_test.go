@@ -90,12 +90,12 @@ func (o *soakObserver) pollLogs(ctx context.Context, src, dst clusterView) {
 }
 
 // addLoss records an unclean election, and starts the history of the lanes whose logs have changed again.
-func (o *soakObserver) addLoss(loss soakcheck.Loss, changed []soakcheck.Lane) {
+func (o *soakObserver) addLoss(loss soakcheck.Loss) {
 	o.record(func(h *soakcheck.History) { h.Losses = append(h.Losses, loss) })
 	o.polling.Lock()
 	defer o.polling.Unlock()
 	for _, logs := range []*soakLogs{o.source, o.target} {
-		logs.replace(o.s.readLanes(logs.c, changed))
+		logs.replace(o.s.readLanes(logs.c, slices.Concat(loss.Lanes, loss.Rebuilt)))
 	}
 }
 

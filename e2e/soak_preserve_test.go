@@ -3,6 +3,7 @@ package e2e
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
@@ -48,7 +49,7 @@ func (s *soak) checkShifts(from, to *soakLogs, since map[soakcheck.Lane]int64) {
 		for _, r := range to.of(lane).records {
 			copies[r.ID] = r.Offset
 		}
-		plain := lane.Topic != soakTxns && lane.Topic != soakCompacted && !h.Damaged(lane)
+		plain := lane.Topic != soakTxns && lane.Topic != soakCompacted && !h.Damaged(lane, time.Time{})
 		for _, r := range originals {
 			at, ok := copies[r.ID]
 			if !ok || r.Offset < since[lane] { // the comparison with the ledger finds missing records

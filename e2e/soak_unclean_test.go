@@ -50,7 +50,7 @@ func (s *soak) truncateSource(victim int32, meanwhile func()) {
 		}
 	}
 	loss.Ended = time.Now()
-	s.observer.addLoss(loss, loss.Lanes)
+	s.observer.addLoss(loss)
 }
 
 // truncateTarget leaves the damage for long enough to be reported. Then it follows docs/runbooks/target-down.md.
@@ -64,9 +64,9 @@ func (s *soak) truncateTarget(victim int32, state []soakcheck.Lane, meanwhile fu
 	s.observer.askForPlan()
 	s.repair = func() {
 		loss.Repair = time.Now()
-		rebuilt := s.rebuildStoppedLanes()
+		loss.Rebuilt = s.rebuildStoppedLanes()
 		loss.Ended = time.Now()
-		s.observer.addLoss(loss, slices.Concat(loss.Lanes, rebuilt))
+		s.observer.addLoss(loss)
 	}
 }
 
@@ -118,16 +118,17 @@ func (c *soakCluster) electUncleanly(stale int32, lanes []soakcheck.Lane, leader
 // rebuildStoppedLanes returns the lanes that it has rebuilt, once they copy again.
 func (s *soak) rebuildStoppedLanes() (rebuilt []soakcheck.Lane) {
 	s.nodes[0].command("status").show(s.t)
-	stopped := s.awaitLanes(func(l api.Lane) bool { return l.State == "copying" || l.State == "stopped" })
+	deleteTopic(s.t, s.dst, soakCompacted)
+	stopped := s.awaitLanes(func(l api.Lane) bool {
+		return l.Reason == "target_lost" || l.Topic != soakCompacted && (l.State == "copying" || l.State == "stopped")
+	})
 	for _, l := range stopped {
 		if l.State == "stopped" {
 			s.step(fmt.Sprintf("  %s/%d is rebuilt: %s: %s", l.Topic, l.Partition, l.Reason, l.Detail))
 			rebuilt = append(rebuilt, soakcheck.Lane{Topic: l.Topic, Partition: l.Partition})
 		}
 	}
-	if len(rebuilt) > 0 {
-		s.nodes[0].command("lanes", "rebuild", "--link", soakLink, "--all", "--yes").show(s.t).want(s.t, 0)
-	}
+	s.nodes[0].command("lanes", "rebuild", "--link", soakLink, "--all", "--yes").show(s.t).want(s.t, 0)
 	s.awaitLanes(func(l api.Lane) bool { return l.State == "copying" })
 	return rebuilt
 }

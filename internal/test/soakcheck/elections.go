@@ -9,12 +9,17 @@ import (
 // Loss is an unclean election that removed acknowledged records from some lanes.
 type Loss struct {
 	Lanes    []Lane
+	Rebuilt  []Lane // by the operator; a compacted mirror can only be rebuilt as a whole
 	OnTarget bool
 	InState  bool      // the state topic lost records too, so any lane may need an operator
 	Began    time.Time // before the old leader was killed
 	Elected  time.Time
 	Repair   time.Time // when the operator began to repair the mirrors
 	Ended    time.Time
+}
+
+func (l Loss) changed(lane Lane) bool {
+	return slices.Contains(l.Lanes, lane) || slices.Contains(l.Rebuilt, lane)
 }
 
 // explains reports whether a report may show the effects of the loss.
@@ -24,7 +29,7 @@ func (l Loss) explains(r Report) bool {
 
 // stops reports whether the loss is a reason for a report to show a lane as stopped.
 func (l Loss) stops(r Report, lane Lane) bool {
-	return l.OnTarget && l.explains(r) && (l.InState || slices.Contains(l.Lanes, lane))
+	return l.OnTarget && l.explains(r) && (l.InState || slices.Contains(l.Lanes, lane) || l.changed(lane) && r.Answered.After(l.Repair))
 }
 
 // check wants a report to show records that the target has lacked for the grace period.
@@ -32,7 +37,7 @@ func (l Loss) check(r Report, add func(Kind, string)) {
 	if !l.OnTarget || r.Asked.Before(l.Elected.Add(VerdictGrace)) || r.Answered.After(l.Repair) {
 		return
 	}
-	if r.Verdict == "yes" && len(l.Lanes) > 0 {
+	if r.Verdict == "yes" {
 		add(FalseYes, fmt.Sprintf("safe to fail over, but the mirrors of %v lost records at %s", l.Lanes, clock(l.Elected)))
 	}
 	for _, lane := range r.Lanes {

@@ -29,9 +29,9 @@ func (h *History) Copies(topic string) bool {
 	return !deleted && topic != h.Wave.Topic
 }
 
-// Damaged reports whether an unclean election may have changed a lane.
-func (h *History) Damaged(lane Lane) bool {
-	return slices.ContainsFunc(h.Losses, func(l Loss) bool { return l.InState || slices.Contains(l.Lanes, lane) })
+// Damaged reports whether an unclean election, or its repair, has changed the logs of a lane since a time.
+func (h *History) Damaged(lane Lane, since time.Time) bool {
+	return slices.ContainsFunc(h.Losses, func(l Loss) bool { return l.changed(lane) && l.Ended.After(since) })
 }
 
 // Moment is what really was at one poll of both clusters.

@@ -51,8 +51,11 @@ func (h *History) CheckReports() []Problem {
 		}
 		var overdue int64
 		for _, l := range r.Lanes {
-			overdue += h.checkLag(r, l, waits[l.Lane], add)
 			h.checkState(r, l, add)
+			if h.Damaged(l.Lane, r.Asked) { // the report is about logs that the history no longer has
+				continue
+			}
+			overdue += h.checkLag(r, l, waits[l.Lane], add)
 			if since, ok := copyingSince[l.Lane]; !ok || l.State != "copying" {
 				copyingSince[l.Lane] = r.Asked
 			} else if r.Asked.Sub(since) >= statusGrace {
