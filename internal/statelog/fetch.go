@@ -100,7 +100,7 @@ func (r *reader) takePart(rp *kmsg.FetchResponseTopicPartition) ([]Entry, bool, 
 		return nil, false, r.refused(rp, pt, err)
 	}
 	if rp.DivergingEpoch.EndOffset >= 0 && rp.DivergingEpoch.Epoch >= 0 {
-		return nil, false, fmt.Errorf("partition %d: read to %d, the log diverged at %d: %w", rp.Partition, pt.pos, rp.DivergingEpoch.EndOffset, ErrLost)
+		return nil, false, fmt.Errorf("partition %d: read to %d, the log diverged at %d: %w", rp.Partition, pt.pos, rp.DivergingEpoch.EndOffset, ErrTruncated)
 	}
 	opts := kgo.ProcessFetchPartitionOpts{Offset: pt.pos, Topic: r.l.topic, Partition: rp.Partition}
 	fp, next := kgo.ProcessFetchPartition(opts, rp, kgo.DefaultDecompressor(), nil)
@@ -131,7 +131,10 @@ func (r *reader) refused(rp *kmsg.FetchResponseTopicPartition, pt *part, err err
 		return nil
 	}
 	start := rp.LogStartOffset
-	if pt.pos != pt.first || pt.pos >= start {
+	if pt.pos >= start {
+		return fmt.Errorf("%w: %w", ErrTruncated, err)
+	}
+	if pt.pos != pt.first {
 		return fmt.Errorf("%w: %w (the log starts at %d)", ErrLost, err, start)
 	}
 	// Nothing has been read yet, and the log start offset has advanced since it was listed.

@@ -27,6 +27,9 @@ var ErrNoTopic = errors.New("the topic does not exist")
 // emptied, or truncated by an unclean election. The caller has to rebuild any state that it derived from them.
 var ErrLost = errors.New("records that were already read are no longer in the log")
 
+// ErrTruncated is the ErrLost of a log that has lost its end. What remains is an earlier state of each partition.
+var ErrTruncated = fmt.Errorf("%w, as after an unclean election", ErrLost)
+
 // metadataAge is the minimum pause before a metadata request is retried.
 const metadataAge = 100 * time.Millisecond
 
@@ -40,7 +43,8 @@ func newBackoff() pause.Backoff { return pause.Backoff{First: metadataAge, Max: 
 // or more partitions; each partition's come in log order, once. Compaction removes overwritten entries, so the state delivered
 // before the end of the log may be incomplete. fn may retain entries; their values share memory.
 //
-// Follow waits for unavailable brokers. It returns ctx's cause or a permanent error: [ErrNoTopic], [ErrLost], a missing ACL,
+// Follow waits for unavailable brokers and, once it has found the topic, for a rejected login.
+// It returns ctx's cause or a permanent error: [ErrNoTopic], [ErrLost], a missing ACL,
 // or undecodable bytes.
 func (l *Log) Follow(ctx context.Context, fn func([]Entry)) error { return l.Start(ctx, fn)() }
 
@@ -282,7 +286,7 @@ func (r *reader) found(e event) error {
 		if !slices.ContainsFunc(r.parts, func(p part) bool { return p.leader < 0 }) {
 			return nil // a routine look-up, and the fetches work
 		}
-		if stands(e.err) {
+		if stands(e.err) && !errors.Is(e.err, kerr.SaslAuthenticationFailed) { // the login has worked, so its password is being rotated
 			return e.err
 		}
 		r.fault(e.err)
