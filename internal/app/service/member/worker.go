@@ -26,7 +26,7 @@ type worker struct {
 	manager *replicator.Manager
 
 	assigned        map[model.Lane]laneSpec      // as last passed to the manager
-	releasing       map[cluster.LaneEpoch]bool   // lanes whose stop for a planned move has begun
+	releasing       map[cluster.LaneEpoch]bool   // lanes whose stop for a planned move has begun; true if the mirror was lost by then
 	expected        map[cluster.LaneEpoch]func() // incoming lanes, each with the function that ends its preparation
 	ready, released []cluster.LaneEpoch          // as last reported to the leader
 	sampledBytes    map[model.Lane]int64         // each lane's copied bytes at sampledAt
@@ -158,10 +158,16 @@ func (w *worker) reconcile(v *cluster.View) {
 		if l.Owner == self {
 			owned[id] = true
 		}
-		switch decideDuty(l, self, w.releasing[ref], w.hasDeparted(ref)) {
+		// A lane cannot drain into a deleted mirror, so its stop begins again then.
+		mirrorLost := l.Gone == string(model.ReasonTargetLost)
+		knewLost, stopBegan := w.releasing[ref]
+		switch decideDuty(l, self, stopBegan && (knewLost || !mirrorLost), w.hasDeparted(ref)) {
 		case dutyNone:
 		case dutyStop:
-			w.releasing[ref] = true
+			if mirrorLost && w.assigned[id].gone != l.Gone {
+				gone[model.ReasonTargetLost] = append(gone[model.ReasonTargetLost], id)
+			}
+			w.releasing[ref] = mirrorLost
 			toRelease = append(toRelease, id)
 			delete(w.assigned, id)
 		case dutyReportReleased:
