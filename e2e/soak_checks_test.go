@@ -30,6 +30,7 @@ func (s *soak) awaitHealthy() {
 		}
 		for i, node := range s.nodes {
 			if why := s.unhealthy(node, had); why != "" {
+				s.each(func(f soakFeature) func(*soak) { return f.whileUnhealthy })
 				return false, nodeName(i) + ": " + why
 			}
 		}

@@ -42,6 +42,7 @@ type soakFeature struct {
 	configure      func(s *soak, node int, c *conf) // links[0] is the link, and links[1] its reverse link
 	beforeStart    func(*soak)                      // neither nodes nor applications run
 	afterStart     func(*soak)                      // before the first round
+	whileUnhealthy func(*soak)                      // the faults are over, and a node still reports something
 	afterRound     func(*soak)                      // everything is healthy again, and traffic runs
 	beforeFailover func(*soak)                      // the first one; traffic is paused and copied
 	beforeLoss     func(*soak)                      // traffic runs, and the source is about to be lost

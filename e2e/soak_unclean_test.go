@@ -22,10 +22,20 @@ func withUncleanElections(*testing.T) soakFeature {
 		{name: "target: unclean election", domain: "target", beside: nodes, inject: func(s *soak, victim int32, meanwhile func()) {
 			s.truncateTarget(victim, nil, meanwhile)
 		}},
-		{name: "target: unclean election, also in the state topic", domain: "target", inject: func(s *soak, victim int32, meanwhile func()) {
-			s.truncateTarget(victim, s.target.view(s.t.Context()).lanesOf(stateTopic(soakLink)), meanwhile)
+		{name: "target: unclean election, also in the state topic", domain: "target", beside: nodes, inject: func(s *soak, victim int32, meanwhile func()) {
+			s.truncateTarget(victim, s.halfOfTheState(), meanwhile)
 		}},
 	}}
+}
+
+// halfOfTheState draws partitions of the state topic. The first, which has the terms and heartbeats, is always among them.
+func (s *soak) halfOfTheState() (lanes []soakcheck.Lane) {
+	for p := range partitionsNow(s.t, s.dst, stateTopic(soakLink)) {
+		if p == 0 || s.rand.IntN(2) == 0 {
+			lanes = append(lanes, soakcheck.Lane{Topic: stateTopic(soakLink), Partition: p})
+		}
+	}
+	return lanes
 }
 
 func lanesNumbered(partition int32, topics ...string) []soakcheck.Lane {
