@@ -47,7 +47,7 @@ func (t *terms) above(ctx context.Context, n uint64) (model.Term, error) {
 			return model.Term{}, err
 		}
 		last = t.newest()
-		if last == next {
+		if last == next && next.N > n { // a truncated state topic may lack terms that lanes have used
 			return next, nil
 		}
 		// Another worker took a term at the same moment. With different producer ids it is unknown which came first, so neither may be

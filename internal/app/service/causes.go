@@ -52,6 +52,9 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	if run, open := l.Runs.Open(); open {
 		f.Run = &run
 	}
+	if r.failed() { // what it last saw of the clusters may be long out of date
+		return diagnosis.Diagnose(f)
+	}
 	// The verdict may notice an outage before the probes do.
 	if down, err := a.safety.SourceDown, l.facts.sourceErr.Load(); f.Source == nil && down != nil && err != nil && !errors.Is(*err, errOtherSource) {
 		f.Source = &diagnosis.Outage{Since: r.source.lastResponse(), Err: *err}

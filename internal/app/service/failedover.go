@@ -83,26 +83,6 @@ func lifted(view *offsetsync.View, stop offsetsync.Stop) bool {
 	return slices.ContainsFunc(view.Stops(), func(s offsetsync.Stop) bool { return s.ID == stop.ID && s.Lifted })
 }
 
-// revive restarts the links whose failover was undone.
-func (s *links) revive(ctx, hard context.Context, how Mode) {
-	cfgs, list := s.config(), s.now()
-	next := byName(cfgs.Links)
-	for i, r := range list {
-		cfg, configured := next[r.cfg.Name]
-		if !r.over() || !errors.Is(r.err, errFailoverUndone) || !configured {
-			continue
-		}
-		r.stop()
-		s.free(r)
-		list[i] = s.remake(cfg, cfgs, how)
-		s.set(slices.Clone(list))
-		if list[i].link != nil {
-			s.n.log.Info("link starts again: a failover was undone, or a failback has released it", "link", cfg.Name)
-			s.begin(ctx, hard, false, list[i])
-		}
-	}
-}
-
 // withhold stores the initial stop of a reverse link, so that the link copies nothing until a failback releases it.
 func (l *link) withhold(ctx context.Context) error {
 	if l.cfg.ReverseOf == "" {

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -184,6 +185,7 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 	g.Go(func() error {
 		defer stopCopying()
 		if err := followed(); following.Err() == nil && !l.loseState(l.StateLog.Deleted(copying)) {
+			l.abortIfTruncated(err)
 			return fmt.Errorf("follow the state topic: %w", err)
 		}
 		return nil
@@ -199,6 +201,8 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 	})
 	err := g.Wait()
 	switch lost := l.stateLost.Load(); {
+	case lost == nil && errors.Is(err, statelog.ErrTruncated):
+		return l.wrap(cmp.Or(l.checkHoldsSurvived(ctx), err))
 	case lost == nil:
 		return l.wrap(err)
 	case once:

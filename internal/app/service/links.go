@@ -11,6 +11,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover/failback"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -179,7 +180,7 @@ func (s *links) run(ctx, hard context.Context, how Mode) error {
 		select {
 		case <-s.ended:
 			s.revive(ctx, hard, how)
-			if over, err := s.judge(ctx); over && (how.Once || len(s.config().Archives) == 0) {
+			if over, err := s.judge(ctx, how.Once); over && (how.Once || len(s.config().Archives) == 0) {
 				return errors.Join(err, s.endAll())
 			}
 		case c := <-s.changes:
@@ -205,6 +206,9 @@ func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 		} else if stop != nil && (stop.ID == failback.BirthStop || r.link.Runs.Returning(*stop)) {
 			err = nil // the other direction is the one that copies
 		}
+		if restartReason(err) != "" && !errors.Is(err, errFailoverUndone) && !once {
+			pause.For(ctx, retryEvery) // the cause may last
+		}
 		stopProbes()
 		r.close(err)
 		select {
@@ -220,14 +224,14 @@ func (r *running) close(err error) {
 }
 
 // judge logs each failed link once. If no link runs any more, over is true and err joins their errors.
-func (s *links) judge(ctx context.Context) (over bool, err error) {
+func (s *links) judge(ctx context.Context, once bool) (over bool, err error) {
 	if ctx.Err() != nil {
 		return false, nil // the process is shutting down
 	}
 	over = true
 	var all []error
 	for _, r := range s.now() {
-		if !r.over() {
+		if !r.over() || !once && restartReason(r.err) != "" { // it may have ended since revive looked
 			over = false
 			continue
 		}

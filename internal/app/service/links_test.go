@@ -47,7 +47,7 @@ func TestLinks_Judge(t *testing.T) {
 			t.Parallel()
 			s := newLinks(&Node{log: slog.New(slog.DiscardHandler)})
 			s.set(c.list)
-			over, err := s.judge(t.Context())
+			over, err := s.judge(t.Context(), false)
 			if over != c.over || !errors.Is(err, c.err) || (err != nil) != (c.err != nil) {
 				t.Errorf("over %v, error %v; want %v, %v", over, err, c.over, c.err)
 			}
