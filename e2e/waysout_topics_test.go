@@ -205,7 +205,7 @@ func TestWayOut_TargetLostCompacted(t *testing.T) {
 	kafkatest.Produce(t, dst, lost, 0, keyed(50, 1))
 	l := s.stopsFor(lost, 0, "target_lost")
 	args := adviceOn(t, l.Remedy, "lanes rebuild")
-	refused := s.command(slices.Concat(args, []string{"--yes", "-o", "json"})...).want(t, 3).says(t, "compacted only", "delete the topic, then order this again")
+	refused := s.command(slices.Concat(args, []string{"--yes", "-o", "json"})...).want(t, 3).says(t, "compacted only", "delete it on the target, and rebuild its lanes once they show target_lost")
 	if end := kafkatest.End(t, dst, lost, 0); end != 50 {
 		t.Errorf("a refused rebuild changed the target's end from 50 to %d: %s", end, refused)
 	}

@@ -49,7 +49,7 @@ func TestJudge_NamesEachDanger(t *testing.T) {
 			want: []string{"2 lanes (orders/0, orders/1) without a leader", "orders/2 stopped: gap"}},
 		"never copied":              {p: picture(lane("orders", 0, func(l *Lane) { l.Found = false })), want: []string{"orders/0 never copied"}},
 		"never copied, and empty":   {p: picture(lane("orders", 0, func(l *Lane) { l.Found, l.Readable = false, 0 }))},
-		"its end is not known":      {p: picture(lane("orders", 0, func(l *Lane) { l.Err = errDead })), want: []string{"where it ends is not known"}},
+		"its end is not known":      {p: picture(lane("orders", 0, func(l *Lane) { l.Err = errDead })), want: []string{"copied up to an unknown offset"}},
 		"planned without a source":  {p: picture(lane("orders", 0)), o: model.FailoverOptions{Planned: true}, want: []string{"needs the source"}},
 		"a topic that is not shown": {p: with(picture(lane("orders", 0)), func(p *Picture) { p.Hidden = []string{"payments"} }), want: []string{"topic payments not shown by the target"}},
 		"the source's topic was deleted": {p: picture(lane("orders", 0, func(l *Lane) {

@@ -49,7 +49,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 	case !l.Led:
 		unsafe(finding.NoLeader, "", unsealedText, v.unsealedRemedy())
 	case l.Err != nil:
-		unsafe(finding.CursorUnknown, "", "where it ends is not known: "+l.Err.Error(), model.CmdShowLane.On(l.Lane).In("plan again; if it stays, ", " names the remedy"))
+		unsafe(finding.CursorUnknown, "", "copied up to an unknown offset: "+l.Err.Error(), model.CmdShowLane.On(l.Lane).In("plan again; if it stays, ", " names the remedy"))
 	case l.Extra && reason == model.ReasonSourceDeleted: // the source topic was recreated with fewer partitions; checkTopics names that
 	case l.deletedUncopied():
 		v.add(draft{kind: finding.SourceDeleted, key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)

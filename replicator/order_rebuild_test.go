@@ -103,7 +103,7 @@ func TestOrder_RebuildRefusedByACompactedTopic(t *testing.T) {
 		r.stopsAs(topic, 0, model.ReasonDiverged)
 		return r, topic
 	}()
-	r.refuses(model.Order{Kind: model.OrderRebuild, Lanes: ref(topic, 0)}, "delete the topic, then order this again")
+	r.refuses(model.Order{Kind: model.OrderRebuild, Lanes: ref(topic, 0)}, "delete it on the target, and rebuild its lanes once they show target_lost")
 	// Which is what the operator does.
 	deleteTopicNow(t, r.dst, topic)
 	r.m.Gone([]model.Lane{r.id(topic, 0)}, model.ReasonTargetLost)

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -89,6 +90,9 @@ func readPartProducers(p kmsg.DescribeProducersResponseTopicPartition) Producers
 func CodeError(code int16, msg *string) error {
 	err := kerr.ErrorForCode(code)
 	if err == nil || msg == nil || *msg == "" {
+		return err
+	}
+	if strings.HasPrefix(*msg, "Request Request(") { // with a denial, Kafka dumps its request object, which differs for each connection
 		return err
 	}
 	return fmt.Errorf("%w: %s", err, *msg)
