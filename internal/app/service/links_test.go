@@ -53,7 +53,7 @@ func TestLinks_Judge(t *testing.T) {
 			}
 			ended, cancel := context.WithCancel(t.Context())
 			cancel()
-			if over, err := s.judge(ended); over || err != nil {
+			if over, err := s.judge(ended, false); over || err != nil {
 				t.Errorf("links that were asked to end: over %v, error %v", over, err)
 			}
 		})
