@@ -121,11 +121,19 @@ func (op *opener) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync
 	if !e.srcByName() || e.matched != nil || tail.Cursor.Count == e.state.Cursor.Count {
 		return nil
 	}
+	return op.compareSourceWith(ctx, e, tail)
+}
+
+// compareSourceWith is compareSource for the stored state and the records that recovery has found after it.
+func (op *opener) compareSourceWith(ctx context.Context, e *entry, tail offsetsync.Tailed) error {
 	whole, err := e.state.Extend(tail)
 	if err != nil {
 		return err
 	}
-	whole.Epochs = e.known(tail.Cursor).Epochs
+	whole.Epochs = e.state.SentEpochs(tail.Cursor.Src)
+	if len(whole.Epochs) == 0 {
+		whole.Epochs = e.known(tail.Cursor).Epochs
+	}
 	return op.compareSource(ctx, e, whole, e.src, e.dst)
 }
 

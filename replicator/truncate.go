@@ -61,6 +61,11 @@ var errReplaced = errors.New("the source was replaced")
 func (op *opener) resumePoint(ctx context.Context, e *entry, tail offsetsync.Tailed) (recovery.Onward, error) {
 	on, err := op.check(e, tail).OnSource(ctx, e.known(tail.Cursor))
 	if r, ok := errors.AsType[*recovery.RewoundError](err); ok {
+		if e.srcByName() && !e.newSource { // the topic may have been recreated since it was compared, which must not stop the other topics
+			if err := op.compareSourceWith(ctx, e, tail); errors.Is(err, errRecreated) {
+				return on, err
+			}
+		}
 		op.source.stopForRestored(rewoundText(e.lane, r.Fork, tail.Cursor.Src))
 		return on, errReplaced
 	}

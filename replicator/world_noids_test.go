@@ -3,6 +3,7 @@ package replicator
 import (
 	"context"
 	"slices"
+	"testing"
 
 	"lockstep/internal/model"
 )
@@ -132,4 +133,11 @@ func (s *source) trimEpochs() {
 	if len(s.epochs) > 0 {
 		s.epochs[0].off = max(s.epochs[0].off, s.start)
 	}
+}
+
+// Only make model reaches these runs.
+func TestWorld_RecoveryTellsARecreatedSourceFromATruncatedOne(t *testing.T) {
+	t.Parallel()
+	noIDsCase().run(t, 6177, 1) // recreated in the middle of a recovery
+	noIDsCase().run(t, 9178, 1) // truncated after a crash, before any cursor was stored
 }
