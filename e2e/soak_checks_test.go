@@ -260,7 +260,8 @@ func (s *soak) checkHistory() {
 		s.t.Error("the soak observed nothing")
 		return
 	}
-	s.t.Logf("checking %d reports against %d polls of both clusters", len(h.Reports), len(h.Moments))
+	ready := xslices.Count(h.Moments, func(m soakcheck.Moment) bool { return !m.Disturbed })
+	s.t.Logf("checking %d reports against %d polls of both clusters, which were ready in %d", len(h.Reports), len(h.Moments), ready)
 	s.report(h.CheckReports())
 	allNodes, nodeAway := h.LongestStalls()
 	for figure, stall := range map[string]soakcheck.Stall{soakBrokerStall: allNodes, soakNodeStall: nodeAway} {

@@ -12,12 +12,13 @@ import (
 	"lockstep/internal/test/soakcheck"
 )
 
-// The checker finds nothing after a real outage, and then each of three faults that are planted in the mirror and the reports.
+// The checker finds nothing after a real outage and unclean election, and then each fault that is planted in the mirror and the reports.
 func TestSoak_CatchesPlantedFaults(t *testing.T) {
 	kafkatest.Long(t)
 	s := startSoak(t, 1)
 	outage := slices.DeleteFunc(soakFaults(), func(f soakFault) bool { return f.name != "target: below min ISR" })
 	s.run(newSoakPlan(1, outage).next())
+	s.run(newSoakPlan(1, withUncleanElections(t).faults[:1]).next())
 	s.apps.producers.stop()
 	s.report(s.checkCopy())
 	finds := func(kind soakcheck.Kind, problems []soakcheck.Problem) {
@@ -26,6 +27,9 @@ func TestSoak_CatchesPlantedFaults(t *testing.T) {
 			t.Errorf("the checker found no %s, only %v", kind, problems)
 		}
 	}
+
+	s.leftovers = nil
+	finds(soakcheck.Unreported, s.compare(s.readAgain(s.target), nil))
 
 	s.observer.stop()
 	h := s.observer.history()

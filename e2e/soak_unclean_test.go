@@ -67,6 +67,7 @@ func (s *soak) truncateSource(victim int32, meanwhile func()) {
 func (s *soak) truncateTarget(victim int32, state []soakcheck.Lane, meanwhile func()) {
 	loss := soakcheck.Loss{Lanes: lanesNumbered(victim-1, soakPlain, soakTxns, soakCompacted), OnTarget: true, InState: len(state) > 0}
 	s.fallBehind(s.target, victim, loss.Lanes, meanwhile)
+	had := s.observer.target.records()
 	loss.Began = time.Now()
 	restore := s.target.electUncleanly(victim, slices.Concat(loss.Lanes, state), func() {})
 	loss.Elected = time.Now()
@@ -74,6 +75,15 @@ func (s *soak) truncateTarget(victim int32, state []soakcheck.Lane, meanwhile fu
 	s.observer.askForPlan()
 	s.repair = func() {
 		loss.Repair = time.Now()
+		for lane, log := range s.readLanes(s.target, loss.Lanes).records() {
+			lost := had[lane][len(had[lane])-1].ID
+			if !slices.ContainsFunc(log, func(r soakcheck.Record) bool { return r.ID == lost || lane.Topic == soakCompacted && r.ID > lost }) {
+				loss.Lacking = append(loss.Lacking, lane)
+			}
+		}
+		if !loss.InState && len(loss.Lacking) < len(loss.Lanes) {
+			s.t.Errorf("of %v, the election took records only from %v", loss.Lanes, loss.Lacking)
+		}
 		loss.Rebuilt = s.rebuildStoppedLanes()
 		loss.Ended = time.Now()
 		s.observer.addLoss(loss)

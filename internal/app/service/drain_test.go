@@ -35,7 +35,7 @@ func TestDrain_EndsWhenAMirrorIsDeletedMeanwhile(t *testing.T) {
 				_, err := n.Client.ClusterOrder(t.Context(), api.ClusterOrder{Kind: "drain", Member: owner})
 				drained <- err
 			}()
-			n.Await("dr:orders/0 draining")
+			n.Await("dr:orders/0 retrying at 5") // after the grace period, when the move has long begun
 			err := dst.DeleteTopic("orders")
 			if err == nil && recreated {
 				err = dst.CreateTopic("orders", 1, nil)

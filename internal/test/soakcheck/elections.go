@@ -8,7 +8,9 @@ import (
 
 // Loss is an unclean election that removed acknowledged records from some lanes.
 type Loss struct {
-	Lanes    []Lane
+	Lanes []Lane
+	// Lacking are the mirrors that lacked records until the repair. A lane whose state was lost too may copy them again.
+	Lacking  []Lane
 	Rebuilt  []Lane // by the operator; a compacted mirror can only be rebuilt as a whole
 	OnTarget bool
 	InState  bool      // the state topic lost records too, so any lane may need an operator
@@ -34,14 +36,14 @@ func (l Loss) stops(r Report, lane Lane) bool {
 
 // check wants a report to show records that the target has lacked for the grace period.
 func (l Loss) check(r Report, add func(Kind, string)) {
-	if !l.OnTarget || r.Asked.Before(l.Elected.Add(VerdictGrace)) || r.Answered.After(l.Repair) {
+	if len(l.Lacking) == 0 || r.Asked.Before(l.Elected.Add(VerdictGrace)) || r.Answered.After(l.Repair) {
 		return
 	}
 	if r.Verdict == "yes" {
-		add(FalseYes, fmt.Sprintf("safe to fail over, but the mirrors of %v lost records at %s", l.Lanes, clock(l.Elected)))
+		add(FalseYes, fmt.Sprintf("safe to fail over, but the mirrors of %v lost records at %s", l.Lacking, clock(l.Elected)))
 	}
 	for _, lane := range r.Lanes {
-		if lane.State == "copying" && slices.Contains(l.Lanes, lane.Lane) {
+		if lane.State == "copying" && slices.Contains(l.Lacking, lane.Lane) {
 			add(FalseStatus, fmt.Sprintf("%s is copying, but its mirror lost records at %s", lane.Lane, clock(l.Elected)))
 		}
 	}

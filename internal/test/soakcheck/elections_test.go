@@ -65,6 +65,9 @@ func TestCheckReports_FindsPlantedFaultsAroundALoss(t *testing.T) {
 		h := History{Reports: []Report{c.report}, Losses: []Loss{
 			{Lanes: []Lane{orders}, OnTarget: c.onTarget, Began: second(10), Elected: second(20), Repair: second(50), Ended: second(55)},
 		}}
+		if c.onTarget {
+			h.Losses[0].Lacking = []Lane{orders}
+		}
 		if got := h.CheckReports(); !slices.Equal(kinds(got), c.want) {
 			t.Errorf("%s: found %v, want %v", c.name, got, c.want)
 		}
