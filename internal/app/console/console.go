@@ -34,6 +34,10 @@ func serve(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	name, body, err := read(r.URL.Path)
+	if err != nil && strings.HasPrefix(r.URL.Path, "/docs/") {
+		http.Error(w, "The manual has no such page. /docs/index lists its pages.", http.StatusNotFound)
+		return
+	}
 	if err != nil {
 		http.NotFound(w, r)
 		return

@@ -48,7 +48,7 @@ func TestManual_LinksWorkBehindAPrefix(t *testing.T) {
 func TestManual_ServesNothingElse(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"missing", "embed.go", "../index.html", "runbooks", "runbooks/source-down", "verify/"} {
-		if w := get(t, "/docs/"+name, ""); w.Code != http.StatusNotFound {
+		if w := get(t, "/docs/"+name, ""); w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), "/docs/index") {
 			t.Errorf("%s: status %d", name, w.Code)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/service/diagnosis"
+	"lockstep/internal/app/service/standby"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -38,6 +39,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 		return []api.Cause{}
 	}
 	f := diagnosis.Facts{Link: shown, Lanes: lanes, Groups: a.groups, Findings: a.findings, Source: r.source.outage.Load(), Target: r.target.outage.Load()}
+	f.Renames = standby.Renames(r.cfg)
 	if r.failed() {
 		f.Err = r.err
 	}

@@ -31,7 +31,7 @@ func (l *link) newGroups(cfg config.Link) error {
 	l.mirror = l.newMirror(cfg)
 	l.alarms = checkpoint.NewAlarms()
 	lanes := &groupLanes{l: l, opposites: checkpoint.NewOpposites(checkpoint.OppositeOptions{Source: l.src, Target: l.Dst, Selects: l.selects,
-		Renames: cfg.TargetTopic("t") != "t" || len(cfg.Topics.Renames) > 0, Topics: checkpoint.NewInverseTopics(l.View, l.StateLog)})}
+		Renames: standby.Renames(cfg), Topics: checkpoint.NewInverseTopics(l.View, l.StateLog)})}
 	l.groups = checkpoint.New(checkpoint.Options{
 		Link: cfg.Name, Staging: cfg.Allows().OtherClients, Settings: set, Sides: checkpoint.NewSides(l.src, l.Dst), RuleSet: l.manager.Rules, Lanes: lanes, Store: l.Bases, History: l.History,
 		Barrier: l.View.Barrier, Hold: l.holdsGroups, SameSource: lanes.afterSourceRead, Selects: l.hasLanes, Moved: l.Moved, Listeners: l.listeners(), Logger: l.log,

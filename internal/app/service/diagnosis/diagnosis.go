@@ -23,6 +23,8 @@ type Facts struct {
 	Err error
 	// Run is a failover or failback that is not over.
 	Run *model.FailoverRun
+	// Renames says that mirrors have other names than their topics, as they must between two active clusters.
+	Renames bool
 	// plan adds the notes that matter only to an operator who is about to fail over.
 	plan bool
 }

@@ -68,6 +68,9 @@ func (d *diagnosis) sourceOutage() {
 	if !d.plan {
 		c.Next = append(c.Next, model.NextStep{Text: "if that fails too, and you cannot wait", Command: model.CmdFailoverPlan.With(link.Name, "").Line})
 	}
+	if d.Renames {
+		c.Next = append(c.Next, model.NextStep{Text: "if the clusters are active/active, do not fail over: only move the clients"})
+	}
 }
 
 func lossText(down *api.SourceDown) string {

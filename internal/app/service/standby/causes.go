@@ -23,7 +23,7 @@ func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 	case plan.Kind != model.KindFailover:
 		plan.Causes = diagnosis.OfSentences(plan)
 	default:
-		f := diagnosis.Facts{Findings: plan.Findings, Link: r.Offline.apiLink(s.Link)}
+		f := diagnosis.Facts{Findings: plan.Findings, Link: r.Offline.apiLink(s.Link), Renames: Renames(s.Link)}
 		f.Link.Pauses = shownPauses(s.View, s.Journal)
 		if run, open := s.Journal.Open(); open {
 			f.Run = &run
@@ -81,3 +81,6 @@ func (o *Offline) targetError(ctx context.Context, l config.Link, err error) err
 	cause.Detail = "" // err already has the detail
 	return &TargetError{err, cause}
 }
+
+// Renames reports whether a link gives any mirror another name than its topic.
+func Renames(l config.Link) bool { return l.TargetTopic("t") != "t" || len(l.Topics.Renames) > 0 }
