@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"syscall"
 	"testing"
 	"time"
 
@@ -32,7 +33,11 @@ func (s *soak) upgradeNode(victim int32, meanwhile func()) {
 		i = (i + 1) % len(s.nodes)
 	}
 	s.awayWhile(i, "upgraded", func() {
-		s.nodes[i].stop()
+		old := s.nodes[i].now()
+		old.signal(s.t, syscall.SIGTERM)
+		limit := time.AfterFunc(stopPatience, func() { old.signal(s.t, os.Kill) }) // as a supervisor does: 0.4.0 waits for a target that is down
+		<-old.done
+		limit.Stop()
 		meanwhile()
 		s.nodes[i].binary = ""
 		s.nodes[i].launch()

@@ -19,7 +19,10 @@ func withWholeTransactions(*testing.T) soakFeature {
 				c.links[i].more = append(slices.Clone(c.links[i].more), wholeTransactions)
 			}
 		},
-		afterStart: func(s *soak) { s.apps.transactionPause.Store(int64(200 * time.Millisecond)) },
+		afterStart: func(s *soak) {
+			s.apps.transactionPause.Store(int64(200 * time.Millisecond))
+			s.observer.record(func(h *soakcheck.History) { h.CutTopic = soakTxns })
+		},
 		afterRound: func(s *soak) { s.nodes[0].awaitCut() },
 		beforeLoss: func(s *soak) { // without the option, the other partitions would get their part of the next transactions
 			s.nodes[0].awaitCut()

@@ -13,6 +13,7 @@ type History struct {
 	Mirrored       map[Lane]time.Time   // when the target first had each partition
 	Moments        []Moment             // in order
 	Reports        []Report
+	CutTopic       string // its lanes wait for cuts, and so for every lane that a Loss has stopped
 	Losses         []Loss
 	Wave           Wave // zero if there was none
 }
@@ -91,13 +92,17 @@ func (h *History) undisturbed(lane Lane, from, until time.Time) (longest []Momen
 	ms, start := h.between(from, until), 0
 	mirrored, ok := h.Mirrored[lane]
 	for i, m := range ms {
-		if m.Disturbed || m.NoController && (!ok || m.At.Before(mirrored)) {
+		if m.Disturbed || h.waitsForCut(lane, m.At) || m.NoController && (!ok || m.At.Before(mirrored)) {
 			start = i + 1
 		} else if run := ms[start : i+1]; span(run) > span(longest) {
 			longest = run
 		}
 	}
 	return longest
+}
+
+func (h *History) waitsForCut(lane Lane, at time.Time) bool {
+	return lane.Topic == h.CutTopic && slices.ContainsFunc(h.Losses, func(l Loss) bool { return l.OnTarget && at.After(l.Began) && at.Before(l.Ended) })
 }
 
 func span(ms []Moment) time.Duration {

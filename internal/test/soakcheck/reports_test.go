@@ -108,3 +108,15 @@ func TestCheckReports_WantsAMovedTopicStopped(t *testing.T) {
 		}
 	}
 }
+
+func TestLongestStalls_OnlyALaneWithCutsWaitsForARepair(t *testing.T) {
+	t.Parallel()
+	h := outage()
+	h.Losses = []Loss{{OnTarget: true, Began: second(20), Ended: second(65)}}
+	for topic, want := range map[string]time.Duration{"": 7 * time.Second, orders.Topic: 2 * time.Second} {
+		h.CutTopic = topic
+		if got, _ := h.LongestStalls(); got.Duration != want {
+			t.Errorf("with cuts in %q, found %v, want %s", topic, got, want)
+		}
+	}
+}
