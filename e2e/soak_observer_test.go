@@ -146,6 +146,7 @@ func (o *soakObserver) ask(ctx context.Context, turn int) {
 		r.Lanes = append(r.Lanes, soakcheck.LaneReport{
 			Lane:  soakcheck.Lane{Topic: l.Topic, Partition: l.Partition},
 			State: l.State, Reason: l.Reason, Detail: l.Detail, SourceOffset: l.SourceOffset, LagRecords: l.LagRecords,
+			WaitsForCut: l.Bottleneck != nil && l.Bottleneck.Limit == "cut",
 		})
 	}
 	o.note(r)

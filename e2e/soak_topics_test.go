@@ -39,6 +39,7 @@ func (a *soakApps) createTopic() string {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 2, ReplicationFactor: 3}}
 	a.on.admin(req, func(r kmsg.Response) int16 { return r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode }, kerr.TopicAlreadyExists)
+	a.on.awaitForwarded()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.temporary[topic] = 2
@@ -75,4 +76,18 @@ func (a *soakApps) deleteTopic(topic string) {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &topic}}
 	a.on.admin(req, func(r kmsg.Response) int16 { return r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode }, kerr.UnknownTopicOrPartition)
+}
+
+// awaitForwarded waits until every present broker reaches the controller. A broker forwards requests in order, so none that
+// timed out can create a topic again after its deletion.
+func (c *soakCluster) awaitForwarded() {
+	present, _ := c.present()
+	for _, id := range present {
+		kafkatest.Eventually(c.t, 30*time.Second, func() (bool, string) {
+			ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Second)
+			defer cancel()
+			_, err := activeController(ctx, c.brokers[id-1])
+			return err == nil, fmt.Sprint(err)
+		})
+	}
 }

@@ -22,6 +22,7 @@ type Report struct {
 type LaneReport struct {
 	Lane
 	State, Reason, Detail string
+	WaitsForCut           bool   // its bottleneck says so
 	SourceOffset          int64  // the next one to copy
 	LagRecords            *int64 // nil if unknown
 }
@@ -31,6 +32,7 @@ const (
 	VerdictGrace = 15 * time.Second // that the target cannot finish a failover
 	lagGrace     = 20 * time.Second // records on the source; it calls lag unknown after 15 seconds without an end offset
 	statusGrace  = 25 * time.Second // that a lane is stalled, or has a leader again
+	cutGrace     = 35 * time.Second // that a lane waits for a cut; docs/lag.md promises it after 30 seconds
 	// A new leader's high watermark can be behind the old one's for a moment.
 	watermarkGrace = 5 * time.Second
 )
@@ -150,11 +152,18 @@ func (h *History) checkState(r Report, l LaneReport, add func(Kind, string)) {
 
 // checkCopying checks a lane that has been shown as copying for the whole grace period.
 func (h *History) checkCopying(r Report, l LaneReport, waits []wait, add func(Kind, string)) {
-	since, left := r.Asked.Add(-statusGrace), pending(waits, r)
+	grace := statusGrace
+	if l.Topic == h.CutTopic {
+		if l.WaitsForCut {
+			return
+		}
+		grace = cutGrace
+	}
+	since, left := r.Asked.Add(-grace), pending(waits, r)
 	copied := waits[:len(waits)-len(left)]
 	stalled := len(left) > 0 && left[0].from.Before(since) && (len(copied) == 0 || copied[len(copied)-1].until.Before(since))
 	moved := h.recently(r, func(m Moment) bool { return m.NodeAway }) // its new node counts from the start
 	if stalled && !moved {
-		add(FalseStatus, fmt.Sprintf("%s is copying, but it has not copied offset %d for %s", l.Lane, left[0].offset, statusGrace))
+		add(FalseStatus, fmt.Sprintf("%s is copying, but it has not copied offset %d for %s", l.Lane, left[0].offset, grace))
 	}
 }

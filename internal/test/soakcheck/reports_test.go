@@ -120,3 +120,22 @@ func TestLongestStalls_OnlyALaneWithCutsWaitsForARepair(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckReports_WantsALongWaitForACutNamed(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		at    int
+		named bool
+		want  []Kind
+	}{{50, false, nil}, {58, true, nil}, {58, false, []Kind{FalseStatus}}} {
+		h := outage()
+		h.CutTopic = orders.Topic
+		for _, at := range []int{21, c.at} {
+			lane := LaneReport{Lane: orders, State: "copying", SourceOffset: 20, WaitsForCut: c.named}
+			h.Reports = append(h.Reports, Report{Asked: second(at), Answered: second(at), Lanes: []LaneReport{lane}})
+		}
+		if got := h.CheckReports(); !slices.Equal(kinds(got), c.want) {
+			t.Errorf("%+v: found %v", c, got)
+		}
+	}
+}
