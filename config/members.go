@@ -222,7 +222,7 @@ func (c *Config) Digest() map[string]string {
 		out["links["+l.Name+"]"] = digest("on")
 	}
 	for _, a := range c.Archives {
-		empty := Archive{Name: a.Name}
+		empty := Archive{Name: a.Name, Transactions: TransactionsAll}
 		if scheme, _, _ := strings.Cut(a.URL, "://"); !slices.Contains(bucketSchemes, scheme) {
 			empty.URL = a.URL // nodes may mount a directory at different paths
 		}
