@@ -41,7 +41,7 @@ func (s *links) revive(ctx, hard context.Context, how Mode) {
 		list[i] = s.remake(cfg, cfgs, how)
 		s.set(slices.Clone(list))
 		if list[i].link != nil {
-			s.n.log.Info("link starts again: "+restartReason(r.err), "link", cfg.Name)
+			s.n.log.Info("link starts again", "link", cfg.Name, "why", restartReason(r.err))
 			s.begin(ctx, hard, false, list[i])
 		}
 	}

@@ -88,6 +88,8 @@ type Grant struct {
 	Operation
 	For      string // the purpose, for messages
 	Optional bool   // Lockstep runs without it, except for the feature in For
+	// Configured says of an optional grant that the configuration turns its feature on.
+	Configured bool
 }
 
 // String names the grant, such as "READ on topics orders.*".

@@ -152,7 +152,8 @@ func (n *list) target(l config.Link) {
 	}
 	n.add(Cluster, cluster, "reading producer.id.expiration.ms and offsets.retention.minutes", DescribeConfigs)
 	if l.PreservesOffsets() {
-		n.option(Cluster, cluster, "the markers that keep transactional topics equal, and a failover's reserve (offsets: preserve)", Alter)
+		*n = append(*n, Grant{Resource: Cluster, Operation: Alter, Optional: true, Configured: true,
+			For: "the markers that keep transactional topics equal, and a failover's reserve (offsets: preserve)"})
 	}
 	n.option(Cluster, cluster, "lockstep topics repair, and seals by direct markers from Kafka 3.8 on; without it lanes are sealed by transaction, which takes longer", Alter)
 	n.targetGroups(l)

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/base/grants"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -56,6 +57,20 @@ func TestGranted_CountsOnlyWhatTheCopyNeeds(t *testing.T) {
 		p := &pair{link: config.Link{Name: "dr"}, acls: map[grants.Side]grants.Report{grants.Target: {Missing: []grants.Grant{missing}}}}
 		if got := p.granted(grants.Target, grants.Topic, c.op); got != c.want {
 			t.Errorf("without %s: %s, want %s", missing, got, c.want)
+		}
+	}
+}
+
+func TestPermissions_CommandsGrantWhatTheSameOffsetsNeed(t *testing.T) {
+	t.Parallel()
+	for offsets, want := range map[string]string{"map": resultOK, "preserve": resultWarning} {
+		needed := grants.Needed(config.Link{Name: "dr", Offsets: offsets}, grants.Target, grants.Own{State: "state"})
+		report := grants.Report{Authorizer: true, Options: xslices.Filter(needed, func(g grants.Grant) bool { return g.Optional })}
+		f := finding{Result: resultOK}
+		err := f.permissions("link", report, func() (grants.Admin, error) { return grants.Admin{}, nil })
+		printed := strings.Contains(strings.Join(f.Commands, "\n"), "--operation Alter --cluster")
+		if err != nil || f.Result != want || printed != (offsets == "preserve") {
+			t.Errorf("offsets: %s: %+v, %v", offsets, f, err)
 		}
 	}
 }

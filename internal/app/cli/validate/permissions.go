@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/statelog"
@@ -169,7 +170,10 @@ func (f *finding) permissions(user string, r grants.Report, admin func() (grants
 			parts = append(parts, fmt.Sprintf(format, phrase.GroupedCount(len(gs), "grant")))
 		}
 	}
+	configured := xslices.Filter(r.Options, func(g grants.Grant) bool { return g.Configured })
+	r.Options = xslices.Filter(r.Options, func(g grants.Grant) bool { return !g.Configured })
 	say(resultFailed, "%s missing", r.Missing)
+	say(resultWarning, "%s not found, without which the link copies, but not as configured", configured)
 	say(resultWarning, "%s granted for the existing topics, but not for future ones", r.Later)
 	say(resultWarning, "%s could not be checked: the cluster does not report them", r.Unknown)
 	for _, b := range r.Barred {
@@ -183,7 +187,7 @@ func (f *finding) permissions(user string, r grants.Report, admin func() (grants
 	if n := len(r.Options); n > 0 {
 		parts = append(parts, phrase.GroupedCount(n, "grant")+" missing, but optional")
 	}
-	f.Detail, f.Grants, f.Options = strings.Join(parts, "; "), grants.Lines(a, slices.Concat(r.Missing, r.Later)), grants.Lines(a, slices.Concat(r.Unknown, r.Options))
+	f.Detail, f.Grants, f.Options = strings.Join(parts, "; "), grants.Lines(a, slices.Concat(r.Missing, configured, r.Later)), grants.Lines(a, slices.Concat(r.Unknown, r.Options))
 	for _, l := range f.Grants {
 		f.Commands = append(f.Commands, l.Command)
 	}
