@@ -135,16 +135,20 @@ func (c *soakCluster) electUncleanly(stale int32, lanes []soakcheck.Lane, leader
 	}
 }
 
-// rebuildStoppedLanes returns the lanes that it has rebuilt, once they copy again.
+// rebuildStoppedLanes returns the lanes that it has rebuilt, or adopted because their whole state was lost, once they copy again.
 func (s *soak) rebuildStoppedLanes() (rebuilt []soakcheck.Lane) {
 	s.nodes[0].command("status").show(s.t)
 	deleteTopic(s.t, s.dst, soakCompacted)
 	stopped := s.awaitLanes(func(l api.Lane) bool {
 		return l.Reason == "target_lost" || l.Topic != soakCompacted && (l.State == "copying" || l.State == "stopped")
 	})
+	stateless := xslices.Filter(stopped, func(l api.Lane) bool { return l.Reason == "not_empty" })
+	for _, topic := range xslices.SortedKeys(stateless, func(l api.Lane) string { return l.Topic }) {
+		s.nodes[0].command("topics", "adopt", soakLink+":"+topic, "--match", "--yes").show(s.t).want(s.t, 0)
+	}
 	for _, l := range stopped {
 		if l.State == "stopped" {
-			s.step(fmt.Sprintf("  %s/%d is rebuilt: %s: %s", l.Topic, l.Partition, l.Reason, l.Detail))
+			s.step(fmt.Sprintf("  %s/%d is repaired: %s: %s", l.Topic, l.Partition, l.Reason, l.Detail))
 			rebuilt = append(rebuilt, soakcheck.Lane{Topic: l.Topic, Partition: l.Partition})
 		}
 	}
