@@ -38,3 +38,15 @@ func TestTerms_CoordinatorThatNeverGives(t *testing.T) {
 		})
 	})
 }
+
+// An unclean election can remove terms from the state topic, while the openings in its other partitions still name them.
+func TestTerms_PassThoseThatTheStateTopicLost(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		if got, err := r.m.terms.above(t.Context(), 3); err != nil || got.N != 4 {
+			t.Errorf("the term above 3 is %+v, %v", got, err)
+		}
+	})
+}
