@@ -143,7 +143,7 @@ func TestPlan_Rebuild(t *testing.T) {
 		"target made by others": {p: stopAt(model.ReasonTargetLost).with(other), o: o, does: "deletes target offsets 0 to 49", deletes: 50},
 		"… and empty":           {p: stopAt(model.ReasonTargetLost).with(other).with(func(p *Snapshot) { p.Dst.End = 0 }), o: o, does: "into the empty"},
 		"… and smaller":         {p: stopAt(model.ReasonTargetLost).with(other).with(func(p *Snapshot) { p.dstParts, p.Dst.Err = 1, errNoPartition }), o: o, does: "adds partitions"},
-		"compacted only":        {p: stopAt(model.ReasonDiverged).with(func(p *Snapshot) { p.deleteErr = fmt.Errorf("x: %w", kerr.PolicyViolation) }), o: o, refused: "delete the topic"},
+		"compacted only":        {p: stopAt(model.ReasonDiverged).with(func(p *Snapshot) { p.deleteErr = fmt.Errorf("x: %w", kerr.PolicyViolation) }), o: o, refused: "delete it on the target"},
 		"not allowed":           {p: stopAt(model.ReasonDiverged).with(func(p *Snapshot) { p.deleteErr = kerr.TopicAuthorizationFailed }), o: o, refused: "cannot be deleted"},
 		"compacted only, empty": {p: stopAt(model.ReasonPlanLost).with(func(p *Snapshot) { p.Dst.Start = 50 }), o: o, does: "copies again"},
 		"recreated":             {p: stopAt(model.ReasonRecreated), o: o, refused: "topics accept"},
