@@ -53,7 +53,8 @@ type Truncation struct {
 }
 
 // Matched compares the last copied record with the source's, which verifies the plan, headers and landing against real data.
-// It returns ErrMismatch if they differ. compared is false if there were no two records to compare.
+// It returns ErrMismatch if they differ. compared is false if there were no two records to compare; those before them must
+// then not differ either.
 func (c Check) Matched(ctx context.Context) (compared bool, err error) {
 	if c.Tail.Cursor.Count <= c.State.Opening.Origin.Count {
 		return false, nil
@@ -61,10 +62,29 @@ func (c Check) Matched(ctx context.Context) (compared bool, err error) {
 	srcOff := offsetsync.PlanSrc(c.State.Plan, c.State.Opening.Origin, c.Tail.Cursor.Count-1)
 	dstOff := c.Tail.Cursor.Dst - 1
 	same, compared, err := c.Same(ctx, srcOff, dstOff)
-	if err == nil && compared && !same {
-		err = fmt.Errorf("%w: source offset %d and target offset %d", ErrMismatch, srcOff, dstOff)
+	switch {
+	case err != nil || same:
+		return compared, err
+	case compared:
+		return true, fmt.Errorf("%w: source offset %d and target offset %d", ErrMismatch, srcOff, dstOff)
 	}
-	return compared, err
+	return false, c.matchTail(ctx, srcOff)
+}
+
+// comparedOfTail bounds how many offsets matchTail reads.
+const comparedOfTail = 10_000
+
+// matchTail compares the copies between the stored cursor and source offset end. They differ from the source's records if the
+// state topic has lost jumps of the plan, as in an unclean election.
+func (c Check) matchTail(ctx context.Context, end int64) error {
+	if c.Tail.Foreign > 0 { // such a record may be at the offset that was guessed for a compacted copy
+		return nil
+	}
+	_, mismatch, err := c.compareRange(ctx, max(c.State.Cursor.Src, end-comparedOfTail), end)
+	if err == nil && mismatch < end {
+		return fmt.Errorf("%w: source offset %d and its copy", ErrMismatch, mismatch)
+	}
+	return err
 }
 
 // Onward is the point at which a lane resumes in a new term.

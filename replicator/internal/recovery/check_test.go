@@ -91,6 +91,7 @@ func TestCheck_FindsWhereALaneResumes(t *testing.T) {
 		"the same, after an earlier release": {source: "1:a 1:b 1: 3:d", leader: 3, earlierRelease: true, resume: 2, lost: 1},
 		"truncated after an earlier release": {source: "1:a 1:b 2:x 2:y", leader: 2, earlierRelease: true, resume: 2, lost: 1},
 		"another record in the same epoch":   {source: "1:a 1:b 1:x", leader: 1, err: ErrMismatch},
+		"a lost jump, and compaction":        {source: "1:a 1:x 1: 1:b 1:c", leader: 1, err: ErrMismatch},
 		"other records below the truncation": {source: "1:a 1:x 2:y", leader: 2, err: ErrForked},
 		"restored from a backup":             {source: "1:a 1:b", leader: 1, err: &RewoundError{}},
 		"restored, and accepted":             {source: "1:a 1:b", leader: 1, accepted: true, resume: 2, lost: 1},
