@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
+	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 )
@@ -57,12 +58,7 @@ func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) erro
 	defer done()
 	followed := l.View.Start(following)
 	l.followed.Store(true)
-	wg.Go(func() {
-		_ = followed() // the link's next start reports a lasting error
-		for pause.For(following, watchEvery) {
-			_ = l.View.Run(following)
-		}
-	})
+	wg.Go(func() { l.keepFollowing(following, followed()) })
 	wg.Go(func() { l.placement.Retire(following) })
 	if err := l.View.Barrier(ctx); err != nil && ctx.Err() == nil {
 		return err
@@ -77,6 +73,23 @@ func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) erro
 		pause.For(ctx, watchEvery)
 	}
 	return nil
+}
+
+// keepFollowing starts the view of a failed-over link again each time it has ended, first with err. The link's next start reports a
+// lasting error.
+func (l *link) keepFollowing(ctx context.Context, err error) {
+	for {
+		if errors.Is(err, statelog.ErrTruncated) {
+			l.logTruncation(err)
+			if err := l.restoreHolds(ctx); err != nil {
+				l.log.Error("the failover could not be stored again", "error", err)
+			}
+		}
+		if !pause.For(ctx, watchEvery) {
+			return
+		}
+		err = l.View.Run(ctx)
+	}
 }
 
 func lifted(view *offsetsync.View, stop offsetsync.Stop) bool {

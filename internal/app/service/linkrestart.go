@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
@@ -51,45 +54,97 @@ func (s *links) revive(ctx, hard context.Context, how Mode) {
 // would depend on those records.
 func (l *link) abortIfTruncated(err error) {
 	if errors.Is(err, statelog.ErrTruncated) {
-		l.log.Error("the state topic lost records", "error", err, "runbook", "state-topic")
+		l.logTruncation(err)
 		l.manager.Abort(model.ReasonStateTopic, err)
 	}
 }
 
-// checkHoldsSurvived reads a truncated state topic again. It refuses the restart if a pause or a failover is no longer stored,
-// because the link would copy what an operator has stopped.
-func (l *link) checkHoldsSurvived(ctx context.Context) error {
-	before := holds(l.View)
-	if len(before) == 0 {
+func (l *link) logTruncation(err error) {
+	l.log.Error("the state topic lost records", "error", err, "runbook", "state-topic")
+}
+
+// restoreHolds stores the pauses and stops again that a truncated state topic has lost. Without them the link, or its next start,
+// would copy what an operator has stopped. The view must have ended with the truncation.
+func (l *link) restoreHolds(ctx context.Context) error {
+	known := holdsOf(l.View)
+	if len(known) == 0 {
 		return nil
 	}
+	for {
+		err := l.storeMissing(ctx, known)
+		if err == nil {
+			return nil
+		}
+		if errors.Is(err, statelog.ErrNoTopic) || !pause.For(ctx, retryEvery) {
+			names := strings.Join(xslices.Map(known, hold.String), ", ")
+			return model.Refused(fmt.Errorf("state topic %s may have lost %s (%s); see lockstep runbook state-topic before you restart the link",
+				l.StateLog.Topic(), names, err.Error()))
+		}
+	}
+}
+
+// storeMissing reads the state topic again, and stores the holds that it lacks. A lift has its own key, so this undoes none.
+func (l *link) storeMissing(ctx context.Context, known []hold) error {
 	ctx, cancel := context.WithCancel(ctx)
 	followed := l.View.Start(ctx)
 	defer func() { _ = followed() }() // Barrier returns its error
 	defer cancel()
 	if err := l.View.Barrier(ctx); err != nil {
-		return model.Refused(fmt.Errorf("the state topic lost records, and cannot be checked for %s: %s", strings.Join(before, ", "), err.Error()))
+		return err
 	}
-	after := holds(l.View)
-	lost := slices.DeleteFunc(before, func(hold string) bool { return slices.Contains(after, hold) })
-	if len(lost) == 0 {
-		return nil
+	stored := xslices.Set(holdsOf(l.View), hold.id)
+	for _, h := range known {
+		if stored[h.id()] {
+			continue
+		}
+		if err := h.put(ctx, l.NewStore()); err != nil {
+			return err
+		}
+		l.log.Warn("stored again what the state topic had lost", "what", h.String(), "runbook", "state-topic")
 	}
-	return model.Refused(fmt.Errorf("state topic %s has lost %s, as in an unclean election; see lockstep runbook state-topic before you restart the link",
-		l.StateLog.Topic(), strings.Join(lost, ", ")))
+	return nil
 }
 
-// holds describes the pauses and waves that keep a link from copying.
-func holds(view *offsetsync.View) (texts []string) {
-	for _, p := range view.Pauses() {
-		switch {
-		case p.Final:
-			texts = append(texts, "the failover of "+p.Topic)
-		case p.Topic != "":
-			texts = append(texts, "the pause of "+p.Topic)
-		default:
-			texts = append(texts, "the pause of the link")
+// hold keeps a link from copying. It is a failover's stop or, if that is nil, a pause.
+type hold struct {
+	stop  *offsetsync.Stop
+	pause model.Pause
+}
+
+func holdsOf(view *offsetsync.View) (holds []hold) {
+	for _, s := range view.Stops() {
+		if !s.Lifted {
+			holds = append(holds, hold{stop: &s})
 		}
 	}
-	return texts
+	for _, p := range view.Pauses() {
+		if !p.Final {
+			holds = append(holds, hold{pause: p})
+		}
+	}
+	return holds
+}
+
+func (h hold) id() string {
+	if h.stop != nil {
+		return h.stop.ID
+	}
+	return h.pause.ID
+}
+
+func (h hold) put(ctx context.Context, store *offsetsync.Store) error {
+	if h.stop != nil {
+		return store.PutStop(ctx, *h.stop)
+	}
+	return store.PutPause(ctx, h.pause)
+}
+
+func (h hold) String() string {
+	switch {
+	case h.stop == nil:
+		return "the pause of " + cmp.Or(h.pause.Topic, "the link")
+	case h.stop.ID == offsetsync.BirthStop:
+		return "the stop that keeps the reverse link idle"
+	}
+	return "the failover of " + cmp.Or(strings.Join(h.stop.Topics, ", "), "the link")
 }

@@ -33,10 +33,16 @@ type Node struct {
 	Stop     func() // stops it cleanly, and waits for that
 	asked    chan os.Signal
 
-	nodeKeys, clusterKeys string // YAML that makes it a member of a cluster
+	more moreKeys
 
 	mu     sync.Mutex // guards logged
 	logged strings.Builder
+}
+
+// moreKeys is YAML for the configuration file.
+type moreKeys struct {
+	node, cluster string // make it a member of a cluster
+	target        string
 }
 
 // Write takes a line of the log.
@@ -75,7 +81,13 @@ func Start(t testing.TB, links string) *Node {
 // StartBetween is Start with the test's own clusters.
 func StartBetween(t testing.TB, src, dst kafkatest.Target, links string) *Node {
 	t.Helper()
-	return start(t, src, dst, links, "", "")
+	return start(t, src, dst, links, moreKeys{})
+}
+
+// StartWithLogin is StartBetween for a target that needs SASL/PLAIN.
+func StartWithLogin(t testing.TB, src, dst kafkatest.Target, links, user, password string) *Node {
+	t.Helper()
+	return start(t, src, dst, links, moreKeys{target: fmt.Sprintf(", sasl: {mechanism: plain, username: %s, password: %s}", user, password)})
 }
 
 // StartCluster runs a cluster of nodes named n0, n1 and so on.
@@ -87,14 +99,14 @@ func StartCluster(t testing.TB, src, dst *kafkatest.Fake, links string, size int
 		peers[i] = fmt.Sprintf("n%d=%s", i, addrs[i])
 	}
 	for i := range size {
-		nodes[i] = start(t, src, dst, links, fmt.Sprintf(", id: n%d", i), fmt.Sprintf("cluster: {listen: %q, peers: %q}\n", addrs[i], peers))
+		nodes[i] = start(t, src, dst, links, moreKeys{node: fmt.Sprintf(", id: n%d", i), cluster: fmt.Sprintf("cluster: {listen: %q, peers: %q}\n", addrs[i], peers)})
 	}
 	return nodes
 }
 
-func start(t testing.TB, src, dst kafkatest.Target, links, nodeKeys, clusterKeys string) *Node {
+func start(t testing.TB, src, dst kafkatest.Target, links string, more moreKeys) *Node {
 	t.Helper()
-	p := &Node{t: t, nodeKeys: nodeKeys, clusterKeys: clusterKeys, src: src, dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), asked: make(chan os.Signal)}
+	p := &Node{t: t, more: more, src: src, dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), asked: make(chan os.Signal)}
 	p.Src, _ = src.(*kafkatest.Fake)
 	p.Dst, _ = dst.(*kafkatest.Fake)
 	p.Run(links)
@@ -143,7 +155,7 @@ func (p *Node) Run(links string) {
 func (p *Node) writeConfig(links string) {
 	p.t.Helper()
 	dir := filepath.Dir(p.File)
-	text := fmt.Sprintf(p.clusterKeys+"node: {data_dir: %q"+p.nodeKeys+"}\napi: {listen: %q}\nclusters: {a: {brokers: %q}, b: {brokers: %q}}\nlinks:\n%s", dir, p.Listen,
+	text := fmt.Sprintf(p.more.cluster+"node: {data_dir: %q"+p.more.node+"}\napi: {listen: %q}\nclusters: {a: {brokers: %q}, b: {brokers: %q"+p.more.target+"}}\nlinks:\n%s", dir, p.Listen,
 		p.src.Brokers(), p.dst.Brokers(), links)
 	if err := os.WriteFile(p.File, []byte(strings.ReplaceAll(text, `" "`, `", "`)), 0o600); err != nil {
 		p.t.Fatal(err)
