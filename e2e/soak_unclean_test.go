@@ -50,6 +50,7 @@ func (s *soak) truncateSource(victim int32, meanwhile func()) {
 	sent := s.ledger.Len()
 	loss.Began = time.Now()
 	restore := s.source.electUncleanly(victim, loss.Lanes, s.apps.startProducers)
+	loss.Elected = time.Now()
 	restore()
 	logs := s.readLanes(s.source, loss.Lanes)
 	for _, lane := range loss.Lanes {

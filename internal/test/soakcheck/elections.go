@@ -29,6 +29,12 @@ func (l Loss) explains(r Report) bool {
 	return r.Answered.After(l.Began) && r.Asked.Before(l.Ended.Add(statusGrace))
 }
 
+// leaderless reports whether a report may show a lane without a leader. Kafka holds an unclean election only for such a partition,
+// and the polls can miss that moment.
+func (l Loss) leaderless(r Report, lane Lane) bool {
+	return slices.Contains(l.Lanes, lane) && r.Answered.After(l.Began) && r.Asked.Before(l.Elected.Add(statusGrace))
+}
+
 // stops reports whether the loss is a reason for a report to show a lane as stopped.
 func (l Loss) stops(r Report, lane Lane) bool {
 	return l.OnTarget && l.explains(r) && (l.InState || slices.Contains(l.Lanes, lane) || l.changed(lane) && r.Answered.After(l.Repair))

@@ -42,6 +42,9 @@ func TestCheckReports_FindsPlantedFaultsAroundALoss(t *testing.T) {
 	in := func(state string, lane Lane) Report {
 		return Report{Verdict: "no", Lanes: []LaneReport{{Lane: lane, State: state}}}
 	}
+	leaderless := func(lane Lane) Report {
+		return Report{Verdict: "no", Lanes: []LaneReport{{Lane: lane, State: "retrying", Detail: "it has no leader"}}}
+	}
 	for _, c := range []struct {
 		name     string
 		onTarget bool
@@ -58,6 +61,9 @@ func TestCheckReports_FindsPlantedFaultsAroundALoss(t *testing.T) {
 		{"another lane stopped", true, 40, in("stopped", Lane{"orders", 1}), []Kind{FalseAlarm}},
 		{"stopped long after the repair", true, 90, in("stopped", orders), []Kind{FalseAlarm}},
 		{"stopped by the source's loss", false, 40, in("stopped", orders), []Kind{FalseAlarm}},
+		{"no leader at the election", false, 21, leaderless(orders), nil},
+		{"no leader long after it", false, 50, leaderless(orders), []Kind{FalseStatus}},
+		{"another lane without a leader", false, 21, leaderless(Lane{"orders", 1}), []Kind{FalseStatus}},
 		{"suspect beyond the source's end", false, 25, Report{SuspectGroups: 1}, nil},
 		{"suspect for the target's loss", true, 25, Report{SuspectGroups: 1}, []Kind{FalseAlarm}},
 	} {

@@ -145,7 +145,8 @@ func (h *History) checkState(r Report, l LaneReport, add func(Kind, string)) {
 		add(FalseStatus, said+", but it was failed over")
 	}
 	deniesLeader := strings.Contains(l.Detail, "no known leader") || strings.Contains(l.Detail, "has no leader")
-	if deniesLeader && !h.recently(r, func(m Moment) bool { return m.Leaderless }) {
+	elected := slices.ContainsFunc(h.Losses, func(loss Loss) bool { return loss.leaderless(r, l.Lane) })
+	if deniesLeader && !elected && !h.recently(r, func(m Moment) bool { return m.Leaderless }) {
 		add(FalseStatus, said+", but every partition has a leader")
 	}
 }
