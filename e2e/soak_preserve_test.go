@@ -20,6 +20,9 @@ func withPreservedOffsets(*testing.T) soakFeature {
 				c.links[i].more = append(slices.Clone(c.links[i].more), preserveOffsets)
 			}
 		},
+		afterStart: func(s *soak) {
+			s.observer.record(func(h *soakcheck.History) { h.HoleTopics = []string{soakTxns, soakCompacted} })
+		},
 		whileUnhealthy: (*soak).acknowledgeShifts,
 		beforeFailover: func(s *soak) {
 			s.checkShifts(s.observer.source, s.observer.target, nil) // with the records that compaction has removed since

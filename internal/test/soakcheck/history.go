@@ -14,8 +14,10 @@ type History struct {
 	Moments        []Moment             // in order
 	Reports        []Report
 	CutTopic       string // its lanes wait for cuts, and so for every lane that a Loss has stopped
-	Losses         []Loss
-	Wave           Wave // zero if there was none
+	// HoleTopics have lanes that write markers for each hole, and so take long for a backlog. They stall only while they copy nothing.
+	HoleTopics []string
+	Losses     []Loss
+	Wave       Wave // zero if there was none
 }
 
 // Wave is a failover of one topic.
@@ -128,7 +130,11 @@ func (s Stall) String() string {
 // intervals between polls.
 func (h *History) LongestStalls() (allNodes, nodeAway Stall) {
 	for lane := range h.Source {
-		for _, w := range h.waits(lane) {
+		waits := h.waits(lane)
+		for i, w := range waits {
+			if i > 0 && slices.Contains(h.HoleTopics, lane.Topic) && waits[i-1].until.After(w.from) {
+				w.from = waits[i-1].until
+			}
 			run := h.undisturbed(lane, w.from, w.until)
 			longest := &allNodes
 			if slices.ContainsFunc(run, func(m Moment) bool { return m.NodeAway }) {

@@ -121,6 +121,20 @@ func TestLongestStalls_OnlyALaneWithCutsWaitsForARepair(t *testing.T) {
 	}
 }
 
+func TestLongestStalls_OnlyALaneWithHolesMayBeSlowWithABacklog(t *testing.T) {
+	t.Parallel()
+	h := outage()
+	for s := 20; s < 100; s++ { // three records a second from second 67 on
+		h.Target[orders][s].Absent = second(max(s, 67+(s-20)/3))
+	}
+	for topic, want := range map[string]time.Duration{"": 20 * time.Second, orders.Topic: 7 * time.Second} {
+		h.HoleTopics = []string{topic}
+		if got, _ := h.LongestStalls(); got.Duration != want {
+			t.Errorf("with holes in %q, found %v, want %s", topic, got, want)
+		}
+	}
+}
+
 func TestCheckReports_WantsALongWaitForACutNamed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
