@@ -70,13 +70,16 @@ func (l *link) restoreHolds(ctx context.Context) error {
 	if len(known) == 0 {
 		return nil
 	}
-	for {
+	names := strings.Join(xslices.Map(known, hold.String), ", ")
+	for first := true; ; first = false {
 		err := l.storeMissing(ctx, known)
 		if err == nil {
 			return nil
 		}
+		if first && ctx.Err() == nil {
+			l.log.Warn("cannot store yet what the state topic may have lost", "what", names, "error", err)
+		}
 		if errors.Is(err, statelog.ErrNoTopic) || !pause.For(ctx, retryEvery) {
-			names := strings.Join(xslices.Map(known, hold.String), ", ")
 			return model.Refused(fmt.Errorf("state topic %s may have lost %s (%s); see lockstep runbook state-topic before you restart the link",
 				l.StateLog.Topic(), names, err.Error()))
 		}
