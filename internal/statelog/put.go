@@ -57,7 +57,7 @@ func (l *Log) Queue(ctx context.Context, entries ...Entry) (wait func(context.Co
 		cl.Produce(context.WithoutCancel(ctx), l.record(e), func(r *kgo.Record, err error) { b.settle(string(r.Key), err) })
 	}
 	return func(ctx context.Context) error {
-		defer refreshWhileOverdue(cl)()
+		defer kafka.RefreshWhileOverdue(cl)()
 		return l.wait(ctx, cl, b)
 	}, nil
 }

@@ -135,6 +135,7 @@ func (w *writer) write(ctx context.Context, extents []extent) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, w.client.Close)() // an idempotent producer gives up no record that it has sent
+	defer kafka.RefreshWhileOverdue(w.client)()
 	err := w.client.ProduceSync(ctx, records...).FirstErr()
 	if err == nil && records[0].Offset < w.end {
 		err = errors.New("it has lost records")

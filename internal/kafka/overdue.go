@@ -1,4 +1,4 @@
-package statelog
+package kafka
 
 import (
 	"sync/atomic"
@@ -10,9 +10,9 @@ import (
 // overdueAfter is how long a write waits before the producer looks for another leader, and between two such lookups.
 const overdueAfter = 2 * time.Second
 
-// refreshWhileOverdue makes a producer refresh its metadata every overdueAfter until stop is called. Otherwise it refreshes
+// RefreshWhileOverdue makes a producer refresh its metadata every overdueAfter until stop is called. Otherwise it refreshes
 // only after a produce request has timed out, and meanwhile reconnects to the frozen leader.
-func refreshWhileOverdue(cl *kgo.Client) (stop func()) {
+func RefreshWhileOverdue(cl *kgo.Client) (stop func()) {
 	var stopped atomic.Bool
 	var refresh func()
 	refresh = func() {
