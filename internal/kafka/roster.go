@@ -13,11 +13,12 @@ const avoidFor = 10 * time.Second
 
 // roster tracks the addresses and responsiveness of a cluster's brokers. The zero value is ready to use.
 type roster struct {
-	mu      sync.Mutex // guards the fields below
-	brokers map[int32]*member
-	listed  map[int32]string // the brokers of the newest accepted metadata; never changed in place
-	turn    int
-	took    time.Duration // a decaying maximum of the time that metadata responses take
+	mu       sync.Mutex // guards the fields below
+	brokers  map[int32]*member
+	listed   map[int32]string // the brokers of the newest accepted metadata; never changed in place
+	listedAt time.Time
+	turn     int
+	took     time.Duration // a decaying maximum of the time that metadata responses take
 }
 
 // member is one broker that metadata has listed at some time.
@@ -51,6 +52,7 @@ func (r *roster) memberLocked(broker int32) *member {
 func (r *roster) list(brokers map[int32]string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.listedAt = time.Now()
 	if maps.Equal(r.listed, brokers) {
 		return
 	}
@@ -65,6 +67,22 @@ func (r *roster) live() map[int32]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.listed
+}
+
+// fenced reports whether an address is that of a broker which recent metadata no longer lists.
+func (r *roster) fenced(address string) (fenced bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, m := range r.brokers {
+		if m.address != address {
+			continue
+		}
+		if _, listed := r.listed[id]; listed {
+			return false
+		}
+		fenced = true
+	}
+	return fenced && time.Since(r.listedAt) < avoidFor
 }
 
 // size returns how many brokers metadata has listed at some time.

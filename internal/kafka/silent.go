@@ -2,9 +2,12 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"lockstep/internal/base/pause"
@@ -123,4 +126,28 @@ func (c *Cluster) staysSilent(ctx context.Context, broker int32) (silent bool) {
 		}()
 	})
 	return silent
+}
+
+// fencedPatience is how long a connection may take to a broker that Kafka has fenced.
+const fencedPatience = 2 * time.Second
+
+// dialUnlessFenced connects, but gives up on a slow broker once Kafka has fenced it. A frozen broker never completes a TLS
+// handshake, and the client library keeps choosing it for the metadata that would name the new leaders.
+func (c *Cluster) dialUnlessFenced(ctx context.Context, network, addr string) (net.Conn, error) {
+	dialing, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel(nil)
+	watching.Go(func() {
+		for pause.For(dialing, fencedPatience) {
+			if c.roster.fenced(addr) {
+				cancel(errSilent)
+			}
+		}
+	})
+	conn, err := c.auth.dial(dialing, network, addr)
+	if err != nil && errors.Is(context.Cause(dialing), errSilent) { // the library retries after a timeout, but not after a cancellation
+		return nil, fmt.Errorf("connect to %s, which the cluster no longer lists: %w", addr, context.DeadlineExceeded)
+	}
+	return conn, err
 }

@@ -193,6 +193,37 @@ func TestReadAt_LeavesAHungLeaderWhenItIsReplaced(t *testing.T) {
 	})
 }
 
+func TestDial_GivesUpOnlyAFencedBrokerEarly(t *testing.T) {
+	t.Parallel()
+	const timeout = 9 * time.Second
+	for name, c := range map[string]struct {
+		fencedAfter, want time.Duration
+	}{
+		"fenced before":    {0, fencedPatience},
+		"fenced meanwhile": {3 * time.Second, 2 * fencedPatience},
+		"only slow":        {time.Hour, timeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				cluster := &Cluster{auth: &auth{tcp: func(ctx context.Context, _, _ string) (net.Conn, error) {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}}}
+				cluster.roster.list(map[int32]string{0: "a:1", 1: "b:1"})
+				defer time.AfterFunc(c.fencedAfter, func() { cluster.roster.list(map[int32]string{1: "b:1"}) }).Stop()
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
+				defer cancel()
+				began := time.Now()
+				_, err := cluster.dialUnlessFenced(ctx, "tcp", "a:1")
+				if took := time.Since(began).Truncate(time.Second); took != c.want || !isTimeout(err) {
+					t.Errorf("got %v after %s, want a timeout after %s", err, took, c.want)
+				}
+			})
+		})
+	}
+}
+
 // A request for many topics may be slow because the cluster is busy. Metadata for all of them each second would make it slower.
 func TestWhileLeader_LooksUpFewTopicsAtATime(t *testing.T) {
 	t.Parallel()

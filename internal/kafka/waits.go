@@ -54,7 +54,7 @@ func (c *Cluster) beginWait(t *waiting.Tracker) *waiting.Wait {
 // dialWatched opens a connection for a client. Roles that poll are not watched: a broker delays their responses on request.
 func (c *Cluster) dialWatched(ctx context.Context, role, network, addr string) (net.Conn, error) {
 	defer c.beginWait(c.waits.trackerOf(ctx)).End(ctx)
-	conn, err := c.auth.dial(ctx, network, addr)
+	conn, err := c.dialUnlessFenced(ctx, network, addr)
 	if err != nil || c.waits.tracker.Load() == nil || slices.Contains([]string{"fetch", "state-follow", "drill", "probe"}, role) {
 		return conn, err
 	}
