@@ -38,6 +38,7 @@ func (s *soak) upgradeNode(victim int32, meanwhile func()) {
 		limit := time.AfterFunc(stopPatience, func() { old.signal(s.t, os.Kill) }) // as a supervisor does: 0.4.0 waits for a target that is down
 		<-old.done
 		limit.Stop()
+		s.observer.setNodeAway(i, true) // it has left only now: no other node gets its lanes while it waits for the target
 		meanwhile()
 		s.nodes[i].binary = ""
 		s.nodes[i].launch()
