@@ -100,7 +100,7 @@ func adviceFor(s State, link, group string) model.Advice {
 	case StateLaneHeld:
 		return model.CmdListLanes.With(ShellWord(link)).In("", " shows the cause and the remedy")
 	case StateNotAuthorized:
-		return model.Say("grant the missing ACL (the detail names it); syncing resumes automatically")
+		return model.Say("grant the ACL or correct the login that the detail names; syncing resumes automatically")
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func LaneAdvice(r Reason, l Lane, skipTo int64) Advice {
 	case ReasonDiverged, ReasonSourceTruncated:
 		return CmdRebuild.On(l).In("compare the source and target offsets; ", " copies the partition again").And(skip(l, skipTo).In(", ", " resumes at another offset"))
 	case ReasonNotAuthorized:
-		return Say("grant the missing ACL (the detail names it); the lane resumes automatically")
+		return Say("grant the ACL or correct the login that the detail names; the lane resumes automatically")
 	case ReasonMinISR:
 		return Say("start the target brokers that are out of sync, or find out why they lag; the lane resumes automatically")
 	case ReasonGap:
