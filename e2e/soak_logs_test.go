@@ -132,6 +132,11 @@ func (l *soakLogs) add(lane soakcheck.Lane, p *kmsg.FetchResponseTopicPartition,
 	if fetched.Err != nil {
 		return false
 	}
+	// A replica that compacted records, and was then truncated below those that replaced them, can have none up to its end.
+	// Among all lanes, an empty response may only mean that the others have filled it.
+	if len(p.RecordBatches) == 0 && lane.Topic == soakCompacted && l.only != nil {
+		next = max(next, p.LastStableOffset)
+	}
 	now := time.Now()
 	for _, r := range fetched.Records {
 		record := soakcheck.RecordOf(r)
