@@ -127,13 +127,13 @@ func TestLink_RestoresTheHoldsThatItsStateTopicLost(t *testing.T) {
 				p.Await("dr:orders/0 copying at 5", "dr:payments/0 copying at 0")
 				loseStateRecord(t, p, hold(t, p))
 				kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
-				time.Sleep(10 * time.Second) // a link without the hold would copy meanwhile
+				<-time.After(10 * time.Second) // a link without the hold would copy meanwhile
 				if !strings.Contains(p.Log(), name) {
 					t.Errorf("the log does not name it:\n%s", p.Log())
 				}
 				p.Stop()
 				p.Run(links)
-				time.Sleep(10 * time.Second)
+				<-time.After(10 * time.Second)
 				if n := len(kafkatest.Read(t, p.Dst, "orders", 0, true)); n != 5 {
 					t.Errorf("the mirror has %d records, want 5\n%s", n, p.Log())
 				}
