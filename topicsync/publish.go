@@ -13,7 +13,9 @@ func (s *Syncer) publishStatus(pass *passState) (waiting int) {
 		if k.Fault {
 			st.State, st.Remedy = TopicFailed, "change "+pass.link.RenameKey()+", or exclude the topic with topics.exclude"
 		}
-		s.setStatus(st, now)
+		if s.setStatus(st, now) && k.Fault {
+			s.logState(st)
+		}
 	}
 	for _, w := range pass.wanted {
 		st := statusOf(s.o.Link.Name, w, s.countOffered(w), pass.errs[w.Src.Name])
@@ -29,7 +31,9 @@ func (s *Syncer) publishStatus(pass *passState) (waiting int) {
 		if st.State == TopicWaiting {
 			waiting++
 		}
-		s.setStatus(st, now)
+		if s.setStatus(st, now) && !pass.moved[w.Src.Name] {
+			s.logState(st)
+		}
 	}
 	return waiting
 }
@@ -63,8 +67,8 @@ func (s *Syncer) countOffered(w Wanted) (n int) {
 	return n
 }
 
-// setStatus stores a status, and logs a change of state once.
-func (s *Syncer) setStatus(st TopicStatus, now time.Time) {
+// setStatus stores a status, and reports whether its state has changed.
+func (s *Syncer) setStatus(st TopicStatus, now time.Time) bool {
 	st.Link = s.o.Link.Name
 	st.Since = now
 	var was TopicStatus
@@ -76,9 +80,10 @@ func (s *Syncer) setStatus(st TopicStatus, now time.Time) {
 		st.Left = slices.Clone(t.skippedConfigs)
 		t.status = st
 	})
-	if was.State == st.State || st.State == TopicSkipped {
-		return
-	}
+	return was.State != st.State
+}
+
+func (s *Syncer) logState(st TopicStatus) {
 	log := s.log.Info
 	if st.State == TopicFailed || st.State == TopicTargetLost {
 		log = s.log.Warn

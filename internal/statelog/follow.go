@@ -54,9 +54,13 @@ func (l *Log) Start(ctx context.Context, fn func([]Entry)) (wait func() error) {
 	if !l.follow.begin() {
 		return func() error { return ErrFollowed }
 	}
+	l.memory.reset()
 	var g errgroup.Group
 	g.Go(func() error {
-		err := l.followOnce(ctx, fn)
+		err := l.followOnce(ctx, func(entries []Entry) {
+			l.memory.add(l.opts.Remember, entries)
+			fn(entries)
+		})
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}

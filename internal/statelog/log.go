@@ -40,6 +40,8 @@ type Options struct {
 	Bootstrap string
 	// Poll is a fetch's maximum wait at the end of the log; 500 ms when 0.
 	Poll time.Duration
+	// Remember lists the kinds of keys for [Log.Remembered].
+	Remember []string
 }
 
 // Log is one link's state topic. It is safe for concurrent use.
@@ -51,6 +53,7 @@ type Log struct {
 	log    *slog.Logger
 	now    func() time.Time
 	follow follower
+	memory memory
 	// backlog is how many entries may be outstanding before Put is refused.
 	backlog int64
 	ensured atomic.Pointer[found] // the topic as Ensure saw it

@@ -84,6 +84,7 @@ func TestCommandLine_MistakesNameTheRemedy(t *testing.T) {
 		"groups accept billing -y":         "--link",
 		"lanes retry --all -y":             "--link",
 		"topics accept orders -y":          "--link",
+		"topics pause eu orders -y":        "lockstep topics pause orders -y --server " + url + " --link eu",
 		"links pause --link= -y":           "empty",
 		"links pause dr --link eu -y":      "two links",
 		"topics pause dr:a --link eu -y":   "not of --link eu",

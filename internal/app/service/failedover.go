@@ -81,7 +81,7 @@ func (l *link) keepFollowing(ctx context.Context, err error) {
 	for {
 		if errors.Is(err, statelog.ErrTruncated) {
 			l.logTruncation(err)
-			if err := l.restoreHolds(ctx); err != nil {
+			if err := l.restoreCommands(ctx); err != nil {
 				l.log.Error("the failover could not be stored again", "error", err)
 			}
 		}

@@ -2,6 +2,8 @@ package service_test
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +16,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/service/servicetest"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
@@ -72,9 +75,9 @@ func TestLink_RestartsAfterItsStateTopicWasTruncated(t *testing.T) {
 	}
 }
 
-// loseStateRecord removes a record from the first partition of dr's state topic, and then tells its reader of a truncation.
-// kfake cannot remove the end of a log, so a tombstone is written while the reader is refused.
-func loseStateRecord(t *testing.T, p *servicetest.Node, key string) {
+// loseStateRecords removes records from the first partition of dr's state topic, and then tells its reader of a truncation.
+// kfake cannot remove the end of a log, so tombstones are written while the reader is refused.
+func loseStateRecords(t *testing.T, p *servicetest.Node, keys ...string) {
 	t.Helper()
 	var refused, removed, told atomic.Bool
 	onStateFetch(p, func(part *kmsg.FetchResponseTopicPartition) bool {
@@ -87,8 +90,105 @@ func loseStateRecord(t *testing.T, p *servicetest.Node, key string) {
 		return !told.Swap(true)
 	})
 	kafkatest.Eventually(t, 10*time.Second, func() (bool, string) { return refused.Load(), "the state topic is not read" })
-	kafkatest.Produce(t, p.Dst, statelog.Topic("dr"), statelog.LinkPartition, []*kgo.Record{{Key: []byte(key)}})
+	tombstones := xslices.Map(keys, func(key string) *kgo.Record { return &kgo.Record{Key: []byte(key)} })
+	kafkatest.Produce(t, p.Dst, statelog.Topic("dr"), statelog.LinkPartition, tombstones)
 	removed.Store(true)
+	kafkatest.Eventually(t, 10*time.Second, func() (bool, string) { return strings.Contains(p.Log(), "lost records"), p.Log() })
+}
+
+// stateKeys returns the keys in the first partition of dr's state topic that match a pattern. There must be one.
+func stateKeys(t *testing.T, p *servicetest.Node, pattern string) (keys []string) {
+	t.Helper()
+	matches := regexp.MustCompile(pattern)
+	for _, r := range kafkatest.Read(t, p.Dst, statelog.Topic("dr"), statelog.LinkPartition, true) {
+		if matches.Match(r.Key) {
+			keys = append(keys, string(r.Key))
+		}
+	}
+	if len(keys) == 0 {
+		t.Fatalf("no key matches %s", pattern)
+	}
+	return keys
+}
+
+func orderLink(t *testing.T, p *servicetest.Node, kind model.OrderKind) {
+	t.Helper()
+	if _, err := p.Client.Order(t.Context(), "dr", model.Order{Kind: kind, By: "test"}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestLink_RestoresALostResume(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startTwoLinks(t)
+		orderLink(t, p, model.OrderPause)
+		orderLink(t, p, model.OrderResume)
+		loseStateRecords(t, p, stateKeys(t, p, "/lifted$")...)
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
+		p.Await("dr:orders/0 copying at 10")
+	})
+}
+
+func TestLink_RestoresALostRun(t *testing.T) {
+	t.Parallel()
+	for name, topics := range map[string][]string{"wave": {"orders"}, "link": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				links := servicetest.LinkLine("dr", "orders, payments")
+				p := servicetest.Start(t, links)
+				kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders"})
+				kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "payments"})
+				p.Await("dr:orders/0 copying at 0", "dr:payments/0 copying at 0")
+				run, err := p.Client.Failover(t.Context(), "dr", api.FailoverRequest{Options: model.FailoverOptions{Topics: topics}, Force: true})
+				if err != nil {
+					t.Fatal(err)
+				}
+				loseStateRecords(t, p, stateKeys(t, p, "^(run|stop)/")...)
+				kafkatest.Eventually(t, 10*time.Second, func() (bool, string) {
+					return strings.Contains(p.Log(), "stored again") && (topics == nil || strings.Contains(p.Log(), "link starts again")), p.Log()
+				})
+				p.Stop()
+				p.Run(links)
+				kafkatest.Eventually(t, 10*time.Second, func() (bool, string) {
+					runs, err := p.Client.FailoverRuns(t.Context(), "dr")
+					return len(runs) == 1 && runs[0].ID == run.ID && runs[0].State == model.RunDone, fmt.Sprint(runs, err)
+				})
+			})
+		})
+	}
+}
+
+func TestLink_WarnsOfATruncatedStateTopicUntilItIsVerified(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := servicetest.Start(t, "  - {name: dr, source: a, target: b, topics: {include: [orders]}, verify: {every: 1m}}\n")
+		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders"})
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
+		p.Await("dr:orders/0 copying at 5")
+		awaitWarning := func(want bool) {
+			t.Helper()
+			kafkatest.Eventually(t, 5*time.Minute, func() (bool, string) {
+				links, err := p.Client.Links(t.Context())
+				if err != nil {
+					return false, err.Error()
+				}
+				warns := slices.ContainsFunc(links[0].Causes, func(c model.Cause) bool {
+					return c.Kind == "state_truncated" && c.Next[0].Command == "lockstep verify dr"
+				})
+				return warns == want && links[0].SafeToFailOver.Answer == "yes", fmt.Sprintf("%+v", links[0])
+			})
+		}
+		kafkatest.Eventually(t, 5*time.Minute, func() (bool, string) {
+			links, err := p.Client.Links(t.Context())
+			return err == nil && !links[0].Verification.At.IsZero(), fmt.Sprint(links, err)
+		})
+		awaitWarning(false)
+		loseStateRecords(t, p, "none")
+		awaitWarning(true)
+		awaitWarning(false)
+	})
 }
 
 func TestLink_RestoresTheHoldsThatItsStateTopicLost(t *testing.T) {
@@ -103,15 +203,8 @@ func TestLink_RestoresTheHoldsThatItsStateTopicLost(t *testing.T) {
 		}
 	}
 	pause := func(t *testing.T, p *servicetest.Node) (key string) {
-		if _, err := p.Client.Order(t.Context(), "dr", model.Order{Kind: model.OrderPause, By: "test"}); err != nil {
-			t.Fatal(err)
-		}
-		for _, r := range kafkatest.Read(t, p.Dst, statelog.Topic("dr"), statelog.LinkPartition, true) {
-			if strings.HasPrefix(string(r.Key), "pause/") {
-				key = string(r.Key)
-			}
-		}
-		return key
+		orderLink(t, p, model.OrderPause)
+		return stateKeys(t, p, "^pause/")[0]
 	}
 	for name, hold := range map[string]func(*testing.T, *servicetest.Node) (key string){
 		"the pause of the link": pause, "the failover of orders": failOver("orders"), "the failover of the link": failOver(),
@@ -125,7 +218,7 @@ func TestLink_RestoresTheHoldsThatItsStateTopicLost(t *testing.T) {
 				kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "payments"})
 				kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
 				p.Await("dr:orders/0 copying at 5", "dr:payments/0 copying at 0")
-				loseStateRecord(t, p, hold(t, p))
+				loseStateRecords(t, p, hold(t, p))
 				kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
 				<-time.After(10 * time.Second) // a link without the hold would copy meanwhile
 				if !strings.Contains(p.Log(), name) {

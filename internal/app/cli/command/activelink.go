@@ -42,11 +42,29 @@ func (e *Env) chooseLink(cmd *cobra.Command, links []string) (string, error) {
 	}
 	lines := []string{why + ": name one with --link"}
 	const shown = 4
-	flagsEnd := slices.Index(append(slices.Clip(e.Args), "--"), "--")
+	args := e.Args
+	if i := indexOfLeadingLink(args, cmd.Flags().Args(), links); i >= 0 {
+		links, args = []string{args[i]}, slices.Delete(slices.Clone(args), i, i+1)
+	}
+	flagsEnd := slices.Index(append(slices.Clip(args), "--"), "--")
 	for _, link := range links[:min(len(links), shown)] {
-		lines = append(lines, ui.CommandIndent+Typed(slices.Insert(slices.Clone(e.Args), flagsEnd, "--"+linkFlag, link)))
+		lines = append(lines, ui.CommandIndent+Typed(slices.Insert(slices.Clone(args), flagsEnd, "--"+linkFlag, link)))
 	}
 	return "", ui.Usage(errors.New(strings.Join(lines, "\n")))
+}
+
+// indexOfLeadingLink finds a link that stands before other names in a command line, as in "topics pause dr orders". It returns -1
+// if there is none.
+func indexOfLeadingLink(line, names, links []string) int {
+	if len(names) < 2 || !slices.Contains(links, names[0]) {
+		return -1
+	}
+	for i := range len(line) - 1 {
+		if slices.Equal(line[i:i+2], names[:2]) {
+			return i
+		}
+	}
+	return -1
 }
 
 // activeOfTwo returns "" if neither link is idle. It asks where links has found them.

@@ -30,6 +30,15 @@ func (d *diagnosis) mismatches() {
 	}
 }
 
+// truncatedState adds a truncation of the state topic that no verification has followed.
+func (d *diagnosis) truncatedState() {
+	if v := d.Link.Verification; d.Truncated.IsZero() || v != nil && v.At.After(d.Truncated) {
+		return
+	}
+	d.add(finding.StateTruncated, model.Cause{Summary: "the state topic lost its newest records, as in an unclean election", Since: d.Truncated,
+		Cost: "recorded gaps may be lost", Next: model.CmdVerify.With(d.Link.Name).In("compare the mirrors with the source", "").Steps()})
+}
+
 // schemas adds what the latest schema sync could not do.
 func (d *diagnosis) schemas() {
 	s := d.Link.Schemas

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"lockstep/api"
 	"lockstep/internal/base/finding"
@@ -25,6 +26,8 @@ type Facts struct {
 	Run *model.FailoverRun
 	// Renames says that mirrors have other names than their topics, as they must between two active clusters.
 	Renames bool
+	// Truncated is when the state topic last lost records; zero if no loss is known.
+	Truncated time.Time
 	// plan adds the notes that matter only to an operator who is about to fail over.
 	plan bool
 }
@@ -63,6 +66,7 @@ func Diagnose(f Facts) []model.Cause {
 		d.topics()
 		d.groups()
 		d.mismatches()
+		d.truncatedState()
 		d.schemas()
 		d.findings()
 		d.differences()

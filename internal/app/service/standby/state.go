@@ -65,10 +65,13 @@ type State struct {
 	quotas *quota.Journal
 }
 
+// commandKinds are the kinds of keys that operators' commands store, and that no node can derive from the clusters.
+func commandKinds() []string { return []string{"pause", "stop", "run"} }
+
 // NewState returns the state of a link on its target, without a request. It fills once the caller runs View. The caller closes
 // StateLog.
 func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
-	log := statelog.New(dst, link, statelog.Options{Logger: logger})
+	log := statelog.New(dst, link, statelog.Options{Logger: logger, Remember: commandKinds()})
 	view := offsetsync.NewView(log)
 	s := State{Dst: dst, StateLog: log, View: view, Bases: checkpoint.NewBases(view, log), History: checkpoint.NewHistory(view, log),
 		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),

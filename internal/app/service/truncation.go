@@ -1,0 +1,95 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/internal/base/pause"
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
+)
+
+// abortIfTruncated stops the lanes if err says that the state topic lost its newest records. They store no cursor, because it
+// would depend on those records.
+func (l *link) abortIfTruncated(err error) {
+	if errors.Is(err, statelog.ErrTruncated) {
+		l.logTruncation(err)
+		l.manager.Abort(model.ReasonStateTopic, err)
+	}
+}
+
+func (l *link) logTruncation(err error) {
+	l.log.Error("the state topic lost records", "error", err, "runbook", "state-topic")
+}
+
+// restoreCommands stores again the pauses, resumes, failovers and failbacks that a truncated state topic has lost. Without them
+// the link would copy what an operator has stopped, or stay idle. The view must have ended with the truncation.
+func (l *link) restoreCommands(ctx context.Context) error {
+	known, holds := l.StateLog.Remembered(), holdsOf(l.View)
+	if len(known) == 0 {
+		return nil
+	}
+	what := describeHolds(holds)
+	for first := true; ; first = false {
+		err := l.storeLost(ctx, known, holds)
+		if err == nil {
+			return nil
+		}
+		if first && ctx.Err() == nil {
+			l.log.Warn("cannot store yet what the state topic may have lost", "what", what, "error", err)
+		}
+		if errors.Is(err, statelog.ErrNoTopic) || !pause.For(ctx, retryEvery) {
+			return model.Refused(fmt.Errorf("state topic %s may have lost %s (%s); see lockstep runbook state-topic before you restart the link",
+				l.StateLog.Topic(), what, err.Error()))
+		}
+	}
+}
+
+// storeLost reads the state topic again, and stores the entries that it lacks. holds are those from before the truncation.
+func (l *link) storeLost(ctx context.Context, known []statelog.Entry, holds []string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	followed := l.View.Start(ctx)
+	defer func() { _ = followed() }() // Barrier returns its error
+	defer cancel()
+	if err := l.View.Barrier(ctx); err != nil {
+		return err
+	}
+	lost, left := statelog.Lost(known, l.StateLog.Remembered()), holdsOf(l.View)
+	if len(lost) == 0 {
+		return nil
+	}
+	if err := l.StateLog.Put(ctx, lost...); err != nil {
+		return err
+	}
+	holds = slices.DeleteFunc(slices.Clone(holds), func(h string) bool { return slices.Contains(left, h) })
+	l.log.Warn("stored again what the state topic had lost", "what", describeHolds(holds), "records", len(lost), "runbook", "state-topic")
+	return nil
+}
+
+// holdsOf names the stops and pauses that keep a link from copying.
+func holdsOf(view *offsetsync.View) (holds []string) {
+	for _, s := range view.Stops() {
+		switch {
+		case s.Lifted:
+		case s.ID == offsetsync.BirthStop:
+			holds = append(holds, "the stop that keeps the reverse link idle")
+		default:
+			holds = append(holds, "the failover of "+cmp.Or(strings.Join(s.Topics, ", "), "the link"))
+		}
+	}
+	for _, p := range view.Pauses() {
+		if !p.Final {
+			holds = append(holds, "the pause of "+cmp.Or(p.Topic, "the link"))
+		}
+	}
+	return holds
+}
+
+func describeHolds(holds []string) string {
+	return cmp.Or(strings.Join(holds, ", "), "records of a resume, a failover or a failback")
+}
