@@ -26,8 +26,8 @@ func parts() []part {
 	return []part{
 		{"copy", `e2e/Copy_* e2e/FirstBatch_* e2e/Kill_* e2e/Restart_* e2e/Merge_* e2e/Translate_* e2e/Sequence_* e2e/Scale_*
 			e2e/Gap_* e2e/Tombstones_* e2e/Tiered_* e2e/ForeignWriter_*`},
-		{"brokers", `e2e/Broker_* e2e/Brokers_* e2e/Connection* e2e/Network_* e2e/ForgottenProducer e2e/Quota_* e2e/Source_*
-			e2e/Truncate_* e2e/Unclean_* e2e/Unsealed_*`},
+		{"brokers", `e2e/Broker_* e2e/Brokers_* e2e/Connection* e2e/Network_* e2e/ForgottenProducer e2e/Quota_*`},
+		{"truncation", `e2e/Source_* e2e/Truncate_* e2e/Unclean_* e2e/Unsealed_*`},
 		{"remedies", `e2e/Lost_* e2e/Orders_* e2e/WayOut_* internal/app/cli/OnCall_*`},
 		{"links", `e2e/Care_* e2e/Claims_* e2e/Commands_* e2e/Ownership_* e2e/Refuse_* e2e/Reload_* e2e/Silence_* e2e/StateTopic_*
 			e2e/TakeOver_* e2e/Wait_*`},
