@@ -48,6 +48,29 @@ func NewOpposites(opt OppositeOptions) *Opposites {
 	return &Opposites{opt: opt, links: make(map[string]*sourceLink)}
 }
 
+// SyncedBack returns the bases of the links that copy from target to source under other names: by group and partition on target,
+// the offsets that those links sync. With an error, it has those of the links that could be read.
+func SyncedBack(ctx context.Context, source, target *kafka.Cluster) (map[string]map[Key]Base, error) {
+	meta, err := source.Metadata(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the source's topics: %w", err)
+	}
+	o := NewOpposites(OppositeOptions{Source: source, Target: target})
+	defer o.Close()
+	err = o.readLinks(ctx, meta)
+	all := make(map[string]map[Key]Base)
+	for _, l := range o.links {
+		err = cmp.Or(err, l.err)
+		for group, bases := range l.committed {
+			if all[group] == nil {
+				all[group] = make(map[Key]Base)
+			}
+			maps.Copy(all[group], bases)
+		}
+	}
+	return all, err
+}
+
 // Close stops following state topics. A later Refresh starts again.
 func (o *Opposites) Close() {
 	o.mu.Lock()

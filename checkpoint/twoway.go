@@ -99,6 +99,9 @@ func (pp *partitionPlan) leaveToOpposite(link string) {
 	r.Translated = r.Target
 	r.Metadata = pp.group.target.Offsets[r.dstKey()].Metadata
 	r.Detail = fmt.Sprintf("link %s committed this offset on the source; the target keeps the consumer's own", link)
+	if r.Target < 0 && !r.TargetUnknown {
+		r.Detail = fmt.Sprintf("link %[1]s committed this offset on the source, and the target no longer has the consumer's own; see lockstep groups list %[1]s", link)
+	}
 	r.Base = Base{}
 	r.Forget = pp.hasBase && pp.planner.Rules.Sync
 }

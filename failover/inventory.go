@@ -162,8 +162,10 @@ func unreadable(s checkpoint.State) bool {
 // describedByBase reports whether the row's stored base is enough to judge the committed offset without the source.
 func describedByBase(r checkpoint.Row, onHold bool) bool {
 	switch r.State {
-	case checkpoint.StateSynced, checkpoint.StateFailedOver:
+	case checkpoint.StateFailedOver:
 		return true
+	case checkpoint.StateSynced: // an offset that was left to the opposite link has no base, and the target's may have been deleted
+		return r.Target >= 0 || r.TargetUnknown || !r.Base.At.IsZero()
 	case checkpoint.StateSyncOff:
 		return !onHold || !r.Base.At.IsZero() // an offset that was first committed during a pause has no base
 	case checkpoint.StateMovedOnTarget, checkpoint.StateActiveOnTarget, checkpoint.StateTypeConflict, checkpoint.StateTargetUnreadable:

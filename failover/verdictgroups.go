@@ -135,6 +135,9 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 			case s.State == checkpoint.StateSyncOff && all[i].target < 0 && (all[i].state == s.State || all[i].state == checkpoint.StateSourceUnreadable):
 				all[i].state = checkpoint.StateNotYetCopied // the link is paused, and a failover commits the stored offset
 				continue
+			case s.State == checkpoint.StateSynced && all[i].target < 0 && all[i].state == s.State:
+				all[i].state = checkpoint.StateNotYetCopied // the consumer's own offset was deleted, and a failover commits the stored one
+				continue
 			case !overwritten(all[i].state) && (v.linkRunning() || v.Source != nil):
 				continue // the link syncs this offset, so the row is newer than the inventory
 			}

@@ -69,6 +69,18 @@ type Opening struct {
 	HeldFrom *int64
 	// KeptBelow is the target offset after the transactions that a failback left only on the target, or 0. Store.Open carries it over.
 	KeptBelow int64
+	// EmptiedBelow is the target offset below which an earlier rebuild has deleted all records, or 0. Store.Open sets it, until a
+	// failover or a failback. See [Opening.Emptied].
+	EmptiedBelow int64
+}
+
+// Emptied returns the target offset below which this or an earlier rebuild allows no records, or 0. A broker that crashes soon
+// after the deletion forgets its log start offset, and serves them again.
+func (o Opening) Emptied() int64 {
+	if o.Anew {
+		return o.Origin.Dst
+	}
+	return o.EmptiedBelow
 }
 
 // Closed is an opening's final state, as its successor found it. Later writes by the closed opening's worker are ignored.

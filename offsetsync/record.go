@@ -58,6 +58,7 @@ type openingValue struct {
 	ShiftedBelow int64            `json:"shifted_below,omitempty"`
 	HeldFrom     *int64           `json:"held_from,omitempty"`
 	KeptBelow    int64            `json:"kept_below,omitempty"`
+	EmptiedBelow int64            `json:"emptied_below,omitempty"`
 }
 
 // closedValue is the stored form of Closed. Landings are encoded as one segment.
@@ -149,7 +150,8 @@ func encodeOpening(o Opening) []byte {
 	v := openingValue{V: recordVersion, Prev: o.Prev, Term: o.Term, Identity: o.Identity, Rules: o.Rules, Origin: o.Origin,
 		Assigned: o.Assigned, Anew: o.Anew, Epochs: o.Epochs, Prior: o.Prior.value(), Recreated: o.Recreated,
 		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional, RulesFrom: o.RulesFrom, EpochsFirst: o.EpochsFirst, TurnedStart: o.TurnedStart,
-		PadTo: o.PadTo, Dense: o.Dense, Continued: o.Continued, Fills: o.Fills, ShiftCause: o.ShiftCause, ShiftedBelow: o.ShiftedBelow, HeldFrom: o.HeldFrom, KeptBelow: o.KeptBelow}
+		PadTo: o.PadTo, Dense: o.Dense, Continued: o.Continued, Fills: o.Fills, ShiftCause: o.ShiftCause, ShiftedBelow: o.ShiftedBelow, HeldFrom: o.HeldFrom, KeptBelow: o.KeptBelow,
+		EmptiedBelow: o.EmptiedBelow}
 	if c := o.Closed; c != nil {
 		v.Closed = &closedValue{Cursor: c.Cursor, PlanN: c.PlanN, LandN: c.LandN}
 		if len(c.Landings) > 0 {
@@ -169,6 +171,7 @@ func decodeOpening(key string, r parsedKey, b []byte) (Opening, error) {
 		Rules: v.Rules, Origin: v.Origin, Assigned: v.Assigned, Anew: v.Anew, Epochs: v.Epochs, Recreated: v.Recreated,
 		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional, RulesFrom: v.RulesFrom, EpochsFirst: v.EpochsFirst, TurnedStart: v.TurnedStart,
 		PadTo: v.PadTo, Dense: v.Dense, Continued: v.Continued, Fills: v.Fills, ShiftCause: v.ShiftCause, ShiftedBelow: v.ShiftedBelow, HeldFrom: v.HeldFrom, KeptBelow: v.KeptBelow,
+		EmptiedBelow: v.EmptiedBelow,
 	}
 	prior, err := v.Prior.prior()
 	o.Prior = prior

@@ -38,6 +38,54 @@ func TestOrder_RebuildInTheSameTopic(t *testing.T) {
 	})
 }
 
+// A broker that crashes soon after DeleteRecords forgets its log start offset. Here it acknowledges the request and deletes nothing.
+func TestOrder_RebuildDeletesWhatTheBrokerServesAgain(t *testing.T) {
+	t.Parallel()
+	for name, notice := range map[string]func(r *rig, dst *kafkatest.Fake, topic string){
+		"at a new leader": func(r *rig, dst *kafkatest.Fake, topic string) {
+			if err := dst.MoveTopicPartition(topic, 0, (dst.LeaderFor(topic, 0)+1)%3); err != nil {
+				r.t.Fatal(err)
+			}
+		},
+		"at a later start": func(r *rig, _ *kafkatest.Fake, topic string) {
+			r.stop()
+			r.start()
+			r.offer(topic)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				src, dst := kafkatest.FakePair(t)
+				r, topic := lostItsEnd(t, src, dst)
+				var crashed atomic.Bool
+				dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
+					dst.KeepControl()
+					resp, _ := undeleted(req.(*kmsg.DeleteRecordsRequest)).(*kmsg.DeleteRecordsResponse)
+					resp.Topics[0].Partitions[0].ErrorCode = 0
+					return resp, nil, !crashed.Load()
+				})
+				r.does(model.Order{Kind: model.OrderRebuild, All: true})
+				r.copied(topic, 0)
+				r.die() // the next opening is no rebuild
+				r.start()
+				r.offer(topic)
+				r.produce(topic, 0, 5)
+				r.copied(topic, 0)
+				crashed.Store(true)
+				notice(r, dst, topic)
+				kafkatest.Eventually(t, orderPatience, func() (bool, string) {
+					start := kafkatest.LogStart(t, dst, topic, 0)
+					return start == 51, fmt.Sprint("the target's log starts at ", start)
+				})
+				r.produce(topic, 0, 5)
+				r.copied(topic, 0)
+				r.equal(topic, kafkatest.CompareOptions{})
+			})
+		})
+	}
+}
+
 // The process dies after storing a rebuild's opening, before it deletes the old records. The next process deletes them before
 // it copies.
 func TestOrder_RebuildDiesBeforeItDeletes(t *testing.T) {

@@ -3,6 +3,9 @@ package replicator
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -53,6 +56,11 @@ func (op *opener) recoverCursor(ctx context.Context, e *entry) bool {
 		op.recoveryFailed(e, err)
 		return false
 	}
+	if tail.Foreign > 0 && missedFailback(st.Opening.Term, op.view.Terms(), op.view.Stops()) {
+		e.lane.stop(model.ReasonDiverged, fmt.Sprintf("the state topic lacks where the lane resumes after the failback, so it would copy again what was "+
+			"written to the target from offset %d on", tail.ForeignAt.From))
+		return false
+	}
 	if !e.sealed.Sealed() && unreplicated(e.sealed.Was, st.Opening.Term, tail.Cursor.Count) {
 		op.retryLater(e.lane, model.ReasonLeaderUnavailable, "the target leader holds batches of the previous term above its high watermark; waiting for its replicas")
 		return false
@@ -77,6 +85,22 @@ func (op *opener) recoverCursor(ctx context.Context, e *entry) bool {
 		Origin: model.Cursor{Src: on.From.Src, Dst: end, Count: 0, SrcEpoch: on.From.SrcEpoch}, Epochs: on.Epochs,
 		Closed: &offsetsync.Closed{Cursor: on.Closed, Landings: tail.Landings}}
 	return true
+}
+
+// missedFailback reports whether the whole link has failed over and back since a lane's newest opening. A failback stores an opening
+// for every lane that it reverses, so a truncated state topic has lost that one.
+func missedFailback(opened model.Term, terms []model.Term, stops []offsetsync.Stop) bool {
+	failedOver := false
+	for _, t := range terms {
+		switch {
+		case t.N < opened.N:
+		case failedOver && strings.HasPrefix(t.Owner, FailbackOwner):
+			return true
+		case slices.ContainsFunc(stops, func(s offsetsync.Stop) bool { return len(s.Topics) == 0 && t.Owner == EndOwner(s.ID) }):
+			failedOver = true
+		}
+	}
+	return false
 }
 
 // refreshState updates the entry's state from the view. It returns false if the lane has another opening by now.

@@ -2,6 +2,8 @@ package replicator
 
 import (
 	"bytes"
+	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -104,4 +106,62 @@ func TestRecover_NoRequestPerLane(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMissedFailback(t *testing.T) {
+	t.Parallel()
+	stops := []offsetsync.Stop{{ID: "whole", Lifted: true}, {ID: "wave", Topics: []string{"a"}, Lifted: true}}
+	for name, c := range map[string]struct {
+		owners string // of the terms from 1 on
+		opened uint64
+		want   bool
+	}{
+		"the reversal is lost":             {"me failover/whole failback/b me", 2, true},
+		"the end and the reversal are":     {"me failover/whole failback/b me", 1, true},
+		"the lane was reversed":            {"me failover/whole failback/b me", 3, false},
+		"the failover was aborted":         {"me failover/whole me", 2, false},
+		"another topic was restored":       {"me failover/wave failback/r", 1, false},
+		"one was restored after a discard": {"me failover/whole discard/d me failback/r", 3, false},
+		"the second reversal is lost":      {"me failover/whole failback/b failover/whole failback/c", 3, true},
+	} {
+		var terms []model.Term
+		for i, owner := range strings.Fields(c.owners) {
+			terms = append(terms, model.Term{N: uint64(i + 1), Owner: owner})
+		}
+		if got := missedFailback(terms[c.opened-1], terms, stops); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+// The state topic has a failback's term, and has lost the opening in which that failback reversed the lane.
+func TestRecover_StopsALaneWhoseReversalIsLost(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		topic := r.topic(1, nil)
+		r.produce(topic, 0, 5)
+		r.offer(topic)
+		r.copied(topic, 0)
+		r.stop()
+		r.start()
+		ctx, store, last := t.Context(), offsetsync.NewStore(r.m.opt.Log, r.view, "runs"), r.view.Terms()[0]
+		over, back := last, last
+		over.N, over.Owner = last.N+1, EndOwner("f")
+		back.N, back.Owner = last.N+2, FailbackOwner+"b"
+		if err := errors.Join(store.PutStop(ctx, offsetsync.Stop{ID: "f", Lifted: true}), store.PutStop(ctx, offsetsync.Stop{ID: "f"}),
+			store.PutTerm(ctx, over), store.PutTerm(ctx, back), r.view.Barrier(ctx)); err != nil {
+			t.Fatal(err)
+		}
+		kafkatest.Produce(t, dst, topic, 0, kafkatest.Records(3, 7))
+		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(3, 7)) // the other direction's copies
+		r.offer(topic)
+		if s := r.stopsAs(topic, 0, model.ReasonDiverged); !strings.Contains(s.Detail, "failback") {
+			t.Errorf("detail %q", s.Detail)
+		}
+		if n := len(kafkatest.Read(t, dst, topic, 0, true)); n != 8 {
+			t.Errorf("the mirror has %d records, want 8", n)
+		}
+	})
 }

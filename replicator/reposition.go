@@ -369,7 +369,8 @@ func (op *opener) rebuild(ctx context.Context, e *entry) bool {
 }
 
 // emptyTargets deletes the target's records below the origin of a rebuild, before the first record is sent. It also runs before an
-// opening, in case a process died after storing the rebuild. A lane whose records cannot be deleted does not continue.
+// opening, in case a process died after storing the rebuild, or the broker has forgotten the deletion. A lane whose records cannot
+// be deleted does not continue.
 func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 	due := make(map[kafka.Part]int64)
 	for _, e := range es {
@@ -413,12 +414,12 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 // deleteBelow returns the offset below which a rebuild must delete the target's records, or 0. It is at most the high
 // watermark of a log that has lost the marker, since Kafka rejects a higher one.
 func (op *opener) deleteBelow(ctx context.Context, e *entry) (int64, error) {
-	o, to := e.next, e.next.Origin.Dst
+	o, to := e.next, e.next.Emptied()
 	if o.N == 0 {
 		o = e.state.Opening
-		to = min(e.state.Opening.Origin.Dst, e.end)
+		to = min(o.Emptied(), e.end)
 	}
-	if !o.Anew || e.start >= to || !recovery.SameTarget(o.Identity, e.ident) {
+	if e.start >= to || !recovery.SameTarget(o.Identity, e.ident) {
 		return 0, nil
 	}
 	holds, err := logread.HoldsRecords(ctx, op.dst, e.part, e.start, to)

@@ -20,6 +20,9 @@ import (
 // election chose a replica that lacks them.
 var errTailLost = errors.New("the target lost the end of its log")
 
+// errUndeleted says that the target serves records again that a rebuild has deleted.
+var errUndeleted = errors.New("the target has records again that a rebuild had deleted")
+
 // expectedTail is what a target log must hold while a lane is open.
 type expectedTail struct {
 	cursor model.Cursor
@@ -129,7 +132,7 @@ func (l *lane) hasNewerLeader(epoch int32) bool {
 // checkEvery is the wait before a check that gave no result is retried.
 const checkEvery = time.Second
 
-// checkAll checks lanes of one target broker. Those whose log lost something are reopened, which seals them in a new term or
+// checkAll checks lanes of one target broker. Those whose log lost or regained something are reopened, which seals them in a new term or
 // stops them as diverged.
 func (mc *mirrorChecks) checkAll(ctx context.Context, lanes []*lane) {
 	parts := make([]kafka.Part, len(lanes))
@@ -152,8 +155,29 @@ func (mc *mirrorChecks) checkAll(ctx context.Context, lanes []*lane) {
 		if err == nil {
 			err = before[i].check(ctx, dst, parts[i], ends[parts[i]].Offset)
 		}
+		if err == nil {
+			err = mc.checkEmptied(ctx, dst, lanes[i].id, parts[i])
+		}
 		mc.finishCheck(lanes[i], before[i], epochs[i], err)
 	})
+}
+
+// checkEmptied returns errUndeleted if the log has records below the offset up to which a rebuild has emptied it.
+func (mc *mirrorChecks) checkEmptied(ctx context.Context, dst logread.Cluster, id model.Lane, p kafka.Part) error {
+	st, _ := mc.view.Lane(id)
+	below := st.Opening.Emptied()
+	if below == 0 {
+		return nil
+	}
+	start := dst.ListOffsets(ctx, []kafka.Part{p}, kafka.AtStart, false)[p]
+	if start.Err != nil || start.Offset >= below {
+		return start.Err
+	}
+	holds, err := logread.HoldsRecords(ctx, dst, p, start.Offset, below)
+	if holds {
+		return fmt.Errorf("%w: its log starts at offset %d, not %d", errUndeleted, start.Offset, below)
+	}
+	return err
 }
 
 func (l *lane) expectedTail() expectedTail {
@@ -170,7 +194,7 @@ func (mc *mirrorChecks) finishCheck(l *lane, was expectedTail, epoch int32, err 
 	case !l.phase.open() || l.opening.term != was.term:
 	case err == nil:
 		l.opening.dstEpoch = max(l.opening.dstEpoch, epoch)
-	case !errors.Is(err, errTailLost) || l.phase == phaseRepairing:
+	case !errors.Is(err, errTailLost) && !errors.Is(err, errUndeleted), l.phase == phaseRepairing:
 		mc.after(checkEvery, func() { mc.checkQ.push(l) })
 	case l.phase.keepsBuffers():
 		mc.log.Warn("the target's log changed with its leader; restarting the lane", "lane", l.id.String(), "error", err)

@@ -3,11 +3,13 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"lockstep/api"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
@@ -64,7 +66,8 @@ func verdictText(l api.Link) string {
 	case s.Answer == "yes", s.Answer == "no":
 		return "safe to fail over: " + s.Answer
 	}
-	if l.Detail != "" { // it cannot start
+	sourceDown := slices.ContainsFunc(l.Causes, func(c api.Cause) bool { return c.Kind == finding.SourceDown.Name })
+	if l.Detail != "" && !sourceDown { // it cannot start, and no operator is deciding on a failover
 		return ""
 	}
 	return "no failover verdict: " + strings.Join(s.Because, "; ")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"lockstep/internal/test/kafkatest"
@@ -58,6 +59,32 @@ func TestOnCall_ActiveActiveCopiesBothWays(t *testing.T) {
 	o.writeOrders(east, "later")
 	commitOne(t, east, "billing", "orders", 5) // it has moved back
 	awaitAt(t, west, "billing", "east.orders", 5)
+}
+
+func TestOnCall_ActiveActiveDiscardKeepsAConsumersOwnOffset(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	o, east, west, _ := serveTopology(t, "activeactive")
+	holds(t, west, "east.orders", "east-0", "east-1", "east-2")
+	holds(t, east, "west.orders", "west-0", "west-1", "west-2")
+	commitOne(t, west, "billing", "orders", 1)
+	commitOne(t, west, "billing", "east.orders", 2)
+	awaitAt(t, east, "billing", "west.orders", 1)
+	awaitAt(t, east, "billing", "orders", 2)
+	o.await("lockstep groups list east-west", "billing synced")
+	o.sh("lockstep failover run east-west --yes")
+	o.sh("lockstep failover discard east-west --quiet 1s --yes")
+	awaitAt(t, west, "billing", "east.orders", 2)
+	o.await("lockstep status east-west", "safe to fail over: yes")
+
+	// Once that offset is deleted, a failover commits the source's.
+	if _, err := kadm.NewClient(west.Admin()).DeleteOffsets(t.Context(), "billing", kadm.TopicsSet{"east.orders": {0: {}}}); err != nil {
+		t.Fatal(err)
+	}
+	o.await("lockstep groups show billing --link east-west", "no longer has the consumer's own")
+	o.await("lockstep status east-west --verbose", "not on the target yet", "safe to fail over: yes")
+	o.sh("lockstep failover run east-west --yes")
+	awaitAt(t, west, "billing", "east.orders", 2)
 }
 
 func TestOnCall_AggregationCopiesBothSources(t *testing.T) {

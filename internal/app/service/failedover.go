@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 
 	"lockstep/api"
 	"lockstep/failover"
@@ -52,44 +53,57 @@ func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) erro
 	} else {
 		l.log.Warn("the target was promoted; this link no longer copies, and watches the old source for writes", "run", stop.ID, "at", stop.At)
 	}
-	following, done := context.WithCancel(ctx)
+	retiring, done := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer done()
-	followed := l.View.Start(following)
-	l.followed.Store(true)
-	wg.Go(func() { l.keepFollowing(following, followed()) })
-	wg.Go(func() { l.placement.Retire(following) })
-	if err := l.View.Barrier(ctx); err != nil && ctx.Err() == nil {
-		return err
-	}
-	wg.Go(func() { l.watchLateCommits(following) })
-	w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name)
-	for ctx.Err() == nil {
-		if lifted(l.View, stop) {
-			return errFailoverUndone
-		}
-		l.lookForIntruder(ctx, w, stop)
-		pause.For(ctx, watchEvery)
-	}
-	return nil
-}
-
-// keepFollowing starts the view of a failed-over link again each time it has ended, first with err. The link's next start reports a
-// lasting error.
-func (l *link) keepFollowing(ctx context.Context, err error) {
-	for {
+	wg.Go(func() { l.placement.Retire(retiring) })
+	for first := true; ; first = false {
+		read, err := l.watchWithView(ctx, stop)
 		if errors.Is(err, statelog.ErrTruncated) {
 			l.logTruncation(err)
 			if err := l.restoreCommands(ctx); err != nil {
 				l.log.Error("the failover could not be stored again", "error", err)
 			}
 		}
-		if !pause.For(ctx, watchEvery) {
-			return
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, errFailoverUndone), first && !read:
+			return err
 		}
-		err = l.View.Run(ctx)
+		if !pause.For(ctx, watchEvery) { // the link's next start reports a lasting error
+			return nil
+		}
 	}
+}
+
+// watchWithView starts the view, and watches the old source until the view ends or the stop is lifted. Its readers
+// have ended when it returns, so none of them sees the incomplete state of a view that starts again. read says whether the view
+// had reached the end of the state topic.
+func (l *link) watchWithView(ctx context.Context, stop offsetsync.Stop) (read bool, err error) {
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(l.View.Start(ctx))
+	l.followed.Store(true)
+	g.Go(func() error {
+		if err := l.View.Barrier(ctx); err != nil {
+			return err
+		}
+		read = true
+		g.Go(func() error {
+			l.watchLateCommits(ctx)
+			return nil
+		})
+		for w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name); ctx.Err() == nil; pause.For(ctx, watchEvery) {
+			if lifted(l.View, stop) {
+				return errFailoverUndone
+			}
+			l.lookForIntruder(ctx, w, stop)
+		}
+		return nil
+	})
+	err = g.Wait()
+	return read, err
 }
 
 func lifted(view *offsetsync.View, stop offsetsync.Stop) bool {

@@ -91,5 +91,5 @@ func holdsOf(view *offsetsync.View) (holds []string) {
 }
 
 func describeHolds(holds []string) string {
-	return cmp.Or(strings.Join(holds, ", "), "records of a resume, a failover or a failback")
+	return cmp.Or(strings.Join(holds, ", "), "terms, resumes or runs")
 }

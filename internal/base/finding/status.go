@@ -19,7 +19,7 @@ var (
 	GroupAlarm         = Status.add(Kind{Name: "group_alarm", Level: warning, Runbook: "lag#group-alarms", Meaning: "Consumers on the source are [behind](lag.md#group-alarms)."})
 	Drill              = Status.add(Kind{Name: "drill", Level: warning, Runbook: "drill", Meaning: "The latest drill did not pass."})
 	VerificationFailed = Status.add(Kind{Name: "verification_failed", Level: warning, Runbook: "verify", Meaning: "A verification could not read some partitions."})
-	StateTruncated     = Status.add(Kind{Name: "state_truncated", Level: warning, Runbook: "state-topic", Meaning: "The state topic lost records, and no verification has followed."})
+	StateTruncated     = Status.add(Kind{Name: "state_truncated", Level: warning, Runbook: "state-topic", Meaning: "The state topic lost records since the last verification."})
 	UnmatchedPattern   = Status.add(Kind{Name: "unmatched_pattern", Level: warning, Runbook: "topics", Meaning: "A pattern of `topics.include` matches no topic."})
 	WithoutRule        = Status.add(Kind{Name: "without_rule", Level: warning, Runbook: "staging#finding-rules", Meaning: "A topic is not copied, because no rule matches it."})
 	RulesChanged       = Status.add(Kind{Name: "rules_changed", Level: warning, Runbook: "staging#changing-rules", Meaning: "A mirror holds records from before the rules or the mask key changed."})

@@ -22,7 +22,7 @@ type targetGroup struct {
 	name string // on the source; "" if its offsets on the target are its own
 	// onlyHere says that the link would sync it if the source had it.
 	onlyHere bool
-	// extra are the partitions in which the link has synced no offset for it.
+	// extra are the partitions in which the link has synced no offset for it, and the opposite link syncs none.
 	extra []checkpoint.Key
 }
 
@@ -50,6 +50,12 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 		p, _ := checkpoint.Observe(ctx, j.Src, func(group string) bool { return len(bases[group]) == 0 && filter.Excludes(group) == "" })
 		return p.Groups // without a response, a group keeps its offsets, and the link reports them
 	})
+	syncedBack := sync.OnceValue(func() (bases map[string]map[checkpoint.Key]checkpoint.Base) {
+		if j.Link.Renames() { // only then can the clusters be active/active
+			bases, _ = checkpoint.SyncedBack(ctx, j.Src, j.Dst) // an unreadable state topic may be any link's
+		}
+		return bases
+	})
 	for _, dst := range slices.Sorted(maps.Keys(all.Groups)) {
 		g := targetGroup{Group: all.Groups[dst]}
 		g.Name, g.Offsets = dst, maps.Clone(g.Offsets)
@@ -62,7 +68,13 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 			g.onlyHere = true
 		default:
 			g.name = name
-			g.extra = xslices.Filter(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) bool { _, ok := bases[name][mirrors[k].key()]; return !ok })
+			g.extra = xslices.Filter(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) bool {
+				if _, synced := bases[name][mirrors[k].key()]; synced {
+					return false
+				}
+				_, own := syncedBack()[dst][k]
+				return !own
+			})
 		}
 		out = append(out, g)
 	}
@@ -88,14 +100,14 @@ func (j *job) judgeGroups(ctx context.Context, f *findings) error {
 		var moved, emptied bool
 		for k, c := range g.Offsets {
 			b, synced := bases[g.name][mirrors[k].key()]
-			moved, emptied = moved || synced && b.Next != c.Offset, emptied || mirrors[k].Empty
+			moved, emptied = moved || synced && b.Next != c.Offset, emptied || !synced && mirrors[k].Empty
 		}
 		switch {
 		case g.name != "" && g.State != "" && !g.Idle():
 			active = append(active, g.Name)
 		case moved || len(g.extra) > 0:
 			rewound = append(rewound, g.Name)
-		case g.name == "" && emptied:
+		case emptied:
 			rereading = append(rereading, g.Name)
 		}
 		if g.onlyHere {

@@ -65,8 +65,9 @@ type State struct {
 	quotas *quota.Journal
 }
 
-// commandKinds are the kinds of keys that operators' commands store, and that no node can derive from the clusters.
-func commandKinds() []string { return []string{"pause", "stop", "run"} }
+// commandKinds are the kinds of keys that operators' commands store, and that no node can derive from the clusters. A failback's
+// term shows which lanes have lost their reversal.
+func commandKinds() []string { return []string{"pause", "stop", "run", "term"} }
 
 // NewState returns the state of a link on its target, without a request. It fills once the caller runs View. The caller closes
 // StateLog.
