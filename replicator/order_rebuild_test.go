@@ -3,6 +3,7 @@ package replicator
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -38,7 +39,39 @@ func TestOrder_RebuildInTheSameTopic(t *testing.T) {
 	})
 }
 
-// A broker that crashes soon after DeleteRecords forgets its log start offset. Here it acknowledges the request and deletes nothing.
+// forgetDeletions imitates a broker that crashes soon after DeleteRecords, and forgets its log start offset. Until crashed is set,
+// it acknowledges the requests and deletes nothing.
+func forgetDeletions(dst *kafkatest.Fake) (crashed *atomic.Bool) {
+	crashed = new(atomic.Bool)
+	dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		dst.KeepControl()
+		return undeletedWith(req, 0), nil, !crashed.Load()
+	})
+	return crashed
+}
+
+func TestOrder_RebuiltLaneStopsIfItCannotDeleteAgain(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r, topic := lostItsEnd(t, src, dst)
+		crashed := forgetDeletions(dst)
+		r.does(model.Order{Kind: model.OrderRebuild, All: true})
+		r.copied(topic, 0)
+		r.stop()
+		crashed.Store(true)
+		dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			dst.KeepControl()
+			return undeletedWith(req, kerr.PolicyViolation.Code), nil, true
+		})
+		r.start()
+		r.offer(topic)
+		if s := r.stopsAs(topic, 0, model.ReasonDiverged); !strings.Contains(s.Detail, "below offset 51, and a compacted topic") {
+			t.Errorf("detail %q", s.Detail)
+		}
+	})
+}
+
 func TestOrder_RebuildDeletesWhatTheBrokerServesAgain(t *testing.T) {
 	t.Parallel()
 	for name, notice := range map[string]func(r *rig, dst *kafkatest.Fake, topic string){
@@ -58,13 +91,7 @@ func TestOrder_RebuildDeletesWhatTheBrokerServesAgain(t *testing.T) {
 			kafkatest.Simulate(t, func(t *testing.T) {
 				src, dst := kafkatest.FakePair(t)
 				r, topic := lostItsEnd(t, src, dst)
-				var crashed atomic.Bool
-				dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
-					dst.KeepControl()
-					resp, _ := undeleted(req.(*kmsg.DeleteRecordsRequest)).(*kmsg.DeleteRecordsResponse)
-					resp.Topics[0].Partitions[0].ErrorCode = 0
-					return resp, nil, !crashed.Load()
-				})
+				crashed := forgetDeletions(dst)
 				r.does(model.Order{Kind: model.OrderRebuild, All: true})
 				r.copied(topic, 0)
 				r.die() // the next opening is no rebuild
@@ -213,11 +240,16 @@ func TestOrder_RebuildATopicThatOthersMadeAgain(t *testing.T) {
 }
 
 func undeleted(q *kmsg.DeleteRecordsRequest) kmsg.Response {
+	return undeletedWith(q, kerr.UnknownServerError.Code)
+}
+
+func undeletedWith(req kmsg.Request, code int16) kmsg.Response {
+	q, _ := req.(*kmsg.DeleteRecordsRequest)
 	resp, _ := q.ResponseKind().(*kmsg.DeleteRecordsResponse)
 	rt := kmsg.NewDeleteRecordsResponseTopic()
 	rt.Topic = q.Topics[0].Topic
 	rp := kmsg.NewDeleteRecordsResponseTopicPartition()
-	rp.ErrorCode = kerr.UnknownServerError.Code
+	rp.ErrorCode = code
 	rt.Partitions = append(rt.Partitions, rp)
 	resp.Topics = append(resp.Topics, rt)
 	return resp

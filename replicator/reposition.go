@@ -399,6 +399,10 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 			op.retryLater(e.lane, model.ReasonRefused, "delete the target's records: "+d.Err.Error())
 			continue
 		}
+		if asked && e.intent == nil && e.next.N == 0 && errors.Is(d.Err, kerr.PolicyViolation) {
+			e.lane.stop(model.ReasonDiverged, fmt.Sprintf("%v, below offset %d, and a compacted topic refuses to delete them", errUndeleted, due[e.part]))
+			continue
+		}
 		if asked && d.Err != nil {
 			op.retryOrStop(e.lane, "delete the target's records", d.Err)
 			continue
