@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/hashicorp/raft"
 
 	"lockstep/cluster/assign"
 	"lockstep/internal/base/pause"
@@ -285,14 +284,11 @@ func (n *Node) watchLeader(ctx context.Context) error {
 				return err
 			}
 		}
-		_, id := n.raft.LeaderWithID()
-		if n.raft.State() == raft.Candidate {
-			id = "" // during a leadership transfer to this node, Raft names the old leader until the election ends, which needs a quorum
-		}
+		id := n.raftLeader()
 		if id == "" && n.disk.log.writeError() != nil {
-			id = raft.ServerID(n.leaderFromPeers(ctx))
+			id = n.leaderFromPeers(ctx)
 		}
-		leader := &Leader{ID: string(id), Term: n.raft.CurrentTerm()}
+		leader := &Leader{ID: id, Term: n.raft.CurrentTerm()}
 		n.recordLeaderContact(leader.ID)
 		if was := n.leader.Swap(leader); was == nil || was.ID != leader.ID {
 			n.log.Info("leader of the cluster", "leader", leader.ID, "raft_term", leader.Term)

@@ -119,6 +119,29 @@ func TestMembers_LastOfThree(t *testing.T) {
 	r.leader()
 }
 
+// A leader hands over, sends one more heartbeat, and stops. Without a quorum the election never ends, and Raft keeps naming that leader.
+func TestMembers_HeartbeatAfterTheHandOver(t *testing.T) {
+	t.Parallel()
+	r := newCalmRing(t)
+	r.start("n1", "n2", "n3")
+	r.leader()
+	r.end("n1")
+	r.end("n2")
+	last := r.nodes["n3"]
+	from := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2"), Addr: []byte("n2")}
+	r.await("n3 is a candidate that names n2", func() (bool, string) {
+		handOver := last.trans.TimeoutNow("n3", "n3", &raft.TimeoutNowRequest{RPCHeader: from}, &raft.TimeoutNowResponse{})
+		heartbeat := last.trans.AppendEntries("n3", "n3", &raft.AppendEntriesRequest{RPCHeader: from, Term: last.raft.CurrentTerm()}, &raft.AppendEntriesResponse{})
+		_, id := last.raft.LeaderWithID()
+		return id == "n2" && last.raft.State() == raft.Candidate, fmt.Sprint(handOver, heartbeat, id, last.raft.State())
+	})
+	r.await("n3 answers that nobody leads", func() (bool, string) {
+		nl := (*notLeaderError)(nil)
+		err := last.checkLeader()
+		return errors.As(err, &nl) && nl.leader == "" && last.Leader().ID == "", fmt.Sprint(err, last.Leader())
+	})
+}
+
 // A node that was removed while it was down returns with its data. It causes no election, and rejoins because cluster.peers lists it.
 func TestMembers_RemovedComesBack(t *testing.T) {
 	t.Parallel()

@@ -92,10 +92,19 @@ func (n *Node) checkLeader() error {
 		return &notLeaderError{}
 	}
 	if n.raft.State() != raft.Leader {
-		_, id := n.raft.LeaderWithID()
-		return &notLeaderError{cmp.Or(string(id), n.Leader().ID)}
+		return &notLeaderError{cmp.Or(n.raftLeader(), n.Leader().ID)}
 	}
 	return nil
+}
+
+// raftLeader returns the leader that Raft knows, or "". A candidate knows none: during a leadership transfer to this node, Raft
+// may name the old leader until the election ends, which needs a quorum.
+func (n *Node) raftLeader() string {
+	_, id := n.raft.LeaderWithID()
+	if n.raft.State() == raft.Candidate {
+		return ""
+	}
+	return string(id)
 }
 
 // applyAsLeader appends a command to the Raft log, and returns once a quorum has stored it and this node has applied it. A
