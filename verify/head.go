@@ -2,14 +2,38 @@ package verify
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 )
 
 // clockSkew is by how much a broker's clock may be ahead of this machine's.
 const clockSkew = time.Minute
+
+// checkEmptied reports as extra the records that a rebuild or a discard should have deleted from the mirror. A scheduled run leaves
+// them to the lane, which may be about to delete them.
+func (l *lane) checkEmptied(ctx context.Context) error {
+	stale := Range{l.dst.log.From, min(l.st.Opening.Emptied(), l.dst.log.To)}
+	if stale.Len() == 0 || l.run.o.Resume != nil || l.st.Opening.Identity.Dst.Differs(l.dst.part.ID) {
+		return nil
+	}
+	defer l.found.separate()
+	return l.dstLog.scan(ctx, stale, func(b batchAt) error {
+		if l.run.limited() {
+			return errLimit
+		}
+		return l.dstLog.damaged(l.run.codecs.Visit(b.Raw, func(r record) error {
+			if stale.holds(r.Offset) && !logscan.IsNoop(r) {
+				l.found.extra(newEntry(r), l.whole.from.src)
+				l.note(fmt.Sprintf("a rebuild or a discard allows no records below target offset %d; the lane deletes them when it starts", stale.To))
+			}
+			return nil
+		}))
+	})
+}
 
 // checkHead reports as missing the source records whose copies the mirror has deleted, unless its retention explains that. A
 // scheduled run leaves them to the failover verdict, which compares the log start offsets itself.

@@ -74,7 +74,10 @@ func (l *lane) compare(ctx context.Context) {
 	}()
 	w := newWalk(l, l.m)
 	w.at = l.whole.from
-	err := l.checkHead(ctx)
+	err := l.checkEmptied(ctx)
+	if err == nil {
+		err = l.checkHead(ctx)
+	}
 	switch {
 	case err != nil:
 	case l.run.limited() && (l.work() > 0 || l.dst.log.To > l.whole.from.dst):

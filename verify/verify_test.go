@@ -33,6 +33,13 @@ func doubled(i int) func([]rec) []rec {
 	return func(rs []rec) []rec { return slices.Insert(rs, i, rs[i]) }
 }
 
+// rebuiltFrom makes the copy one that a rebuild began at an offset, below which the source has no records.
+func (m *memLink) rebuiltFrom(offset int64) {
+	m.src.start = offset
+	m.st.Map.DropBefore(offset)
+	m.st.Opening.Anew, m.st.Opening.Origin = true, model.Cursor{Src: offset, Dst: offset}
+}
+
 // Each case starts from an exact copy of 100 records.
 func TestRun_Cases(t *testing.T) {
 	t.Parallel()
@@ -146,6 +153,13 @@ func TestRun_Cases(t *testing.T) {
 		"deleted on the target, and trimmed from the map": {func(m *memLink) { m.dst.start = 35; m.st.Map.DropBefore(35) },
 			Different, []string{"missing 35 {0 35} {35 35}[]"}, ""},
 		"before the map": {func(m *memLink) { m.st.Map.DropBefore(35) }, Equal, []string{"no_map {0 35} {0 0}"}, ""},
+		"rebuilt": {func(m *memLink) { m.rebuiltFrom(35); m.dst.start = 35 }, Equal, nil, ""},
+		"rebuilt, and the deleted records are back": {func(m *memLink) { m.rebuiltFrom(35); m.dst.start = 5 },
+			Different, []string{"extra 30 {35 35} {5 35}[]"}, "below target offset 35"},
+		"rebuilt and restarted, and the deleted records are back": {func(m *memLink) {
+			m.rebuiltFrom(35)
+			m.st.Opening.Anew, m.st.Opening.EmptiedBelow = false, 35
+		}, Different, []string{"extra 35 {35 35} {0 35}[]"}, "below target offset 35"},
 		"retention during the run": {func(m *memLink) {
 			m.source.fetchSize = 1
 			m.source.onFetch = func(offset int64) error {
