@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -71,6 +72,22 @@ func TestDiagnose_EachCauseOnce(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: causes %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// Lanes and links know only when this process saw the pause.
+func TestDiagnose_APauseIsOlderThanARestart(t *testing.T) {
+	t.Parallel()
+	paused, restarted := time.Unix(1000, 0), time.Unix(2000, 0)
+	lanes := lanesOf("a", 1, model.StatePaused, model.ReasonPaused)
+	lanes[0].Since = restarted
+	for name, f := range map[string]Facts{
+		"topic": {Lanes: lanes, Link: api.Link{Pauses: []api.Pause{{Topic: "a", By: "ops", At: paused}}}},
+		"link":  {Link: api.Link{Reason: string(model.ReasonPaused), Since: restarted, Pauses: []api.Pause{{By: "ops", At: paused}}}},
+	} {
+		if got := Diagnose(f); len(got) != 1 || !got[0].Since.Equal(paused) || got[0].Detail != "by ops" {
+			t.Errorf("%s: causes %+v, want one by ops since %v", name, got, paused)
 		}
 	}
 }

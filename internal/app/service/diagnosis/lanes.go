@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -66,7 +65,8 @@ func (d *diagnosis) addLanes(same []*api.Lane) {
 	c.Summary = summary("lane", c.Items, " "+first.State+": "+first.Reason)
 	switch first.Reason {
 	case string(model.ReasonPaused):
-		c.Summary, c.Detail = summary("topic", topics, " paused"), cmp.Or(d.pausedBy(first.Topic), c.Detail)
+		c.Summary = summary("topic", topics, " paused")
+		d.describePause(c, first.Topic)
 	case string(model.ReasonPadding):
 		c.Summary = summary("lane", c.Items, " being padded up to the source's start offset")
 		c.Cost = "no record is copied until that is done"

@@ -34,7 +34,8 @@ func (d *diagnosis) wholeLink() {
 		Cost: "no records or committed offsets are copied", Next: steps(l.Reason, model.LaneAdviceOf(l.Remedy, l.Advice, model.Reason(l.Reason), model.Lane{Link: l.Name}))})
 	switch l.Reason {
 	case string(model.ReasonPaused):
-		c.Severity, c.Summary, c.Detail = model.SeverityWarning, "the link is paused", cmp.Or(d.pausedBy(""), l.Detail)
+		c.Severity, c.Summary, c.Detail = model.SeverityWarning, "the link is paused", l.Detail
+		d.describePause(c, "")
 	case string(model.ReasonSuperseded):
 		c.Severity = model.SeverityInfo
 		c.Summary = "another instance owns the link"
@@ -44,14 +45,17 @@ func (d *diagnosis) wholeLink() {
 	}
 }
 
-// pausedBy says who paused a topic, or with "" the link, and why.
-func (d *diagnosis) pausedBy(topic string) string {
+// describePause makes a cause say who paused a topic, or with "" the link, when and why.
+func (d *diagnosis) describePause(c *model.Cause, topic string) {
 	for _, p := range d.Link.Pauses {
 		if p.Topic == topic {
-			return strings.TrimSuffix("by "+cmp.Or(p.By, "an operator")+": "+p.Reason, ": ")
+			c.Detail = strings.TrimSuffix("by "+cmp.Or(p.By, "an operator")+": "+p.Reason, ": ")
+			if c.Since.IsZero() || !p.At.IsZero() && p.At.Before(c.Since) {
+				c.Since = p.At
+			}
+			return
 		}
 	}
-	return ""
 }
 
 func (d *diagnosis) splitBrain() {
