@@ -74,6 +74,8 @@ func TestGuess_WorksOrNamesTheCommand(t *testing.T) {
 			"links pause orders -y": "topics pause dr:orders; topics pause dr-back:orders",
 			"failover plan dr-bak":  "failover plan dr-back",
 
+			"failover discard dr-bak --dry-run": "failover discard dr-back --dry-run",
+
 			"failover plan dr --planed":  "failover plan dr --planned",
 			"failover run dr --dry":      "failover run dr --dry-run",
 			"lag --tpo=3":                "lag --top=3",

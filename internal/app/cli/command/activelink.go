@@ -13,6 +13,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 )
 
@@ -41,6 +42,9 @@ func (e *Env) chooseLink(cmd *cobra.Command, links []string) (string, error) {
 		}
 	}
 	lines := []string{why + ": name one with --link"}
+	if line := e.withLinkSpelledRight(cmd, links); line != nil {
+		return "", ui.Usage(errors.New(lines[0] + "\n" + ui.CommandIndent + Typed(line)))
+	}
 	const shown = 4
 	args := e.Args
 	if i := indexOfLeadingLink(args, cmd.Flags().Args(), links); i >= 0 {
@@ -51,6 +55,17 @@ func (e *Env) chooseLink(cmd *cobra.Command, links []string) (string, error) {
 		lines = append(lines, ui.CommandIndent+Typed(slices.Insert(slices.Clone(args), flagsEnd, "--"+linkFlag, link)))
 	}
 	return "", ui.Usage(errors.New(strings.Join(lines, "\n")))
+}
+
+// withLinkSpelledRight returns the command line with a misspelt link corrected, which was taken for the next argument. It returns
+// nil if there is none.
+func (e *Env) withLinkSpelledRight(cmd *cobra.Command, links []string) []string {
+	typed := cmd.Flags().Arg(0)
+	i, meant := slices.Index(e.Args, typed), input.Nearest(typed, links)
+	if typed == "" || i < 0 || meant == "" || meant == typed || !strings.Contains(cmd.Use, " [LINK] ") {
+		return nil
+	}
+	return slices.Replace(slices.Clone(e.Args), i, i+1, meant)
 }
 
 // indexOfLeadingLink finds a link that stands before other names in a command line, as in "topics pause dr orders". It returns -1
