@@ -76,6 +76,9 @@ func (s *soak) changeSides(e soakEnding) {
 	}
 	s.source.awaitInSync()
 	s.target.awaitInSync()
+	if !e.planned {
+		s.active.finishTransactions()
+	}
 	s.each(func(f soakFeature) func(*soak) { return f.beforeFailback })
 	s.failBack(e.planned)
 	s.active, s.standby = s.standby, s.active
