@@ -172,8 +172,12 @@ func (c *Cluster) NewFetch() (*kgo.Client, error) { return c.NewClient("fetch") 
 // NewClient returns a further client with the cluster's brokers and authentication. Role "admin" gets a metadata
 // cache of 100 ms and reports client metrics to the brokers; no other role does. The caller closes it.
 func (c *Cluster) NewClient(role string, extra ...kgo.Opt) (*kgo.Client, error) {
+	return c.newClient(role, nil, extra)
+}
+
+func (c *Cluster) newClient(role string, timedOut *timedOutDials, extra []kgo.Opt) (*kgo.Client, error) {
 	dials := &failedDials{}
-	opts := append(c.baseOpts(role, dials), extra...)
+	opts := append(c.baseOpts(role, dials, timedOut), extra...)
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return nil, fmt.Errorf("create %s client of cluster %s: %w", role, c.cfg.Name, err)
@@ -182,7 +186,7 @@ func (c *Cluster) NewClient(role string, extra ...kgo.Opt) (*kgo.Client, error) 
 	return cl, nil
 }
 
-func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
+func (c *Cluster) baseOpts(role string, dials *failedDials, timedOut *timedOutDials) []kgo.Opt {
 	peers := &login.Peers{Bootstrap: c.cfg.Brokers}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.cfg.Brokers...),
@@ -190,6 +194,9 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 		kgo.WithLogger(newLogAdapter(c.log.With("role", role))),
 		kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c.connections.dialing(addr)
+			if err := timedOut.skip(ctx, addr); err != nil {
+				return nil, err
+			}
 			conn, err := c.dialWatched(ctx, role, network, addr)
 			if err == nil {
 				peers.Dialed(addr, conn)
@@ -200,7 +207,7 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 		kgo.ConnIdleTimeout(connIdle),
 		// Below the deadline of a call, so that its error is what really failed and not the deadline.
 		kgo.RetryTimeout(c.opts.Timeout * 3 / 4),
-		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.connections, &c.roster}, c.opts.Hooks...)...),
+		kgo.WithHooks(append([]kgo.Hook{dials, timedOut, c.throttles, c.connections, &c.roster}, c.opts.Hooks...)...),
 	}
 	if c.auth.login != nil {
 		opts = append(opts, kgo.SASL(peers.Mechanism(c.auth.login)), kgo.WithHooks(c.logins))
@@ -246,7 +253,7 @@ type failedDials struct {
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (f *failedDials) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if err == nil || errors.Is(err, context.Canceled) {
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, errDialSkipped) {
 		return
 	}
 	if cl := f.client.Load(); cl != nil {

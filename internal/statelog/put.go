@@ -132,7 +132,7 @@ func (l *Log) producerLocked() (*kgo.Client, error) {
 	if l.producer != nil {
 		return l.producer, nil
 	}
-	cl, err := l.dst.NewClient("state",
+	cl, err := l.dst.NewProducer("state",
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.ProducerLinger(0),

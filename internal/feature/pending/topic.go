@@ -111,7 +111,7 @@ func openWriter(ctx context.Context, dst *kafka.Cluster, link string) (*writer, 
 		return nil, writeError{fmt.Errorf("topic %s on cluster %s: %w", Topic(link), dst.Name(), err)}
 	}
 	// A partition that does not know the producer accepts any first sequence, so the client waits for its first response.
-	client, err := dst.NewClient("pending", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected(),
+	client, err := dst.NewProducer("pending", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0))
 	return &writer{client: client, name: uuid.NewString()[:8], part: part, end: end}, err
 }

@@ -42,7 +42,7 @@ type Producer struct {
 
 // NewProducer returns a producer for topics that accept batches of limit bytes. role names it in the log. The caller closes it.
 func NewProducer(to *kafka.Cluster, role string, limit int, partitioner kgo.Partitioner) (*Producer, error) {
-	cl, err := to.NewClient(role, kgo.RecordPartitioner(partitioner), kgo.StopProducerOnDataLossDetected(),
+	cl, err := to.NewProducer(role, kgo.RecordPartitioner(partitioner), kgo.StopProducerOnDataLossDetected(),
 		// One request at a time: a partition that does not know the producer yet accepts any first sequence. With several in flight, a
 		// later batch could be appended in place of a rejected one.
 		kgo.MaxProduceRequestsInflightPerBroker(1),
