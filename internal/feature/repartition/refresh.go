@@ -56,8 +56,12 @@ func (c *Copier) tryRefresh(ctx context.Context, name string) error {
 	if err == nil {
 		err = t.begin(ctx, false)
 	}
+	if err != nil {
+		t.startAgain()
+		return err
+	}
 	t.start()
-	return err
+	return nil
 }
 
 // checkOffered fails until the leaders of all partitions of a new mirror have responded to topic sync.

@@ -79,7 +79,13 @@ func (t *topic) source(n int32) kafka.Part {
 
 // start runs the worker of a halted topic, which resumes at the stored progress.
 func (t *topic) start() {
-	t.opened, t.configsAt, t.fault = false, time.Time{}, fault{}
+	t.fault = fault{}
+	t.startAgain()
+}
+
+// startAgain is start for a topic in which nothing has changed. Its fault is shown until the worker finds it gone.
+func (t *topic) startAgain() {
+	t.opened, t.configsAt = false, time.Time{}
 	for _, p := range t.partitions {
 		p.fault = fault{}
 	}
