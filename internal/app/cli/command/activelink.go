@@ -41,10 +41,10 @@ func (e *Env) chooseLink(cmd *cobra.Command, links []string) (string, error) {
 			return name, nil
 		}
 	}
-	lines := []string{why + ": name one with --link"}
 	if line := e.withLinkSpelledRight(cmd, links); line != nil {
-		return "", ui.Usage(errors.New(lines[0] + "\n" + ui.CommandIndent + Typed(line)))
+		return "", ui.Usage(fmt.Errorf("no link %q\n%s%s", cmd.Flags().Arg(0), ui.CommandIndent, Typed(line)))
 	}
+	lines := []string{why + ": name one with --link"}
 	const shown = 4
 	args := e.Args
 	if i := indexOfLeadingLink(args, cmd.Flags().Args(), links); i >= 0 {
@@ -57,12 +57,12 @@ func (e *Env) chooseLink(cmd *cobra.Command, links []string) (string, error) {
 	return "", ui.Usage(errors.New(strings.Join(lines, "\n")))
 }
 
-// withLinkSpelledRight returns the command line with a misspelt link corrected, which was taken for the next argument. It returns
+// withLinkSpelledRight returns the command line with a misspelt link corrected, which was taken for a run. It returns
 // nil if there is none.
 func (e *Env) withLinkSpelledRight(cmd *cobra.Command, links []string) []string {
 	typed := cmd.Flags().Arg(0)
 	i, meant := slices.Index(e.Args, typed), input.Nearest(typed, links)
-	if typed == "" || i < 0 || meant == "" || meant == typed || !strings.Contains(cmd.Use, " [LINK] ") {
+	if typed == "" || i < 0 || meant == "" || meant == typed || !strings.Contains(cmd.Use, " [LINK] [RUN]") {
 		return nil
 	}
 	return slices.Replace(slices.Clone(e.Args), i, i+1, meant)
