@@ -65,9 +65,10 @@ type Picture struct {
 	// Problems are findings from outside [Judge], which adds them to the verdict.
 	Problems []model.Finding
 
-	waves   map[string]waveLoss
-	offsets offsetFacts
-	cut     *cutFacts // nil without transactions: whole, and in a planned failover
+	undeleted map[model.Lane]bool // see findUndeleted
+	waves     map[string]waveLoss
+	offsets   offsetFacts
+	cut       *cutFacts // nil without transactions: whole, and in a planned failover
 }
 
 // Lane is the observed state of one lane.
@@ -180,6 +181,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	s.markRecreatedMirrors(ctx, p.Lanes)
 	s.advanceFromTarget(ctx, p.Lanes)
 	s.readTargetStarts(ctx, p.Lanes)
+	p.undeleted = s.findUndeleted(ctx, p.Lanes)
 	s.observeCut(ctx, &p, o)
 	source.Wait()
 	if p.linkRunning() && listed.hasUnstoredChanges(&p, s.Inventory.Stored(), s.Bases.All()) { // the changes are mere lag only if a node is alive

@@ -24,6 +24,7 @@ func (v *verdict) checkMismatches() {
 				v.checkMismatch(l, m)
 			}
 		}
+		v.checkUndeleted(l, known[l.Lane])
 		if f := verify.Unreported(l.State.Foreign, known[l.Lane]); f.Records > 0 && !v.Ended(l) {
 			v.checkForeign(l, f)
 		}

@@ -107,8 +107,8 @@ func (o *Opening) inherit(prev Opening) {
 	if strings.HasPrefix(o.Term.Owner, FailoverOwner) || strings.HasPrefix(o.Term.Owner, DiscardOwner) { // it copies nothing
 		o.HeldFrom = prev.HeldFrom
 	}
-	handedOver := strings.HasPrefix(o.Term.Owner, FailoverOwner) || strings.HasPrefix(o.Term.Owner, FailbackOwner)
-	if !handedOver && o.Adoption == nil && !o.Identity.Dst.IsZero() { // otherwise those offsets may get other producers' records
+	turned := strings.HasPrefix(o.Term.Owner, FailbackOwner)
+	if !turned && o.Adoption == nil && !o.Identity.Dst.IsZero() { // otherwise those offsets may get other producers' records
 		o.EmptiedBelow = min(prev.Emptied(), o.Origin.Dst)
 	}
 	if o.HeldFrom != nil && prev.HeldFrom != nil {
@@ -120,7 +120,7 @@ func (o *Opening) inherit(prev Opening) {
 	if o.Unmapped == nil {
 		o.Unmapped = prev.Unmapped
 	}
-	if o.TurnedStart == nil && !strings.HasPrefix(o.Term.Owner, FailbackOwner) {
+	if o.TurnedStart == nil && !turned {
 		o.TurnedStart = prev.TurnedStart
 	}
 }

@@ -70,7 +70,7 @@ type Opening struct {
 	// KeptBelow is the target offset after the transactions that a failback left only on the target, or 0. Store.Open carries it over.
 	KeptBelow int64
 	// EmptiedBelow is the target offset below which an earlier rebuild has deleted all records, or 0. Store.Open sets it, until a
-	// failover or a failback. See [Opening.Emptied].
+	// failback. See [Opening.Emptied].
 	EmptiedBelow int64
 }
 

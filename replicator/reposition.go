@@ -400,7 +400,8 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 			continue
 		}
 		if asked && e.intent == nil && e.next.N == 0 && errors.Is(d.Err, kerr.PolicyViolation) {
-			e.lane.stop(model.ReasonDiverged, fmt.Sprintf("%v, below offset %d, and a compacted topic refuses to delete them", errUndeleted, due[e.part]))
+			e.lane.stop(model.ReasonDiverged, fmt.Sprintf("%v, below offset %d, and a compacted topic refuses to delete them: "+
+				"delete the mirror, and rebuild its lanes once they show target_lost", errUndeleted, due[e.part]))
 			continue
 		}
 		if asked && d.Err != nil {

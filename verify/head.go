@@ -28,7 +28,7 @@ func (l *lane) checkEmptied(ctx context.Context) error {
 		return l.dstLog.damaged(l.run.codecs.Visit(b.Raw, func(r record) error {
 			if stale.holds(r.Offset) && !logscan.IsNoop(r) {
 				l.found.extra(newEntry(r), l.whole.from.src)
-				l.note(fmt.Sprintf("a rebuild or a discard allows no records below target offset %d; the lane deletes them when it starts", stale.To))
+				l.note(fmt.Sprintf("a rebuild or a discard had deleted the records below target offset %d; a running lane deletes them again, unless the topic is compacted only", stale.To))
 			}
 			return nil
 		}))

@@ -190,6 +190,7 @@ func (l *lane) finish(at point, err error) {
 	}
 	at = point{min(at.src, end.src), min(at.dst, end.dst)}
 	l.out.Source.To, l.out.Target.To = at.src, at.dst
+	l.out.TargetStart = l.dst.log.From
 	rest := NotCompared{Reason: Failed, Source: Range{at.src, end.src}, Target: Range{at.dst, end.dst}, Detail: "left after an error"}
 	l.limited = errors.Is(err, errLimit)
 	if l.limited {

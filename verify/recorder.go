@@ -126,7 +126,8 @@ func (u laneUpdate) entries(r *Results, known []Mismatch) (out []statelog.Change
 			}
 			continue
 		}
-		if !found && (slices.ContainsFunc(fresh, k.partOf) || unlisted == 0 && k.read <= u.reads && u.compared(k.Finding)) {
+		gone := k.read <= u.reads && (k.Deleted(u.got.TargetStart) || unlisted == 0 && u.compared(k.Finding))
+		if !found && (gone || slices.ContainsFunc(fresh, k.partOf)) {
 			removed = append(removed, k)
 			continue
 		}

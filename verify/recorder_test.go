@@ -262,6 +262,18 @@ func TestResults_MismatchExpiresWithTheTargetsRecords(t *testing.T) {
 	}
 }
 
+func TestRecorder_RunRemovesWhatTheTargetHasDeleted(t *testing.T) {
+	t.Parallel()
+	p, _ := openedState(t)
+	p.store(Options{}, readRange(0, 100, changedAt(40, 42)))
+	for _, step := range []struct{ start, open int64 }{{1041, 2}, {1042, 0}} {
+		later := readRange(50, 100)
+		later.TargetStart = step.start
+		p.store(Options{}, later)
+		p.wantRecords(step.open, 0)
+	}
+}
+
 func TestRecorder_LastRunIsOfAllLanes(t *testing.T) {
 	t.Parallel()
 	p, _ := openedState(t)

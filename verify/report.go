@@ -57,6 +57,8 @@ type Lane struct {
 	Notes       []string      `json:"notes,omitempty"`
 	// Error says why the lane could not be compared to its end.
 	Error string `json:"error,omitempty"`
+	// TargetStart is the mirror's log start offset, or 0 if the lane was not compared.
+	TargetStart int64 `json:"-"`
 	// Next is where a later run resumes. It is nil if this run gives no reason to change the stored position.
 	Next *Position `json:"-"`
 }
