@@ -153,7 +153,7 @@ func TestRun_Cases(t *testing.T) {
 		"deleted on the target, and trimmed from the map": {func(m *memLink) { m.dst.start = 35; m.st.Map.DropBefore(35) },
 			Different, []string{"missing 35 {0 35} {35 35}[]"}, ""},
 		"before the map": {func(m *memLink) { m.st.Map.DropBefore(35) }, Equal, []string{"no_map {0 35} {0 0}"}, ""},
-		"rebuilt": {func(m *memLink) { m.rebuiltFrom(35); m.dst.start = 35 }, Equal, nil, ""},
+		"rebuilt":        {func(m *memLink) { m.rebuiltFrom(35); m.dst.start = 35 }, Equal, nil, ""},
 		"rebuilt, and the deleted records are back": {func(m *memLink) { m.rebuiltFrom(35); m.dst.start = 5 },
 			Different, []string{"extra 30 {35 35} {5 35}[]"}, "below target offset 35"},
 		"rebuilt and restarted, and the deleted records are back": {func(m *memLink) {
