@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/parallel"
@@ -17,9 +18,9 @@ import (
 // failover may come first.
 
 const (
-	// markersSearched bounds the search for a record, since padding may be millions of markers.
-	markersSearched = 1000
-	searchesAtOnce  = 16
+	// undeletedTimeout bounds the search for such records, which may be behind millions of markers.
+	undeletedTimeout = 5 * time.Second
+	searchesAtOnce   = 16
 )
 
 // findUndeleted returns the lanes whose mirrors have records below the offset up to which a rebuild or a discard has emptied them.
@@ -28,6 +29,8 @@ func (s *Standby) findUndeleted(ctx context.Context, lanes []Lane) map[model.Lan
 		return !l.Found || !l.Led || l.Err != nil || l.TargetStart >= l.State.Opening.Emptied() || replicator.Ended(l.State) ||
 			l.Seen.Reason == model.ReasonTargetLost
 	})
+	ctx, cancel := context.WithTimeout(ctx, undeletedTimeout)
+	defer cancel()
 	holds := make([]bool, len(suspects))
 	parallel.For(len(suspects), searchesAtOnce, func(i int) { holds[i] = s.holdsUndeleted(ctx, suspects[i]) })
 	found := make(map[model.Lane]bool)
@@ -37,11 +40,12 @@ func (s *Standby) findUndeleted(ctx context.Context, lanes []Lane) map[model.Lan
 	return found
 }
 
-// holdsUndeleted reports false if the mirror cannot be read.
+// holdsUndeleted reports false if the mirror cannot be read. Like a verification, it ignores a schema registry's NOOP records.
 func (s *Standby) holdsUndeleted(ctx context.Context, l Lane) bool {
 	log := logscan.Log{Cluster: s.Dst, Part: l.Part, Isolation: logscan.WithMarkers}
-	for b, err := range log.Batches(ctx, l.TargetStart, min(l.State.Opening.Emptied(), l.TargetStart+markersSearched)) {
-		if err != nil || !b.Control() {
+	var noops logscan.Noops
+	for b, err := range log.Batches(ctx, l.TargetStart, l.State.Opening.Emptied()) {
+		if err != nil || !b.Control() && !noops.Only(b.Header, b.Raw) {
 			return err == nil
 		}
 	}
@@ -55,7 +59,11 @@ func (v *verdict) checkUndeleted(l *Lane, known []verify.Mismatch) {
 	if !v.undeleted[l.Lane] || verified {
 		return
 	}
+	remedy := "start Lockstep, which deletes them or says why it cannot"
+	if v.Source != nil { // no lane opens without its source
+		remedy = "delete them with kafka-delete-records.sh, which needs delete in the topic's cleanup.policy"
+	}
 	v.add(draft{kind: finding.Mismatch, key: "undeleted", noun: "lane", text: "with records on the target that a rebuild or a discard had deleted",
-		remedy: v.forceAdvice("start Lockstep, which deletes them, or use kafka-delete-records.sh; or ")},
+		remedy: v.forceAdvice(remedy + "; or ")},
 		fmt.Sprintf("%s (below target offset %d)", l.name(), below))
 }

@@ -77,52 +77,6 @@ func TestDiscard_MakesTheTargetAStandbyAgain(t *testing.T) {
 	}
 }
 
-// forgetDeletions makes the target acknowledge DeleteRecords and keep the records, as a broker does that crashes soon afterwards.
-func (w *world) forgetDeletions() (stop func()) {
-	var stopped atomic.Bool
-	fake := w.dst.Target.(*kafkatest.Fake)
-	fake.ControlKey(int16(kmsg.DeleteRecords), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		fake.KeepControl()
-		req := r.(*kmsg.DeleteRecordsRequest)
-		resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
-		for _, topic := range req.Topics {
-			deleted := kmsg.DeleteRecordsResponseTopic{Topic: topic.Topic}
-			for _, p := range topic.Partitions {
-				deleted.Partitions = append(deleted.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: p.Offset})
-			}
-			resp.Topics = append(resp.Topics, deleted)
-		}
-		return resp, nil, !stopped.Load()
-	})
-	return func() { stopped.Store(true) }
-}
-
-func TestDiscard_RecordsThatComeBackAreReportedAcrossAFailover(t *testing.T) {
-	simulate(t, func(w *world) {
-		w.synced()
-		w.must("failover", "run", w.link, "--yes")
-		kafkatest.Produce(w.t, w.dst.Target, orders, 0, []*kgo.Record{kgo.StringRecord("test-order")})
-		stop := w.forgetDeletions()
-		w.must(w.discardFailover()...)
-		w.await(w.statusHas("copying"), w.lagIsKnown)
-		w.says(w.refused("failover", "run", w.link, "--yes"), "t.orders/0", "a rebuild or a discard had deleted")
-
-		w.must("failover", "run", w.link, "--yes", "--force")
-		if out, err := w.run("verify", w.link); err == nil || !strings.Contains(out, "extra") {
-			w.t.Errorf("verify after the failover: %v\n%s", err, out)
-		}
-
-		stop()
-		w.must("failover", "discard", w.link, "--quiet", "3", "--yes", "--export", filepath.Join(w.t.TempDir(), "export"))
-		w.await(w.copied)
-		if out := w.must("verify", w.link); strings.Contains(out, "differing") {
-			w.t.Errorf("verify after the lane has deleted them:\n%s", out)
-		}
-		w.await(w.shows("copying", "yes", ""))
-		w.must("failover", "run", w.link, "--yes")
-	}, orders)
-}
-
 func TestDiscard_DeletesOffsetsThatTheSourceLacks(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()

@@ -1,0 +1,104 @@
+package changetest
+
+import (
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/logscan"
+	"lockstep/internal/test/kafkatest"
+)
+
+// forgetDeletions makes the target acknowledge DeleteRecords and keep the records, as a broker does that crashes soon afterwards.
+func (w *world) forgetDeletions() (stop func()) {
+	var stopped atomic.Bool
+	fake := w.dst.Target.(*kafkatest.Fake)
+	fake.ControlKey(int16(kmsg.DeleteRecords), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		req := r.(*kmsg.DeleteRecordsRequest)
+		resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
+		for _, topic := range req.Topics {
+			deleted := kmsg.DeleteRecordsResponseTopic{Topic: topic.Topic}
+			for _, p := range topic.Partitions {
+				deleted.Partitions = append(deleted.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: p.Offset})
+			}
+			resp.Topics = append(resp.Topics, deleted)
+		}
+		return resp, nil, !stopped.Load()
+	})
+	return func() { stopped.Store(true) }
+}
+
+// discardInVain fails over, writes a record to partition 0 of a mirror, and discards the failover while the target forgets deletions.
+func (w *world) discardInVain(topic string, r *kgo.Record) (stop func()) {
+	w.t.Helper()
+	w.must("failover", "run", w.link, "--yes")
+	kafkatest.Produce(w.t, w.dst.Target, topic, 0, []*kgo.Record{r})
+	stop = w.forgetDeletions()
+	w.must(w.discardFailover()...)
+	w.await(w.statusHas("copying"), w.lagIsKnown)
+	return stop
+}
+
+func TestUndeleted_IsReportedAcrossAFailover(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		stop := w.discardInVain(orders, kgo.StringRecord("test-order"))
+		w.says(w.refused("failover", "run", w.link, "--yes"), "t.orders/0", "a rebuild or a discard had deleted")
+
+		w.must("failover", "run", w.link, "--yes", "--force")
+		if out, err := w.run("verify", w.link); err == nil || !strings.Contains(out, "extra") {
+			w.t.Errorf("verify after the failover: %v\n%s", err, out)
+		}
+
+		stop()
+		w.must("failover", "discard", w.link, "--quiet", "3", "--yes", "--export", filepath.Join(w.t.TempDir(), "export"))
+		w.await(w.copied)
+		if out := w.must("verify", w.link); strings.Contains(out, "differing") {
+			w.t.Errorf("verify after the lane has deleted them:\n%s", out)
+		}
+		w.await(w.shows("copying", "yes", ""))
+		w.must("failover", "run", w.link, "--yes")
+	}, orders)
+}
+
+func TestUndeleted_IsFoundBehindMarkers(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.src.create(orders, 1)
+		w.synced()
+		for range 1100 {
+			w.needSeal(orders)
+		}
+		w.discardInVain(orders, kgo.StringRecord("test-order"))
+		w.says(w.refused("failover", "run", w.link, "--yes"), "t.orders/0", "a rebuild or a discard had deleted")
+	})
+}
+
+func TestUndeleted_DoesNotCountARegistrysNoop(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.src.create(orders, 1)
+		w.synced()
+		w.discardInVain(orders, &kgo.Record{Key: []byte(logscan.NoopKey)})
+		w.must("verify", w.link)
+		w.must("failover", "run", w.link, "--yes")
+	})
+}
+
+func TestUndeleted_IsDeletedByHandWhileTheSourceIsDown(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		stop := w.discardInVain(orders, kgo.StringRecord("test-order"))
+		w.node.Stop()
+		stop()
+		w.src.Target.(*kafkatest.Fake).Close()
+		w.says(w.refused("failover", "run", w.link, "--yes"), "t.orders/0 (below target offset 4)", "delete them with kafka-delete-records.sh")
+		w.dst.deleteRecords(orders, 4)
+		if out, _ := w.run("failover", "plan", w.link); !strings.Contains(out, "safe:") || strings.Contains(out, "had deleted") {
+			w.t.Errorf("after they are deleted:\n%s", out)
+		}
+	}, orders)
+}
