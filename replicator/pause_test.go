@@ -38,6 +38,9 @@ func TestOrder_PauseOutlivesARestart(t *testing.T) {
 			if s.Reason != model.ReasonPaused || !strings.Contains(s.Detail, "anna: maintenance") || s.Remedy == "" || s.Since.IsZero() {
 				t.Errorf("link %+v", s)
 			}
+			if since := r.lane(topic, 0).Since; !since.Equal(s.Since) {
+				t.Errorf("the lane is paused since %v, its link since %v", since, s.Since)
+			}
 		}
 		held()
 		r.produce(topic, 0, 50)
@@ -97,12 +100,16 @@ func TestOrder_PauseOfATopic(t *testing.T) {
 		r.produce(held, 0, 10)
 		r.produce(free, 0, 10)
 		r.copied(free, 0)
-		r.does(model.Order{Kind: model.OrderPause})
+		r.does(model.Order{Kind: model.OrderPause, By: "ben"})
 		r.shows(free, 0, model.StatePaused)
+		r.stop()
+		r.start()
+		r.offer(held, free)
+		r.shows(held, 0, model.StatePaused)
 		r.does(model.Order{Kind: model.OrderResume})
 		r.produce(free, 0, 10)
 		r.copied(free, 0)
-		if s := r.lane(held, 0); s.State != model.StatePaused || kafkatest.End(t, dst, held, 0) != 0 {
+		if s := r.lane(held, 0); s.State != model.StatePaused || !strings.HasSuffix(s.Detail, "by anna") || kafkatest.End(t, dst, held, 0) != 0 {
 			t.Errorf("the topic is paused still, its lane is %+v", s)
 		}
 		if s := r.m.Status(); s.Reason != model.ReasonNone {

@@ -65,6 +65,10 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 		ls := l.status(now)
 		if p, ok := pauses.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
 			ls.Remedy, ls.Advice = p.Advice(l.id.Link).Fields()
+			if !p.Final { // the lane may be younger than the pause, or was first stopped by another
+				ls.Detail = orders.PauseText(p)
+				ls.Since = p.At
+			}
 			// The topic may have been paused before its failover. Later changes to a moved topic are no fault of its lanes.
 			if p.Final && ls.State == model.StatePaused || moved.IsWave(p) && ls.State == model.StateStopped {
 				ls.State = model.StatePaused
