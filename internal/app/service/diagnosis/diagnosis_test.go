@@ -174,3 +174,12 @@ func TestTargetBrokers_SummaryNamesEachBrokerOnce(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestGroupsUnread_DoesNotBlameTheSourceForTheTarget(t *testing.T) {
+	t.Parallel()
+	const why = "list the target's groups: no response"
+	got := Diagnose(Facts{Link: api.Link{Name: "dr", GroupsUnread: why}})
+	if len(got) != 1 || got[0].Detail != why || strings.Contains(got[0].Summary, "source") {
+		t.Errorf("%+v", got)
+	}
+}

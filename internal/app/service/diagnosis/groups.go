@@ -23,8 +23,8 @@ func NeedsGroups(link api.Link) bool {
 // groups adds one cause for all groups in the same state, unless another cause explains them.
 func (d *diagnosis) groups() {
 	if why := d.Link.GroupsUnread; why != "" && why != api.GroupsNotReadYet && d.Link.Reason == "" && d.outage() == nil {
-		d.add(finding.GroupsUnread.At(model.LevelWarning), model.Cause{Summary: "the source's consumer groups cannot be read", Detail: why,
-			Cost: "no committed offsets are synced", Next: model.CmdValidate.With().In("check the ACLs", "").Steps()})
+		d.add(finding.GroupsUnread.At(model.LevelWarning), model.Cause{Summary: "consumer groups cannot be read", Detail: why,
+			Cost: "no committed offsets are synced", Next: model.CmdValidate.With().In("check both clusters and their ACLs", "").Steps()})
 	}
 	byState := groupBy(d.Groups, func(g *api.Group) string {
 		switch s := checkpoint.State(g.State); {
