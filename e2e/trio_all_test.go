@@ -65,6 +65,7 @@ func (c *trio) moveAll() {
 	for _, p := range c.ways {
 		p.Close()
 	}
+	clear(c.ways)
 	c.connect()
 	for i := range c.nodes {
 		c.rewrite(i, func(f *conf) { f.more, f.primary = c.clusterKeys(i), c.src.Brokers() })
