@@ -41,6 +41,7 @@ type soakFeature struct {
 	brokers        func(*kafkatest.Options)
 	configure      func(s *soak, node int, c *conf) // links[0] is the link, and links[1] its reverse link
 	beforeStart    func(*soak)                      // neither nodes nor applications run
+	whileStarting  func(*soak)                      // the nodes run, and may not have created the mirrors yet
 	afterStart     func(*soak)                      // before the first round
 	whileUnhealthy func(*soak)                      // the faults are over, and a node still reports something
 	afterRound     func(*soak)                      // everything is healthy again, and traffic runs
@@ -112,6 +113,7 @@ func startSoak(t *testing.T, seed uint64, more ...soakFeature) *soak {
 	s.eachApp((*soakApps).start)
 	s.apps.burst()
 	s.start(0, 1, 2)
+	s.each(func(f soakFeature) func(*soak) { return f.whileStarting })
 	s.awaitHealthy()
 	s.each(func(f soakFeature) func(*soak) { return f.afterStart })
 	return s

@@ -41,6 +41,11 @@ func withManyPartitions(*testing.T) soakFeature {
 			s.pollEvery = 2 * time.Second
 			began = time.Now()
 		},
+		whileStarting: func(s *soak) { // the target's brokers need over a minute to create 6,000 logs
+			for i := range wideTopics {
+				kafkatest.AwaitLeaders(s.t, s.dst, wideTopic(i))
+			}
+		},
 		beforeFailover: func(s *soak) {
 			s.step(fmt.Sprintf("the applications sent %d records in %s", s.ledger.Len(), time.Since(began).Round(time.Second)))
 		},
