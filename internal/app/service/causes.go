@@ -39,7 +39,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 		return []api.Cause{}
 	}
 	f := diagnosis.Facts{Link: shown, Lanes: lanes, Groups: a.groups, Findings: a.findings, Source: r.source.outage.Load(), Target: r.target.outage.Load()}
-	f.Renames, f.Truncated = standby.Renames(r.cfg), r.truncated
+	f.Renames = standby.Renames(r.cfg)
 	if r.failed() {
 		f.Err = r.err
 	}
@@ -47,6 +47,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	if l == nil {
 		return diagnosis.Diagnose(f)
 	}
+	f.Truncated = l.truncatedAt()
 	if why := l.waits.Load(); why != nil && f.Err == nil {
 		f.Err = *why
 	}

@@ -35,10 +35,6 @@ func (s *links) revive(ctx, hard context.Context, how Mode) {
 		r.stop()
 		s.free(r)
 		list[i] = s.remake(cfg, cfgs, how)
-		list[i].truncated = r.truncated
-		if errors.Is(r.err, statelog.ErrTruncated) {
-			list[i].truncated = r.at
-		}
 		s.set(slices.Clone(list))
 		if list[i].link != nil {
 			s.n.log.Info("link starts again", "link", cfg.Name, "why", restartReason(r.err))

@@ -160,6 +160,20 @@ func TestLink_RestoresALostRun(t *testing.T) {
 	}
 }
 
+func awaitTruncationWarning(t *testing.T, p *servicetest.Node, want bool) {
+	t.Helper()
+	kafkatest.Eventually(t, 5*time.Minute, func() (bool, string) {
+		links, err := p.Client.Links(t.Context())
+		if err != nil {
+			return false, err.Error()
+		}
+		warns := slices.ContainsFunc(links[0].Causes, func(c model.Cause) bool {
+			return c.Kind == "state_truncated" && c.Next[0].Command == "lockstep verify dr"
+		})
+		return warns == want && links[0].SafeToFailOver.Answer == "yes", fmt.Sprintf("%+v", links[0])
+	})
+}
+
 func TestLink_WarnsOfATruncatedStateTopicUntilItIsVerified(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -167,27 +181,42 @@ func TestLink_WarnsOfATruncatedStateTopicUntilItIsVerified(t *testing.T) {
 		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders"})
 		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
 		p.Await("dr:orders/0 copying at 5")
-		awaitWarning := func(want bool) {
-			t.Helper()
-			kafkatest.Eventually(t, 5*time.Minute, func() (bool, string) {
-				links, err := p.Client.Links(t.Context())
-				if err != nil {
-					return false, err.Error()
-				}
-				warns := slices.ContainsFunc(links[0].Causes, func(c model.Cause) bool {
-					return c.Kind == "state_truncated" && c.Next[0].Command == "lockstep verify dr"
-				})
-				return warns == want && links[0].SafeToFailOver.Answer == "yes", fmt.Sprintf("%+v", links[0])
-			})
-		}
 		kafkatest.Eventually(t, 5*time.Minute, func() (bool, string) {
 			links, err := p.Client.Links(t.Context())
 			return err == nil && !links[0].Verification.At.IsZero(), fmt.Sprint(links, err)
 		})
-		awaitWarning(false)
+		awaitTruncationWarning(t, p, false)
 		loseStateRecords(t, p, "none")
-		awaitWarning(true)
-		awaitWarning(false)
+		awaitTruncationWarning(t, p, true)
+		awaitTruncationWarning(t, p, false)
+	})
+}
+
+func TestLink_WarnsOfATruncatedStateTopicAfterARestart(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		links := servicetest.LinkLine("dr", "orders")
+		p := servicetest.Start(t, links)
+		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders"})
+		p.Await("dr:orders/0 copying at 0")
+		loseStateRecords(t, p, "none")
+		awaitTruncationWarning(t, p, true)
+		p.Stop()
+		p.Run(links)
+		awaitTruncationWarning(t, p, true)
+	})
+}
+
+// The record is as version 1 stores it.
+func TestLink_ReadsAStoredTruncation(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := servicetest.Start(t, servicetest.LinkLine("dr", "orders"))
+		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders"})
+		p.Await("dr:orders/0 copying at 0")
+		stored := kgo.KeyStringRecord("truncated", `{"v":1,"at":"2000-01-01T00:00:01Z"}`)
+		kafkatest.Produce(t, p.Dst, statelog.Topic("dr"), statelog.LinkPartition, []*kgo.Record{stored})
+		awaitTruncationWarning(t, p, true)
 	})
 }
 

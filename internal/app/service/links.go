@@ -35,8 +35,6 @@ type running struct {
 	cfg   config.Link // at the link's start
 	link  *link       // nil if newLink failed
 	noted bool        // its exit has been reported; used by links.run only
-	// truncated is when this process last saw the link's state topic lose records; zero if it has not.
-	truncated time.Time
 
 	failedOver atomic.Pointer[failedOver] // set once the target has taken over
 	assessed   cachedAssessment           // guarded by overviews.mu

@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
@@ -27,13 +30,16 @@ func (l *link) logTruncation(err error) {
 	l.log.Error("the state topic lost records", "error", err, "runbook", "state-topic")
 }
 
+// truncatedAt returns when the state topic last lost records; zero if no node has seen that.
+func (l *link) truncatedAt() time.Time {
+	last, _ := l.Truncated.Get(statelog.Only{})
+	return last.At
+}
+
 // restoreCommands stores again the pauses, resumes, failovers and failbacks that a truncated state topic has lost. Without them
 // the link would copy what an operator has stopped, or stay idle. The view must have ended with the truncation.
 func (l *link) restoreCommands(ctx context.Context) error {
 	known, holds := l.StateLog.Remembered(), holdsOf(l.View)
-	if len(known) == 0 {
-		return nil
-	}
 	what := describeHolds(holds)
 	for first := true; ; first = false {
 		err := l.storeLost(ctx, known, holds)
@@ -50,7 +56,8 @@ func (l *link) restoreCommands(ctx context.Context) error {
 	}
 }
 
-// storeLost reads the state topic again, and stores the entries that it lacks. holds are those from before the truncation.
+// storeLost reads the state topic again, and stores the entries that it lacks with the time of the loss. holds are those from
+// before the truncation.
 func (l *link) storeLost(ctx context.Context, known []statelog.Entry, holds []string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	followed := l.View.Start(ctx)
@@ -60,10 +67,9 @@ func (l *link) storeLost(ctx context.Context, known []statelog.Entry, holds []st
 		return err
 	}
 	lost, left := statelog.Lost(known, l.StateLog.Remembered()), holdsOf(l.View)
-	if len(lost) == 0 {
-		return nil
-	}
-	if err := l.StateLog.Put(ctx, lost...); err != nil {
+	changes := xslices.Map(lost, func(e statelog.Entry) statelog.Change { return statelog.Change{Entry: e} })
+	changes = append(changes, l.Truncated.Set(statelog.Only{}, standby.Truncation{At: time.Now().UTC()}))
+	if err := statelog.Store(ctx, l.StateLog, "", changes...); err != nil || len(lost) == 0 {
 		return err
 	}
 	holds = slices.DeleteFunc(slices.Clone(holds), func(h string) bool { return slices.Contains(left, h) })

@@ -60,6 +60,7 @@ type State struct {
 	Shifts    *shifts.Log
 
 	Repartitioned *repartition.Journal
+	Truncated     *statelog.Table[statelog.Only, Truncation]
 
 	acls   *acl.Journal
 	quotas *quota.Journal
@@ -79,7 +80,7 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
 		Stable: atrisk.NewLog(view, log), Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
 		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log),
-		Shifts: shifts.NewLog(view, log), Cuts: pending.NewLog(view, log)}
+		Shifts: shifts.NewLog(view, log), Cuts: pending.NewLog(view, log), Truncated: newTruncations(view)}
 	s.Verified.SourceStarts = func() map[model.Lane]int64 {
 		starts := make(map[model.Lane]int64)
 		for l, seen := range s.Seen.All(link) {
