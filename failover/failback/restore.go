@@ -241,7 +241,7 @@ func (r *restorer) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failo
 func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 	f, err := r.check(ctx)
 	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.choices, At: time.Now().UTC(), Safe: "yes", Because: f.blockers,
-		Notes: xslices.Map(f.others, model.Finding.String), Steps: failover.Steps(r.actions())}
+		Notes: xslices.Map(f.others, noteOf), Steps: failover.Steps(r.actions())}
 	if len(f.blockers) > 0 {
 		p.Safe = "no"
 	}
@@ -274,6 +274,7 @@ func (r *restorer) check(ctx context.Context) (findings, error) {
 	}
 	f := r.checkNeeds(ctx, rows)
 	f.blockers = append(out, f.blockers...)
+	f.others = append(f.others, r.undeletedRecords(ctx, r.mirrors())...)
 	return f, err
 }
 

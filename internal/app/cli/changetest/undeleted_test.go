@@ -2,6 +2,7 @@ package changetest
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -99,6 +100,53 @@ func TestUndeleted_IsDeletedByHandWhileTheSourceIsDown(t *testing.T) {
 		w.dst.deleteRecords(orders, 4)
 		if out, _ := w.run("failover", "plan", w.link); !strings.Contains(out, "safe:") || strings.Contains(out, "had deleted") {
 			w.t.Errorf("after they are deleted:\n%s", out)
+		}
+	}, orders)
+}
+
+func TestUndeleted_IsNamedByAFailback(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		stop := w.discardInVain(orders, kgo.StringRecord("test-order"))
+		w.must("failover", "run", w.link, "--yes", "--force")
+		stop()
+		for _, tail := range []string{"keep", "rebuild"} {
+			w.says(w.must("failback", "plan", w.link, "--tail", tail), "a rebuild or a discard had deleted", "t.orders/0 (below offset 4)")
+		}
+		w.dst.deleteRecords(orders, 4)
+		if out := w.must("failback", "plan", w.link, "--tail", "rebuild"); strings.Contains(out, "had deleted") {
+			w.t.Errorf("after they are deleted:\n%s", out)
+		}
+	}, orders)
+}
+
+func TestUndeleted_DoesNotBlockAFailbackOnceVerified(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		stop := w.discardInVain(orders, kgo.StringRecord("test-order"))
+		w.must("failover", "run", w.link, "--yes", "--force")
+		stop()
+		if out, err := w.run("verify", w.link); err == nil {
+			w.t.Errorf("verify after the failover:\n%s", out)
+		}
+		w.says(w.must("failback", "plan", w.link), "safe: yes", "t.orders/0 (below offset 4)")
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes")
+	}, orders)
+}
+
+func TestUndeleted_IsNamedByARestoreOfTopics(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		want := w.src.values(orders, 0, 0)
+		stop := w.discardInVain(orders, kgo.StringRecord("test-order"))
+		w.node.Stop()
+		stop()
+		w.src.remove(orders)
+		w.says(w.must("failback", "plan", w.link, "--topics", orders), "a rebuild or a discard had deleted", "t.orders/0 (below offset 4)")
+		w.dst.deleteRecords(orders, 4)
+		out := w.must("failback", "run", w.link, "--topics", orders, "--yes")
+		if got := w.src.values(orders, 0, 0); !slices.Equal(got, want) {
+			w.t.Errorf("restored %q, want %q:\n%s", got, want, out)
 		}
 	}, orders)
 }
