@@ -207,6 +207,32 @@ func TestLink_WarnsOfATruncatedStateTopicAfterARestart(t *testing.T) {
 	})
 }
 
+// After an unclean election, the state topic is usually below min ISR for a while.
+func TestLink_WaitsUntilATruncatedStateTopicAcceptsWrites(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startTwoLinks(t)
+		var told atomic.Bool
+		awaitTruncationWarning(t, p, false)
+		refusal := p.Dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: statelog.Topic("dr"), Err: kerr.NotEnoughReplicas, Count: -1})
+		onStateFetch(p, func(part *kmsg.FetchResponseTopicPartition) bool {
+			diverge(part)
+			return !told.Swap(true)
+		})
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+			return strings.Contains(p.Log(), "lost records") && refusal.Hits() > 20, p.Log()
+		})
+		link, err := p.Client.Link(t.Context(), "dr")
+		if err != nil || link.SafeToFailOver.Answer == "yes" || !strings.Contains(fmt.Sprint(link.Causes), "state topic") {
+			t.Errorf("while nothing can be stored: %+v (%v)", link, err)
+		}
+		refusal.Remove()
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
+		p.Await("dr:orders/0 copying at 10")
+		awaitTruncationWarning(t, p, true)
+	})
+}
+
 // The record is as version 1 stores it.
 func TestLink_ReadsAStoredTruncation(t *testing.T) {
 	t.Parallel()
