@@ -296,6 +296,8 @@ func (l *lane) adviceLocked(skipTo int64) model.Advice {
 	switch j := l.control.match; {
 	case l.reason == model.ReasonUnreadable && l.rules != nil && l.rules.missing:
 		return model.Say(model.MissingFieldRemedy)
+	case l.limits.Compacted && (l.reason == model.ReasonDiverged || l.reason == model.ReasonSourceTruncated || l.reason == model.ReasonPlanLost):
+		return model.LaneAdvice(l.reason, l.id, skipTo).And(model.Say("to rebuild a mirror that is compacted only, check that the source works, and delete the mirror first"))
 	case j == nil || l.reason != model.ReasonNotEmpty:
 	case !l.phase.stopped():
 		return model.Say("stop the program that writes the target topic, if it still runs; the lane resumes automatically")

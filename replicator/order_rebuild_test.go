@@ -72,6 +72,18 @@ func TestOrder_RebuiltLaneStopsIfItCannotDeleteAgain(t *testing.T) {
 	})
 }
 
+func TestOrder_RebuildIsAdvisedWithItsConditionForACompactedMirror(t *testing.T) {
+	t.Parallel()
+	for _, compacted := range []bool{false, true} {
+		l := new(lane)
+		l.reason = model.ReasonDiverged
+		l.limits.Compacted = compacted
+		if got := l.adviceLocked(0).String(); strings.Contains(got, "compacted only") != compacted {
+			t.Errorf("compacted: %t, remedy: %s", compacted, got)
+		}
+	}
+}
+
 func TestOrder_RebuildDeletesWhatTheBrokerServesAgain(t *testing.T) {
 	t.Parallel()
 	for name, notice := range map[string]func(r *rig, dst *kafkatest.Fake, topic string){
