@@ -39,7 +39,7 @@ func (v *verdict) checkUndeleted(l *Lane, known []verify.Mismatch) {
 	if !v.undeleted[l.Lane] || verified {
 		return
 	}
-	remedy := "start Lockstep, which deletes them or says why it cannot"
+	remedy := "let Lockstep run: it deletes them, or its status says why it cannot"
 	if v.Source != nil { // no lane opens without its source
 		remedy = "delete them with kafka-delete-records.sh, which needs delete in the topic's cleanup.policy"
 	}

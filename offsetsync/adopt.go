@@ -91,7 +91,7 @@ func (m *Map) inverseUnmapped() *Unmapped {
 	return &Unmapped{SrcFrom: m.unmapped.DstFrom, SrcTo: m.Translate(m.start.Src).Offset, DstFrom: m.unmapped.SrcFrom}
 }
 
-// inherit carries Adoption, Unmapped, PadTo, ShiftedBelow, KeptBelow, EmptiedBelow, TurnedStart and, unless the rules changed, RulesFrom over
+// inherit carries Adoption, Unmapped, PadTo, ShiftedBelow, KeptBelow, TurnedStart and, unless the rules changed, RulesFrom over
 // from the previous opening. A failback resets TurnedStart. Nothing is inherited after a rebuild, or if either topic was recreated.
 func (o *Opening) inherit(prev Opening) {
 	if _, same := mergeIdentity(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
@@ -107,10 +107,6 @@ func (o *Opening) inherit(prev Opening) {
 	if strings.HasPrefix(o.Term.Owner, FailoverOwner) || strings.HasPrefix(o.Term.Owner, DiscardOwner) { // it copies nothing
 		o.HeldFrom = prev.HeldFrom
 	}
-	turned := strings.HasPrefix(o.Term.Owner, FailbackOwner)
-	if !turned && o.Adoption == nil && !o.Identity.Dst.IsZero() { // otherwise those offsets may get other producers' records
-		o.EmptiedBelow = min(prev.Emptied(), o.Origin.Dst)
-	}
 	if o.HeldFrom != nil && prev.HeldFrom != nil {
 		o.HeldFrom = new(min(*o.HeldFrom, *prev.HeldFrom))
 	}
@@ -120,7 +116,7 @@ func (o *Opening) inherit(prev Opening) {
 	if o.Unmapped == nil {
 		o.Unmapped = prev.Unmapped
 	}
-	if o.TurnedStart == nil && !turned {
+	if o.TurnedStart == nil && !strings.HasPrefix(o.Term.Owner, FailbackOwner) {
 		o.TurnedStart = prev.TurnedStart
 	}
 }

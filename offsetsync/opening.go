@@ -2,6 +2,7 @@ package offsetsync
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/internal/model"
@@ -69,8 +70,8 @@ type Opening struct {
 	HeldFrom *int64
 	// KeptBelow is the target offset after the transactions that a failback left only on the target, or 0. Store.Open carries it over.
 	KeptBelow int64
-	// EmptiedBelow is the target offset below which an earlier rebuild has deleted all records, or 0. Store.Open sets it, until a
-	// failback. See [Opening.Emptied].
+	// EmptiedBelow is the target offset below which an earlier rebuild has deleted all records, or 0. Store.Open carries it over.
+	// See [Opening.Emptied].
 	EmptiedBelow int64
 }
 
@@ -81,6 +82,22 @@ func (o Opening) Emptied() int64 {
 		return o.Origin.Dst
 	}
 	return o.EmptiedBelow
+}
+
+// inheritEmptied carries Emptied over within one mirror, unless its offsets may hold other producers' records now. A failback's
+// opening has its own value. It must run before o inherits an earlier Adoption.
+func (o *Opening) inheritEmptied(prev Opening) {
+	if o.Adoption == nil && !strings.HasPrefix(o.Term.Owner, FailbackOwner) {
+		o.EmptiedBelow = o.stillEmptied(prev)
+	}
+}
+
+// stillEmptied returns prev.Emptied as far as it applies to o.
+func (o Opening) stillEmptied(prev Opening) int64 {
+	if o.Anew || o.Identity.Dst.IsZero() || o.Identity.Dst != prev.Identity.Dst {
+		return 0
+	}
+	return min(prev.Emptied(), o.Origin.Dst)
 }
 
 // Closed is an opening's final state, as its successor found it. Later writes by the closed opening's worker are ignored.

@@ -153,6 +153,7 @@ func (s *Store) prepareOpening(o *Opening) error {
 		if c.LandN == 0 {
 			c.LandN = st.landN
 		}
+		o.inheritEmptied(st.Opening)
 		o.inherit(st.Opening)
 		o.inheritShiftCause(st.Opening)
 	}

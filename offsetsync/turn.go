@@ -28,6 +28,9 @@ type Turned struct {
 	ShiftCause model.ShiftCause
 	// KeptBelow is as in Opening.
 	KeptBelow int64
+	// TargetStart is the target's log start offset. An earlier rebuild still applies below it; the records from there on may be
+	// those of applications.
+	TargetStart int64
 }
 
 const (
@@ -124,6 +127,7 @@ func (s *Store) nextOpening(l Turned, t model.Term, at model.Cursor) Opening {
 		o.N = st.Opening.N + 1
 		o.Prev = st.Opening.Nonce
 		o.Closed = &Closed{Cursor: st.Cursor}
+		o.EmptiedBelow = min(o.stillEmptied(st.Opening), l.TargetStart)
 		if _, same := mergeIdentity(st.Opening.Identity, l.Identity); same && !l.Anew && !l.Recreated {
 			o.Prior = st.Opening.Prior
 		}

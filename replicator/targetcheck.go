@@ -21,7 +21,7 @@ import (
 var errTailLost = errors.New("the target lost the end of its log")
 
 // errUndeleted says that the target serves records again that a rebuild has deleted.
-var errUndeleted = errors.New("the target has records again that a rebuild had deleted")
+var errUndeleted = errors.New("the target has records again that a rebuild or a discard had deleted")
 
 // expectedTail is what a target log must hold while a lane is open.
 type expectedTail struct {

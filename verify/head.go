@@ -20,6 +20,10 @@ func (l *lane) checkEmptied(ctx context.Context) error {
 	if stale.Len() == 0 || l.run.o.Resume != nil || l.st.Opening.Identity.Dst.Differs(l.dst.part.ID) {
 		return nil
 	}
+	remedy := "a running lane deletes them again, unless the topic is compacted only"
+	if l.failedOver {
+		remedy = "after a failover no lane deletes them, so use kafka-delete-records.sh"
+	}
 	defer l.found.separate()
 	return l.dstLog.scan(ctx, stale, func(b batchAt) error {
 		if l.run.limited() {
@@ -28,7 +32,7 @@ func (l *lane) checkEmptied(ctx context.Context) error {
 		return l.dstLog.damaged(l.run.codecs.Visit(b.Raw, func(r record) error {
 			if stale.holds(r.Offset) && !logscan.IsNoop(r) {
 				l.found.extra(newEntry(r), l.whole.from.src)
-				l.note(fmt.Sprintf("a rebuild or a discard had deleted the records below target offset %d; a running lane deletes them again, unless the topic is compacted only", stale.To))
+				l.note(fmt.Sprintf("a rebuild or a discard had deleted the records below target offset %d; %s", stale.To, remedy))
 			}
 			return nil
 		}))

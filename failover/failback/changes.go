@@ -52,7 +52,7 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 			f.others = append(f.others, finding.NotSynced.Of(string(h.kind)).New(detail, model.Say(j.syncRemedy(h.kind))))
 		}
 	}
-	f.others = slices.Concat(f.others, j.deletedTopics(), j.deletedRecords(), j.undeletedRecords(ctx, j.mirrors()))
+	f.others = slices.Concat(f.others, j.deletedTopics(), j.deletedRecords(), j.undeletedOnNewSource(ctx))
 }
 
 // stopsSyncing reports whether the link syncs a kind and the reverse link does not.
@@ -131,15 +131,13 @@ func withFindings(plan model.FailoverPlan, others []model.Finding) model.Failove
 		plan.Findings = append(plan.Findings, finding.OfFailback.At(model.LevelNote).New(text, nil))
 	}
 	plan.Findings = append(plan.Findings, others...)
-	plan.Notes = append(plan.Notes, xslices.Map(others, noteOf)...)
-	return plan
-}
-
-func noteOf(f model.Finding) string {
-	if len(f.Items) > 0 {
-		f.Detail += " (" + phrase.List(f.Items) + ")"
+	for _, f := range others {
+		if len(f.Items) > 0 {
+			f.Detail += " (" + phrase.List(f.Items) + ")"
+		}
+		plan.Notes = append(plan.Notes, f.String())
 	}
-	return f.String()
+	return plan
 }
 
 // Descriptions explains every kind of finding of a failback's plan.

@@ -14,7 +14,6 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -241,7 +240,7 @@ func (r *restorer) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failo
 func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 	f, err := r.check(ctx)
 	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.choices, At: time.Now().UTC(), Safe: "yes", Because: f.blockers,
-		Notes: xslices.Map(f.others, noteOf), Steps: failover.Steps(r.actions())}
+		Steps: failover.Steps(r.actions())}
 	if len(f.blockers) > 0 {
 		p.Safe = "no"
 	}
@@ -261,7 +260,7 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 		p.Notes = append(p.Notes, fmt.Sprintf("another client has recreated %s since (%s): the new records stay, and the old records are appended after them; groups read again what comes after the first new record",
 			phrase.Count(len(nonEmpty), "topic"), phrase.List(nonEmpty)))
 	}
-	return p, err
+	return withFindings(p, f.others), err
 }
 
 // check returns the blockers and warnings of the restore's plan.
@@ -274,7 +273,7 @@ func (r *restorer) check(ctx context.Context) (findings, error) {
 	}
 	f := r.checkNeeds(ctx, rows)
 	f.blockers = append(out, f.blockers...)
-	f.others = append(f.others, r.undeletedRecords(ctx, r.mirrors())...)
+	f.others = append(f.others, r.undeletedRecords(ctx, r.mirrors(), true)...)
 	return f, err
 }
 

@@ -255,6 +255,7 @@ func (r *restorer) storeOffsetMaps(ctx context.Context, run *model.FailoverRun) 
 	var lanes []offsetsync.Turned
 	for id, p := range r.partitions {
 		t := offsetsync.Turned{Lane: id, Identity: model.Identity{DstTopic: p.from.Topic, Src: p.to.ID, Dst: p.from.ID}, At: model.Cursor{Src: p.firstForeign, Dst: p.end}}
+		t.TargetStart = p.first
 		// Without both topic ids, only this flag shows that the lane's stored state is of the deleted topic.
 		t.Recreated = p.to.ID.IsZero() || r.Forth.View.Mapped(id).Identity.Src.IsZero()
 		var err error

@@ -150,6 +150,7 @@ func (l *lane) turned(reverseLink, tail string, newStart int64, made topicsync.O
 	t := offsetsync.Turned{
 		Lane:     model.Lane{Link: reverseLink, Topic: l.newPart.Topic, Partition: l.Partition},
 		Identity: model.Identity{DstTopic: l.Topic, Src: l.newPart.ID, Dst: l.oldPart.ID}, At: model.Cursor{Src: l.Next, Dst: l.End},
+		TargetStart: l.oldStart,
 	}
 	switch id, isMade := made[t.Lane]; {
 	case !l.onOldSource && !isMade:

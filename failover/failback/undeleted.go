@@ -13,8 +13,9 @@ import (
 )
 
 // undeletedRecords warns of the records that a rebuild or a discard had deleted from the given mirrors, and that a crashed broker
-// serves again. No lane deletes them any more, and after the run nothing tells them from the applications' records.
-func (o Options) undeletedRecords(ctx context.Context, mirrors map[model.Lane]kafka.Part) []model.Finding {
+// serves again. No lane deletes them any more, and after the run nothing tells them from the applications' records. copied says
+// that the run copies those mirrors from their start.
+func (o Options) undeletedRecords(ctx context.Context, mirrors map[model.Lane]kafka.Part, copied bool) []model.Finding {
 	var parts []kafka.Part
 	var emptied []int64
 	for id, mirror := range mirrors {
@@ -38,21 +39,30 @@ func (o Options) undeletedRecords(ctx context.Context, mirrors map[model.Lane]ka
 		return nil
 	}
 	slices.Sort(items)
-	detail := fmt.Sprintf("in %s, %s has records again that a rebuild or a discard had deleted: they stay, and reach %s if it gets a full copy",
-		phrase.Count(len(items), "partition"), o.Forth.Dst.Name(), o.Forth.Src.Name())
-	remedy := model.Say("unless applications need them, first delete them on " + o.Forth.Dst.Name() + " with kafka-delete-records.sh, which needs delete in the topic's cleanup.policy")
+	fate := "they stay only there"
+	if copied {
+		fate = "this run copies them to " + o.Forth.Src.Name()
+	}
+	detail := fmt.Sprintf("in %s, %s has records again that a rebuild or a discard had deleted: %s, and they then count as the applications' records",
+		phrase.Count(len(items), "partition"), o.Forth.Dst.Name(), fate)
+	remedy := model.Say("unless applications need them, first delete them on " + o.Forth.Dst.Name() +
+		" with kafka-delete-records.sh; only for that time, give a compacted topic unlimited retention and cleanup.policy=compact,delete")
 	return []model.Finding{finding.RecordsUndeleted.New(detail, remedy, items...)}
 }
 
-// mirrors returns the partitions that the forward link has written and the reverse link will read.
-func (j *job) mirrors() map[model.Lane]kafka.Part {
-	mirrors := make(map[model.Lane]kafka.Part)
+// undeletedOnNewSource is undeletedRecords for the partitions that the reverse link will read.
+func (j *job) undeletedOnNewSource(ctx context.Context) []model.Finding {
+	copied, resumed := make(map[model.Lane]kafka.Part), make(map[model.Lane]kafka.Part)
 	for _, l := range j.reversedLanes() {
-		if l.hasState {
-			mirrors[l.Lane] = l.newPart
+		switch {
+		case !l.hasState:
+		case j.choices.Tail == TailRebuild || l.logGone():
+			copied[l.Lane] = l.newPart
+		default:
+			resumed[l.Lane] = l.newPart
 		}
 	}
-	return mirrors
+	return append(j.undeletedRecords(ctx, copied, true), j.undeletedRecords(ctx, resumed, false)...)
 }
 
 // mirrors returns the partitions that the restore reads.

@@ -59,7 +59,7 @@ var (
 	RecordsTruncated = Failback.add(Kind{Name: "records_truncated", Level: warning,
 		Meaning: "The new source has lost copied records from the end of a log, as in an unclean election. They are part of the tail.",
 		Action:  "To give them back to the applications, use `--tail forward`."})
-	RecordsUndeleted = Failback.add(Kind{Name: "records_undeleted", Level: warning,
+	RecordsUndeleted = Failback.add(Kind{Name: "records_undeleted", Level: warning, Runbook: "findings#failback",
 		Meaning: "A crashed broker serves records again that a rebuild or a discard had deleted.",
 		Action:  "Delete them first, with `kafka-delete-records.sh`."})
 	ReverseMapsOffsets = Failback.add(Kind{Name: "reverse_maps_offsets", Level: warning, Runbook: "failback#links-that-preserve-offsets",

@@ -1,6 +1,7 @@
 package changetest
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,7 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/logscan"
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
+	"lockstep/offsetsync"
 )
 
 // forgetDeletions makes the target acknowledge DeleteRecords and keep the records, as a broker does that crashes soon afterwards.
@@ -110,8 +115,8 @@ func TestUndeleted_IsNamedByAFailback(t *testing.T) {
 		stop := w.discardInVain(orders, kgo.StringRecord("test-order"))
 		w.must("failover", "run", w.link, "--yes", "--force")
 		stop()
-		for _, tail := range []string{"keep", "rebuild"} {
-			w.says(w.must("failback", "plan", w.link, "--tail", tail), "a rebuild or a discard had deleted", "t.orders/0 (below offset 4)")
+		for tail, fate := range map[string]string{"keep": "they stay only there", "rebuild": "this run copies them to a"} {
+			w.says(w.must("failback", "plan", w.link, "--tail", tail), fate, "a rebuild or a discard had deleted", "t.orders/0 (below offset 4)")
 		}
 		w.dst.deleteRecords(orders, 4)
 		if out := w.must("failback", "plan", w.link, "--tail", "rebuild"); strings.Contains(out, "had deleted") {
@@ -142,11 +147,80 @@ func TestUndeleted_IsNamedByARestoreOfTopics(t *testing.T) {
 		w.node.Stop()
 		stop()
 		w.src.remove(orders)
-		w.says(w.must("failback", "plan", w.link, "--topics", orders), "a rebuild or a discard had deleted", "t.orders/0 (below offset 4)")
+		w.says(w.must("failback", "plan", w.link, "--topics", orders), "WARNING", "this run copies them to a", "a rebuild or a discard had deleted", "t.orders/0 (below offset 4)")
 		w.dst.deleteRecords(orders, 4)
 		out := w.must("failback", "run", w.link, "--topics", orders, "--yes")
 		if got := w.src.values(orders, 0, 0); !slices.Equal(got, want) {
 			w.t.Errorf("restored %q, want %q:\n%s", got, want, out)
+		}
+	}, orders)
+}
+
+// emptiedBelow returns the offset below which the lane of partition 0 would delete records that are back.
+func (w *world) emptiedBelow(topic string) int64 {
+	w.t.Helper()
+	log := statelog.New(linktest.Dial(w.t, "dst", w.dst.Target), w.link, statelog.Options{})
+	defer log.Close()
+	view := offsetsync.NewView(log)
+	ctx, cancel := context.WithCancel(w.t.Context())
+	followed := view.Start(ctx)
+	defer func() { _ = followed() }() // Barrier returns its error
+	defer cancel()
+	w.dst.check(view.Barrier(ctx))
+	st, _ := view.Lane(model.Lane{Link: w.link, Topic: topic})
+	return st.Opening.Emptied()
+}
+
+// kfake cannot bring deleted records back, so this checks the offset with which the other tests find them.
+func TestUndeleted_IsStillLookedFor(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*world){
+		"after a round trip": (*world).roundTrip,
+		"after a restore of the topic": func(w *world) {
+			w.src.remove(orders)
+			w.must("failback", "run", w.link, "--topics", orders, "--yes")
+		},
+		"after a recreated topic is accepted": func(w *world) {
+			w.src.remove(orders)
+			w.src.create(orders, 2)
+			w.await(w.hasCause("recreated", true))
+			w.awaitPasses()
+			w.must("topics", "accept", w.link+":"+orders, "--yes")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.synced()
+				w.discardInVain(orders, kgo.StringRecord("test-order"))()
+				w.dst.deleteRecords(orders, 4)
+				change(w)
+				w.await(w.statusHas("copying"), w.hasCause("recreated", false))
+				if got := w.emptiedBelow(orders); got != 4 {
+					w.t.Errorf("emptied below offset %d, want 4", got)
+				}
+			}, orders)
+		})
+	}
+}
+
+func (w *world) roundTrip() {
+	for range 2 {
+		w.await(w.statusHas("copying"), w.lagIsKnown)
+		w.must("failover", "run", w.link, "--yes", "--force")
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes")
+		w.src, w.dst = w.dst, w.src
+		w.link, w.reverse = w.reverse, w.link
+	}
+}
+
+func TestUndeleted_StaysIfAFailbackLeftIt(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.discardInVain(orders, kgo.StringRecord("test-order"))()
+		w.roundTrip()
+		w.await(w.statusHas("copying"), w.lagIsKnown)
+		if got := w.dst.values(orders, 0, 0); !slices.Contains(got, "test-order") {
+			w.t.Errorf("the lane deleted records that applications may have read: %q", got)
 		}
 	}, orders)
 }
