@@ -99,6 +99,8 @@ func (o Options) choose(id string) (model.FailoverRun, error) {
 		switch {
 		case model.Discarded(runs, run.ID):
 			return run, fmt.Errorf("failover %s of link %s is already discarded; to discard an earlier one, name it: lockstep failover list %[2]s shows them", run.ID, link)
+		case slices.ContainsFunc(runs[i:], reverses) && !stopped:
+			return run, fmt.Errorf("a failback has followed failover %s, and link %s copies from %s again: there is nothing to discard", run.ID, link, s.Src.Name())
 		case slices.ContainsFunc(runs[i:], reverses):
 			return run, fmt.Errorf("a failback has followed failover %s, so %s is the active cluster; a planned failover of the reverse link returns to %s", run.ID, s.Dst.Name(), s.Src.Name())
 		case stopped && whole.ID != run.ID:

@@ -224,7 +224,15 @@ func TestDiscard_RefusesWhileClientsUseTheTarget(t *testing.T) {
 		}
 		w.says(w.must("failback", "plan", w.link), "safe: yes")
 		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes")
-		w.says(w.refused(w.discardFailover()...), "a failback has followed")
+		w.says(w.refused(w.discardFailover()...), "a failback has followed", "b is the active cluster")
+	}, orders)
+}
+
+func TestDiscard_NamesTheActiveClusterAfterARoundTrip(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.roundTrip()
+		w.says(w.refused(w.discardFailover()...), "a failback has followed", "copies from a again")
 	}, orders)
 }
 
