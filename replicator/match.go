@@ -297,7 +297,7 @@ func (l *lane) adviceLocked(skipTo int64) model.Advice {
 	case l.reason == model.ReasonUnreadable && l.rules != nil && l.rules.missing:
 		return model.Say(model.MissingFieldRemedy)
 	case l.limits.Compacted && (l.reason == model.ReasonDiverged || l.reason == model.ReasonSourceTruncated || l.reason == model.ReasonPlanLost):
-		return model.LaneAdvice(l.reason, l.id, skipTo).And(model.Say("to rebuild a mirror that is compacted only, check that the source works, and delete the mirror first"))
+		return model.Say("the mirror is compacted only: before a rebuild, check that the source works, delete the mirror, and wait for target_lost").And(model.LaneAdvice(l.reason, l.id, skipTo))
 	case j == nil || l.reason != model.ReasonNotEmpty:
 	case !l.phase.stopped():
 		return model.Say("stop the program that writes the target topic, if it still runs; the lane resumes automatically")

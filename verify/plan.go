@@ -79,7 +79,7 @@ func (l *lane) start() point {
 	if from >= first.src {
 		return l.retained(l.at(from))
 	}
-	why := "never copied by this link, or deleted on the target" // trimming removes the map of what the target has deleted
+	why := "transaction markers, or records that this link never copied or the target deleted" // trimming removes the map of what the target has deleted
 	if l.m.HasUnmapped() {
 		why = "copied by another program before the topic was adopted"
 	}

@@ -76,7 +76,15 @@ func (r *Results) void(m Mismatch) bool {
 }
 
 // Mismatches returns the open and the acknowledged mismatches, by lane and offset.
-func (r *Results) Mismatches() []Mismatch { return slices.DeleteFunc(r.stored(r.holes()...), r.void) }
+func (r *Results) Mismatches() []Mismatch {
+	all := slices.DeleteFunc(r.stored(r.holes()...), r.void)
+	for i, m := range all {
+		if st, _ := r.view.Lane(m.Lane); m.Kind == Extra && m.Target.To <= st.Opening.Emptied() {
+			all[i].emptied = st.Opening.Emptied()
+		}
+	}
+	return all
+}
 
 // Open returns the open mismatches of the topics that patterns select, as [Options.Topics] does.
 func (r *Results) Open(patterns []string) (_ []Mismatch, err error) {

@@ -44,6 +44,8 @@ type Mismatch struct {
 
 	id   string
 	read uint64 // the value of Results.reads when its record was read
+	// emptied is the target offset below which a rebuild or a discard had deleted these records; 0 for other records.
+	emptied int64
 }
 
 // Ack is an operator's acknowledgement of a mismatch.
@@ -148,11 +150,14 @@ func (m Mismatch) Remedy(topics []string) string { return m.Advice(topics).Strin
 
 // Advice is Remedy as data.
 func (m Mismatch) Advice(topics []string) model.Advice {
-	rebuild := model.CmdRebuild.On(m.Lane).In("", " copies the partition again")
-	if m.Foreign {
-		rebuild = rebuild.Prefixed("stop that producer; then ")
+	repair := model.CmdRebuild.On(m.Lane).In("", " copies the partition again")
+	switch {
+	case m.emptied > 0:
+		repair = model.Say(fmt.Sprintf("a lane that copies deletes them again; otherwise delete the records below target offset %d with kafka-delete-records.sh", m.emptied))
+	case m.Foreign:
+		repair = repair.Prefixed("stop that producer; then ")
 	}
-	return rebuild.And(model.Command{Line: AcknowledgeCommand(m.Lane.Link, topics)}.In("or ", " accepts the difference"))
+	return repair.And(model.Command{Line: AcknowledgeCommand(m.Lane.Link, topics)}.In("or ", " accepts the difference"))
 }
 
 // laneKey is the key of one of a lane's records. A position has no id.

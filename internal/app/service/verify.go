@@ -127,7 +127,7 @@ func (l *link) logMismatches(before []verify.Mismatch) {
 	open := func(m verify.Mismatch) bool { return m.Ack == nil }
 	now := l.Verified.Mismatches()
 	if i := slices.IndexFunc(now, open); i >= 0 && !slices.ContainsFunc(before, open) {
-		l.log.Error("the target differs from the source", "detail", now[i].String(), "remedy", verify.Remedy(now[i].Lane, nil))
+		l.log.Error("the target differs from the source", "detail", now[i].String(), "remedy", now[i].Remedy(nil))
 	}
 }
 

@@ -72,6 +72,24 @@ func TestUndeleted_IsReportedAcrossAFailover(t *testing.T) {
 	}, orders)
 }
 
+// A rebuild would also delete what only the mirror has, and is refused once the source topic is gone.
+func TestUndeleted_NeedsNoRebuild(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.discardInVain(orders, kgo.StringRecord("test-order"))
+		for _, args := range [][]string{{"verify", w.link}, {"failover", "plan", w.link}, {"status"}} {
+			w.awaitPasses()
+			out, err := w.run(args...)
+			if err != nil {
+				out = err.Error() // with standard error
+			}
+			if !strings.Contains(out, "below target offset 4 with kafka-delete-records.sh") || strings.Contains(out, "lanes rebuild") {
+				w.t.Errorf("%s:\n%s", args, out)
+			}
+		}
+	}, orders)
+}
+
 func TestUndeleted_IsFoundBehindMarkers(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.src.create(orders, 1)

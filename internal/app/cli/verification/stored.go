@@ -84,7 +84,7 @@ func store(ctx context.Context, results *verify.Results, recorder *verify.Record
 		if !hasVerdict {
 			effect = "lockstep status shows"
 		}
-		lines += fmt.Sprintf("%s %s\n  what to do: %s\n", effect, what, verify.Remedy(s.Mismatches[i].Lane, nil))
+		lines += fmt.Sprintf("%s %s\n  what to do: %s\n", effect, what, s.Mismatches[i].Remedy(nil))
 	}
 	return lines
 }
