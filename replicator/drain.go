@@ -142,12 +142,22 @@ func (dr *drainer) drain(ctx context.Context) bool {
 	dr.beginDrain()
 	for !dr.drained() {
 		if !pause.For(ctx, drainPollEvery) {
-			dr.recorder.flush(context.WithoutCancel(ctx), true)
+			dr.flushLast(ctx)
 			return false
 		}
 	}
 	dr.recorder.flush(ctx, true)
 	return true
+}
+
+// lastFlushTimeout keeps a target that is down from holding up a shutdown.
+const lastFlushTimeout = 5 * time.Second
+
+// flushLast stores the clean ends of the lanes that have drained, although ctx has ended.
+func (dr *drainer) flushLast(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastFlushTimeout)
+	defer cancel()
+	dr.recorder.flush(ctx, true)
 }
 
 // beginDrain accepts no more lanes, and lets none send anything new.
