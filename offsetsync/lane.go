@@ -99,6 +99,9 @@ func (l *lane) applyOpening(o Opening) {
 		l.queue = nil
 		last = nil
 	}
+	if chained && o.Closed != nil && o.EmptiedBelow == 0 { // releases up to 0.4.0 do not store it
+		o.inheritEmptied(last.Opening)
+	}
 	queued := &queuedOpening{chained: chained, Opening: o, plan: newJumpList(point{o.Origin.Count, o.Origin.Src}), land: newJumpList(point{o.Origin.Count, o.Origin.Dst})}
 	known, same := mergeIdentity(l.ident, o.Identity)
 	l.ident = known
