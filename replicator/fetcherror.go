@@ -141,6 +141,7 @@ func (l *lane) passGap(opening uint64, to int64) bool {
 	l.prepare.at.src = to
 	l.prepare.at.srcEpoch = -1
 	l.advanceLocked()
+	l.endStateFaultLocked()
 	return true
 }
 

@@ -60,6 +60,30 @@ func (l *lane) clearFaultLocked(now time.Time) {
 	}
 }
 
+// idleFaultLocked returns the reason of a fault that neither a fetch nor a batch will end, since the lane has nothing to send.
+// It returns ReasonNone if there is no such fault.
+func (l *lane) idleFaultLocked() model.Reason {
+	idle := l.phase == phaseCopying && len(l.send.queue) == 0 && !l.awaitsResponseLocked() && l.prepare.refusal == nil
+	if !idle || !l.fault.activeLocked() || l.fault.atSource {
+		return model.ReasonNone
+	}
+	return l.fault.cause.reason
+}
+
+// endStateFaultLocked ends an idle lane's fault once no write to the state topic holds the lane back.
+func (l *lane) endStateFaultLocked() {
+	if l.idleFaultLocked() == model.ReasonStateTopic && l.plan.writes == 0 {
+		l.clearFaultLocked(l.m.now())
+	}
+}
+
+// endLeaderFaultLocked ends an idle lane's fault once its target leader has responded.
+func (l *lane) endLeaderFaultLocked() {
+	if r := l.idleFaultLocked(); r != model.ReasonNone && r != model.ReasonStateTopic && r != model.ReasonRegistry {
+		l.clearFaultLocked(l.m.now())
+	}
+}
+
 // noteFaultLocked records an error that is retried. The lane shows as retrying once it has lasted for retryingAfter.
 func (l *lane) noteFaultLocked(r model.Reason, detail string, now time.Time) {
 	if !l.fault.activeLocked() {

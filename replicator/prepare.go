@@ -129,6 +129,7 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 		l.m.recorder.planQ(l).push(l)
 	}
 	l.advanceLocked()
+	l.endStateFaultLocked() // a gap before the chunk has been stored
 	l.m.mergers.mergeAheadLocked(l)
 	l.proceedLocked()
 }

@@ -3,6 +3,7 @@ package replicator
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -77,7 +78,7 @@ func (rc *recorder) plan(ctx context.Context, lanes []*lane) {
 		return
 	}
 	failpoint.Pass("before_plan")
-	ok := rc.untilDone(ctx, "write plan", model.ReasonStateTopic, lanes, func(ctx context.Context) error {
+	ok := rc.untilDone(ctx, "write plan", model.ReasonStateTopic, slices.Collect(maps.Keys(shares)), func(ctx context.Context) error {
 		err := rc.store.Plan(ctx, adds)
 		if wrong, ok := errors.AsType[*offsetsync.LaneError](err); ok {
 			// Nothing of this write is durable, and this lane's share never will be.
@@ -147,6 +148,7 @@ func (l *lane) planStored(p planWrite) {
 	if p.gen == l.gen {
 		l.plan.storedLocked(p)
 	}
+	l.endStateFaultLocked()
 	l.m.senders.wake(l)
 	l.proceedLocked()
 }

@@ -194,6 +194,7 @@ func (mc *mirrorChecks) finishCheck(l *lane, was expectedTail, epoch int32, err 
 	case !l.phase.open() || l.opening.term != was.term:
 	case err == nil:
 		l.opening.dstEpoch = max(l.opening.dstEpoch, epoch)
+		l.endLeaderFaultLocked()
 	case !errors.Is(err, errTailLost) && !errors.Is(err, errUndeleted), l.phase == phaseRepairing:
 		mc.after(checkEvery, func() { mc.checkQ.push(l) })
 	case l.phase.keepsBuffers():

@@ -3,6 +3,7 @@ package changetest
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/api"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/model"
@@ -507,5 +509,43 @@ func TestCuts_OnlyALongWaitIsABottleneck(t *testing.T) {
 		w.awaitCutThat(func(c *model.LinkCut) bool { return c.AgeSeconds > 20 })
 		w.src.check(w.hasCause("bottleneck", false)())
 		w.await(w.hasCause("bottleneck", true))
+	})
+}
+
+// refuseWrites makes the target reject every produce request.
+func (w *cutWorld) refuseWrites() (stop func()) {
+	var stopped atomic.Bool
+	w.target.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		w.target.KeepControl()
+		req := r.(*kmsg.ProduceRequest)
+		resp := req.ResponseKind().(*kmsg.ProduceResponse)
+		for _, topic := range req.Topics {
+			refused := kmsg.ProduceResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID}
+			for _, p := range topic.Partitions {
+				refused.Partitions = append(refused.Partitions, kmsg.ProduceResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownServerError.Code})
+			}
+			resp.Topics = append(resp.Topics, refused)
+		}
+		return resp, nil, !stopped.Load()
+	})
+	return func() { stopped.Store(true) }
+}
+
+func TestCuts_AWaitingLaneRecoversFromTheStateTopicsOutage(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.holdCuts()
+		stop := w.refuseWrites()
+		w.open(in(debits, "held"))()
+		retrying := func(want int) func() (bool, string) {
+			return func() (bool, string) {
+				lanes, err := w.node.Client.Lanes(w.t.Context(), w.link)
+				lanes = slices.DeleteFunc(lanes, func(l api.Lane) bool { return l.Reason != string(model.ReasonStateTopic) })
+				return err == nil && len(lanes) == want, fmt.Sprintf("%+v, %v", lanes, err)
+			}
+		}
+		kafkatest.Eventually(w.t, 30*time.Second, retrying(1))
+		stop()
+		kafkatest.Eventually(w.t, 30*time.Second, retrying(0))
+		w.wantMirrors("0", "0")
 	})
 }
