@@ -64,7 +64,7 @@ type OrderStep struct {
 	State   string `json:"state"`   // as it is now: state, or state and reason
 	Does    string `json:"does"`    // describes the step's effect, with offsets
 	Leaves  int64  `json:"leaves"`  // source offsets that the step skips and records as a gap
-	Deletes int64  `json:"deletes"` // records that it deletes on the target
+	Deletes int64  `json:"deletes"` // records that it deletes on the target, at most
 	CanUndo bool   `json:"can_undo"`
 	Refused string `json:"refused,omitempty"` // why it cannot be done
 	Done    bool   `json:"done"`              // the step was carried out

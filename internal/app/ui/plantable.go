@@ -71,7 +71,7 @@ func planSummary(steps []model.OrderStep) string {
 		out = append(out, phrase.GroupedCount(leaves, "source offset")+" will be skipped and recorded as a gap")
 	}
 	if deletes > 0 {
-		out = append(out, phrase.GroupedCount(deletes, "record")+" will be deleted on the target")
+		out = append(out, "up to "+phrase.GroupedCount(deletes, "record")+" will be deleted on the target")
 	}
 	if final > 0 {
 		out = append(out, phrase.GroupedCount(final, "step")+" cannot be undone")
