@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -407,6 +408,10 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 		if asked && d.Err != nil {
 			op.retryOrStop(e.lane, "delete the target's records", d.Err)
 			continue
+		}
+		if asked && (e.next.N == 0 || !e.next.Anew) {
+			op.logLimited(event{slog.LevelWarn, "deleted records that a rebuild or a discard had left", "topic", e.lane.id.Topic},
+				"topic", e.lane.id.Topic, "partition", e.lane.id.Partition, "dst_from", e.start, "dst_to", due[e.part])
 		}
 		if asked {
 			e.start = max(e.start, due[e.part])

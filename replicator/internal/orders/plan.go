@@ -239,9 +239,10 @@ func planRebuild(s *model.OrderStep, p Snapshot) {
 	}
 }
 
-// NeedsNewTarget reports whether a rebuild must wait until the target topic is created, or gets more partitions.
+// NeedsNewTarget reports whether a rebuild must wait until the target topic is created, or gets more partitions. A lane that
+// was already stopped shows a deleted mirror only some seconds later.
 func (p Snapshot) NeedsNewTarget() bool {
-	return p.Reason == model.ReasonTargetLost && (p.dstPartMissing() || p.Now.Dst.Differs(p.dstID))
+	return p.dstGone || p.Reason == model.ReasonTargetLost && (p.dstPartMissing() || p.Now.Dst.Differs(p.dstID))
 }
 
 func (p Snapshot) dstPartMissing() bool { return p.dstGone || int(p.Lane.Partition) >= p.dstParts }

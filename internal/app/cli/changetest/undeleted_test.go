@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -20,7 +21,10 @@ import (
 )
 
 // forgetDeletions makes the target acknowledge DeleteRecords and keep the records, as a broker does that crashes soon afterwards.
-func (w *world) forgetDeletions() (stop func()) {
+func (w *world) forgetDeletions() (stop func()) { return w.skipDeletions(0) }
+
+// skipDeletions makes the target answer DeleteRecords with an error code, or 0, and keep the records.
+func (w *world) skipDeletions(code int16) (stop func()) {
 	var stopped atomic.Bool
 	fake := w.dst.Target.(*kafkatest.Fake)
 	fake.ControlKey(int16(kmsg.DeleteRecords), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -30,7 +34,7 @@ func (w *world) forgetDeletions() (stop func()) {
 		for _, topic := range req.Topics {
 			deleted := kmsg.DeleteRecordsResponseTopic{Topic: topic.Topic}
 			for _, p := range topic.Partitions {
-				deleted.Partitions = append(deleted.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: p.Offset})
+				deleted.Partitions = append(deleted.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: p.Offset, ErrorCode: code})
 			}
 			resp.Topics = append(resp.Topics, deleted)
 		}
@@ -88,6 +92,40 @@ func TestUndeleted_NeedsNoRebuild(t *testing.T) {
 			}
 		}
 	}, orders)
+}
+
+func TestUndeleted_IsLoggedWhenALaneDeletesIt(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		stop := w.discardInVain(orders, kgo.StringRecord("test-order"))
+		w.node.Stop()
+		stop()
+		const message = "deleted records that a rebuild or a discard had left"
+		before := strings.Count(w.node.Log(), message)
+		w.node.Run(w.links)
+		w.await(w.copied)
+		if n := strings.Count(w.node.Log(), message) - before; n != 1 {
+			w.t.Errorf("%d log lines about the deletion, want 1", n)
+		}
+	}, orders)
+}
+
+// The lane still shows diverged when the rebuild starts.
+func TestUndeleted_CompactedMirrorIsRebuiltRightAfterItsDeletion(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.src.create(orders, 1)
+		w.src.use(orders)
+		w.synced()
+		w.discardInVain(orders, kgo.StringRecord("test-order"))()
+		stop := w.skipDeletions(kerr.PolicyViolation.Code)
+		w.restart()
+		w.await(w.statusHas("diverged"))
+		w.dst.remove(orders)
+		stop()
+		w.says(w.must("lanes", "rebuild", "--link", w.link, "--all", "--yes", "-o", "json"), "stopped: diverged")
+		w.await(w.copied, w.statusHas("copying"))
+		w.must("verify", w.link)
+	})
 }
 
 func TestUndeleted_IsFoundBehindMarkers(t *testing.T) {
