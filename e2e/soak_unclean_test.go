@@ -145,7 +145,11 @@ func (s *soak) rebuildStoppedLanes() (rebuilt []soakcheck.Lane) {
 	})
 	stateless := xslices.Filter(stopped, func(l api.Lane) bool { return l.Reason == "not_empty" })
 	for _, topic := range xslices.SortedKeys(stateless, func(l api.Lane) string { return l.Topic }) {
-		s.nodes[0].command("topics", "adopt", soakLink+":"+topic, "--match", "--yes").show(s.t).want(s.t, 0)
+		code := 0
+		if slices.ContainsFunc(stopped, func(l api.Lane) bool { return l.Topic == topic && l.Reason != "not_empty" }) {
+			code = 5 // done in part: the command refuses the topic's other lanes
+		}
+		s.nodes[0].command("topics", "adopt", soakLink+":"+topic, "--match", "--yes").show(s.t).want(s.t, code)
 	}
 	for _, l := range stopped {
 		if l.State == "stopped" {
