@@ -213,6 +213,8 @@ func (p Snapshot) mirrorDamaged() bool {
 
 func planRebuild(s *model.OrderStep, p Snapshot) {
 	switch {
+	case p.State != model.StateStopped && p.dstGone:
+		s.Refused = "the lane is not stopped yet; its mirror is gone, so run this command again once it shows target_lost"
 	case p.State != model.StateStopped && !p.mirrorDamaged():
 		s.Refused = "the lane is not stopped"
 	case noCommandHelps(p) != "":

@@ -151,6 +151,7 @@ func TestPlan_Rebuild(t *testing.T) {
 		"other link":            {p: stopAt(model.ReasonOtherLink), o: o, refused: "topics.exclude"},
 		"source deleted":        {p: stopAt(model.ReasonSourceDeleted), o: o, refused: "keeps its copy"},
 		"copying":               {p: stopAt("").with(func(p *Snapshot) { p.State = model.StateCopying }), o: o, refused: "not stopped"},
+		"copying, mirror gone":  {p: stopAt("").with(func(p *Snapshot) { p.State, p.dstGone = model.StateCopying, true }), o: o, refused: "once it shows target_lost"},
 		"source unknown":        {p: stopAt(model.ReasonDiverged).with(func(p *Snapshot) { p.Src.Err = kerr.NotLeaderForPartition }), o: o, refused: "not known"},
 		"copying, and the mirror deleted what the source has": {p: stopAt("").with(func(p *Snapshot) { p.State, p.Dst.Start = model.StateCopying, 15 }), o: o,
 			does: "copies again from source offset 20", deletes: 35},
