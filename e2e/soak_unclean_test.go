@@ -76,10 +76,15 @@ func (s *soak) truncateTarget(victim int32, state []soakcheck.Lane, meanwhile fu
 	s.observer.askForPlan()
 	s.repair = func() {
 		loss.Repair = time.Now()
+		loss.LastLost = make(map[soakcheck.Lane]int64)
 		for lane, log := range s.readLanes(s.target, loss.Lanes).records() {
 			lost := had[lane][len(had[lane])-1].ID
 			if !slices.ContainsFunc(log, func(r soakcheck.Record) bool { return r.ID == lost || lane.Topic == soakCompacted && r.ID > lost }) {
 				loss.Lacking = append(loss.Lacking, lane)
+				source := s.observer.source.of(lane).records
+				if i := slices.IndexFunc(source, func(r soakcheck.Record) bool { return r.ID == lost }); i >= 0 {
+					loss.LastLost[lane] = source[i].Offset
+				}
 			}
 		}
 		if !loss.InState && len(loss.Lacking) < len(loss.Lanes) {

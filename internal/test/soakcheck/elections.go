@@ -10,7 +10,9 @@ import (
 type Loss struct {
 	Lanes []Lane
 	// Lacking are the mirrors that lacked records until the repair. A lane whose state was lost too may copy them again.
-	Lacking  []Lane
+	Lacking []Lane
+	// LastLost is the source offset of the newest record that such a mirror lacked.
+	LastLost map[Lane]int64
 	Rebuilt  []Lane // by the operator; a compacted mirror can only be rebuilt as a whole
 	OnTarget bool
 	InState  bool      // the state topic lost records too, so any lane may need an operator
@@ -40,6 +42,12 @@ func (l Loss) stops(r Report, lane Lane) bool {
 	return l.OnTarget && l.explains(r) && (l.InState || slices.Contains(l.Lanes, lane) || l.changed(lane) && r.Answered.After(l.Repair))
 }
 
+// wentBack reports whether a lane has lost its state with its records, and shows that it has yet to copy them. It may wait for a cut.
+func (l Loss) wentBack(lane LaneReport) bool {
+	last, known := l.LastLost[lane.Lane]
+	return l.InState && known && lane.SourceOffset <= last
+}
+
 // check wants a report to show records that the target has lacked for the grace period.
 func (l Loss) check(r Report, add func(Kind, string)) {
 	if len(l.Lacking) == 0 || r.Asked.Before(l.Elected.Add(VerdictGrace)) || r.Answered.After(l.Repair) {
@@ -49,7 +57,7 @@ func (l Loss) check(r Report, add func(Kind, string)) {
 		add(FalseYes, fmt.Sprintf("safe to fail over, but the mirrors of %v lost records at %s", l.Lacking, clock(l.Elected)))
 	}
 	for _, lane := range r.Lanes {
-		if lane.State == "copying" && slices.Contains(l.Lacking, lane.Lane) {
+		if lane.State == "copying" && slices.Contains(l.Lacking, lane.Lane) && !l.wentBack(lane) {
 			add(FalseStatus, fmt.Sprintf("%s is copying, but its mirror lost records at %s", lane.Lane, clock(l.Elected)))
 		}
 	}

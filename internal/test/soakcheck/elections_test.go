@@ -79,3 +79,26 @@ func TestCheckReports_FindsPlantedFaultsAroundALoss(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckReports_ALaneThatLostItsStateMayGoBack(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name    string
+		inState bool
+		offset  int64
+		want    []Kind
+	}{
+		{"back before the lost record", true, 7, nil},
+		{"past the lost record", true, 8, []Kind{FalseStatus}},
+		{"back although its state is whole", false, 7, []Kind{FalseStatus}},
+	} {
+		h := History{
+			Reports: []Report{{Asked: second(40), Answered: second(41), Verdict: "no", Lanes: []LaneReport{{Lane: orders, State: "copying", SourceOffset: c.offset}}}},
+			Losses: []Loss{{Lanes: []Lane{orders}, Lacking: []Lane{orders}, LastLost: map[Lane]int64{orders: 7}, OnTarget: true, InState: c.inState,
+				Began: second(10), Elected: second(20), Repair: second(50), Ended: second(55)}},
+		}
+		if got := h.CheckReports(); !slices.Equal(kinds(got), c.want) {
+			t.Errorf("%s: found %v, want %v", c.name, got, c.want)
+		}
+	}
+}
