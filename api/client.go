@@ -304,6 +304,7 @@ func (c *Client) do(ctx context.Context, method, target string, body io.Reader, 
 	}
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
+		preferWait(req)
 	}
 	resp, err := c.send(req)
 	if err != nil {

@@ -99,7 +99,7 @@ func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, BadRequest("its options are tail, fence, quiet and topics", "a failback takes no force, planned or suspect"))
 		return
 	}
-	ctx, cancel := allowTime(w, r, failoverWait)
+	ctx, cancel := allowTime(w, r, preferredWait(r, failoverWait))
 	defer cancel()
 	link := r.PathValue("link")
 	if req.DryRun {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/clients"
 	"lockstep/internal/model"
@@ -24,6 +25,8 @@ const (
 	sharedIDFor = 7 * 24 * time.Hour
 	// sharedSealTimeout bounds the seals that only such a producer needs.
 	sharedSealTimeout = 5 * time.Second
+	// readGroupsTimeout bounds reading the groups that are to get the consumer protocol.
+	readGroupsTimeout = 15 * time.Second
 )
 
 // checkClients returns warnings for what a run could not prepare.
@@ -64,15 +67,17 @@ func (j *job) onTarget(groups []string) []string {
 // convertGroups gives the consumer protocol to the groups that use it on the source, and describes the outcome. A group with
 // uncommitted offsets waits for the resumed run: its members would follow, and start at the wrong offsets.
 func (j *job) convertGroups(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row) string {
-	waiting := xslices.Set(xslices.Filter(rows, outstanding), func(r checkpoint.Row) string { return r.Group })
-	groups := slices.DeleteFunc(j.groupsOf(rows, MembersConsumer), func(group string) bool { return waiting[group] })
+	uncommitted := xslices.Set(xslices.Filter(rows, outstanding), func(r checkpoint.Row) string { return r.Group })
+	groups := slices.DeleteFunc(j.groupsOf(rows, MembersConsumer), func(group string) bool { return uncommitted[group] })
 	if len(groups) == 0 {
 		return ""
 	}
 	groups = j.onTarget(groups)
 	var empty []string
 	failed := make(map[string]error)
-	onTarget := j.readTargetGroups(ctx, groups)
+	reading, done := waiting.Optional(ctx, readGroupsTimeout)
+	onTarget := j.readTargetGroups(reading, groups)
+	done()
 	for _, name := range groups {
 		switch g, exists := onTarget.Groups[name]; {
 		case g.Type == checkpoint.TypeConsumer:
@@ -140,7 +145,9 @@ func (j *job) fenceSharedIDs(ctx context.Context, run *model.FailoverRun, t mode
 		return mustSeal, ""
 	}
 	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.observed.Way, Timeout: sharedSealTimeout})
-	outcomes, _ := sealer.Seal(ctx, t, targets)
+	sealing, done := waiting.Optional(ctx, sharedSealTimeout)
+	outcomes, _ := sealer.Seal(sealing, t, targets)
+	done()
 	targets = slices.DeleteFunc(targets, func(x term.Target) bool { return outcomes[x.Part].Sealed() })
 	if len(targets) == 0 {
 		return mustSeal, ""

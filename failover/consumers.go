@@ -30,13 +30,10 @@ func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, wait
 	if !j.Link.Groups.Sync {
 		return nil, false
 	}
-	limit := consumersTimeout
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/4) // the other steps need their time
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("the consumers on cluster %s, for up to %s", j.Src.Name(), limit.Round(time.Second)))
+	ctx, done := waiting.Optional(ctx, consumersTimeout)
+	defer done()
+	deadline, _ := ctx.Deadline()
+	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("the consumers on cluster %s, for up to %s", j.Src.Name(), time.Until(deadline).Round(time.Second)))
 	defer wait.End(ctx)
 	for {
 		now, busy, err := j.pollConsumers(ctx)

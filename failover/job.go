@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
@@ -43,6 +44,7 @@ func (s *Standby) Unfinished(ctx context.Context, kind model.FailoverKind) (mode
 // can be resumed after an error. A resumed failover also resumes the link's other unfinished failovers, and returns one that
 // is still unfinished, if any is.
 func (f *Job) Run(ctx context.Context, r Request, changed func(model.FailoverRun)) (model.FailoverRun, error) {
+	ctx = waiting.ShareTime(ctx)
 	result, err := f.run(ctx, r, changed)
 	if err != nil || f.Unfinished == nil || f.Plan.Kind != model.KindFailover {
 		return result, err

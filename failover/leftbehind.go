@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/kafka"
@@ -49,8 +50,8 @@ func (j *job) leftBehind(lanes []Lane, o atrisk.Observation, now map[string]comp
 func (j *job) compareWithSource(ctx context.Context, lanes []Lane) map[string]completeness {
 	var ends map[kafka.Part]kafka.Offset
 	if len(lanes) > 0 && j.observed.Source == nil {
-		ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
-		defer cancel()
+		ctx, done := waiting.Optional(ctx, sourceTimeout)
+		defer done()
 		ends = j.Src.ListOffsets(ctx, sourceParts(lanes), kafka.AtEnd, false)
 	}
 	out := make(map[string]completeness)

@@ -77,8 +77,8 @@ func (j *job) awaitCleanEnds(ctx context.Context, since time.Time) {
 	if j.opts.Planned {
 		limit = cleanStopTimeoutPlanned
 	}
-	ctx, cancel := context.WithDeadline(ctx, since.Add(limit))
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, limit-time.Since(since))
+	defer done()
 	for lanes := j.observed.Lanes; len(lanes) > 0 && ctx.Err() == nil; {
 		changed := j.View.Changed()
 		l := &lanes[0]
@@ -234,6 +234,8 @@ func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Pi
 		}
 	}
 	if !j.opts.Planned && p.Source == nil {
+		ctx, done := waiting.Optional(ctx, 3*sourceTimeout)
+		defer done()
 		p.At = time.Now()
 		ends := j.listSourceEnds(ctx, &p, sourceParts(p.Lanes))
 		j.applySourceEnds(ctx, &p, ends)

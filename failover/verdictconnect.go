@@ -10,6 +10,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -37,8 +38,8 @@ func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOption
 	if o.Planned && len(o.Topics) == 0 {
 		return connectOffsets{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, listTimeout)
+	defer done()
 	lanes, meta, listErr := s.mirrorPartitions(ctx, nil)
 	mirrors, err := connect.OffsetsTopics(ctx, s.Dst, ledPartitions(lanes, meta))
 	c := connectOffsets{topics: make(map[string][]kafka.Part), err: cmp.Or(listErr, err)}
@@ -62,8 +63,8 @@ func ledPartitions(lanes map[model.Lane]kafka.Part, meta kafka.Meta) []kafka.Par
 
 // writtenSince reports whether one of the target's partitions has a record of that time or later, or may have.
 func (s *Standby) writtenSince(ctx context.Context, parts []kafka.Part, since time.Time) bool {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, listTimeout)
+	defer done()
 	for _, o := range s.Dst.ListOffsets(ctx, parts, since.UnixMilli(), false) {
 		if o.Err != nil || o.Offset >= 0 {
 			return true

@@ -11,6 +11,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -22,8 +23,8 @@ const responseOverhead = 4 << 10
 
 // smallQuotas returns the consumer quotas of a cluster that some merged batch could exceed, if they can be read within sourceTimeout.
 func (s *Standby) smallQuotas(ctx context.Context, c *kafka.Cluster) []readers.Quota {
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, sourceTimeout)
+	defer done()
 	quotas, _ := readers.Quotas(ctx, s.Link, c) // a failover does not depend on them
 	merging := s.Link.Merging()
 	return slices.DeleteFunc(quotas, func(q readers.Quota) bool {
@@ -59,8 +60,8 @@ func (s *Standby) quotaFindings(ctx context.Context, lanes []Lane, quotas []read
 
 // largestMerged returns the size of the largest merged batch that the lanes' mirrors accept, or 0 if none was written to.
 func (s *Standby) largestMerged(ctx context.Context, lanes []Lane) (largest int32) {
-	ctx, cancel := context.WithTimeout(ctx, kafka.BrokerPatience)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, kafka.BrokerPatience)
+	defer done()
 	var mirrors []string
 	for i := range lanes {
 		if lanes[i].Found {

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
@@ -26,8 +27,8 @@ type externalSinks struct {
 
 // findExternalSinks searches the mirrors of all selected topics, also those outside a wave.
 func (s *Standby) findExternalSinks(ctx context.Context) externalSinks {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, listTimeout)
+	defer done()
 	lanes, meta, listErr := s.mirrorPartitions(ctx, nil)
 	selects := selector(s.Link)
 	maps.DeleteFunc(lanes, func(id model.Lane, _ kafka.Part) bool { return !selects(id.Topic) })

@@ -49,18 +49,16 @@ func (j *job) awaitMembers(ctx context.Context, run *model.FailoverRun) error {
 	}
 	wait := waiting.BeginUnlimited(ctx, "the members of groups to leave cluster "+j.Forth.Src.Name())
 	defer wait.End(ctx)
-	until := time.Now().Add(min(sessionWait, time.Until(run.Began.Add(sessionWait)))) // another machine's clock may be ahead
+	waitCtx, done := waiting.Optional(ctx, min(sessionWait, time.Until(run.Began.Add(sessionWait)))) // another machine's clock may be ahead
+	defer done()
 	for {
 		newGroups, oldGroups, _, err := j.readGroupsWithRetry(ctx)
 		if err != nil {
 			return err
 		}
 		blocked := j.blockedGroups(filter, newGroups, oldGroups)
-		if len(blocked) == 0 || time.Now().After(until) {
-			return nil
-		}
 		wait.Because(phrase.List(blocked))
-		if !pause.For(ctx, membersPollInterval) {
+		if len(blocked) == 0 || !pause.For(waitCtx, membersPollInterval) {
 			return context.Cause(ctx)
 		}
 	}

@@ -66,8 +66,12 @@ func inconclusive(err error) bool {
 	return network || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// aclsTimeout bounds one check of ACLs.
-const aclsTimeout = 20 * time.Second
+const (
+	// aclsTimeout bounds one check of ACLs.
+	aclsTimeout = 20 * time.Second
+	// noteTimeout bounds a check that can only add a note or a warning.
+	noteTimeout = time.Minute
+)
 
 // require adds a blocker if Lockstep's user on c is known to lack a needed ACL. Doubt is not enough, since a failback cannot
 // be forced.

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -289,8 +290,8 @@ func (j *job) notes() (out []string) {
 
 // risks counts the tail's records by topic. AtLeast marks the topics for which the count may be too low, because records are gone.
 func (j *job) risks(ctx context.Context) []model.TopicRisk {
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, sourceTimeout)
+	defer done()
 	withTail := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.tailOffsets() > 0 })
 	stable := j.Forth.Src.ListOffsets(ctx, xslices.Map(withTail, func(l *lane) kafka.Part { return l.oldPart }), kafka.AtEnd, true)
 	frozen := j.cursorsAtFailover()

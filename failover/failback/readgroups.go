@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/kafka"
@@ -144,7 +145,12 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 
 // checkLaterCommits warns of the offsets that only the old source has, since the reverse link will overwrite them.
 func (j *job) checkLaterCommits(ctx context.Context, f *findings) {
+	ctx, done := waiting.Optional(ctx, noteTimeout)
+	defer done()
 	rows, _ := latecommit.Find(ctx, j.Forth) // the result is only a warning, so an error is ignored
+	if ctx.Err() != nil {
+		f.unchecked(fmt.Errorf("look for commits on cluster %s since the failover: %w", j.Forth.Src.Name(), context.Cause(ctx)))
+	}
 	for _, late := range latecommit.Findings(j.Forth.Link, rows) {
 		f.others = append(f.others, finding.LaterCommitsAtFailback.New(late.Detail, model.AdviceOf(late.Remedy, late.Advice).Prefixed("before the failback, "), late.Items...))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -48,6 +49,8 @@ func (j *job) keptTailNotes(ctx context.Context) []string {
 	if j.choices.Tail != TailKeep || len(topics) == 0 {
 		return nil
 	}
+	ctx, done := waiting.Optional(ctx, noteTimeout)
+	defer done()
 	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, topics) // a topic whose configs cannot be read gets no note
 	compacted := xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })
 	if len(compacted) == 0 {

@@ -13,6 +13,7 @@ import (
 	"lockstep/failover"
 	"lockstep/failover/failback"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/model"
 )
 
@@ -45,6 +46,7 @@ func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequ
 		err error
 	}
 	r.Options = k.withDefaults(r.Options)
+	ctx = waiting.ShareTime(ctx)
 	done, status := make(chan answer, 1), fmt.Sprintf("lockstep %s status %s", k.kind, link)
 	go func() {
 		d := k.runner(context.WithoutCancel(ctx))

@@ -99,6 +99,7 @@ func (tty *Terminal) Proceed(ctx context.Context, c *Consent, recheck, do func(c
 	waiting.LiftLimit(ctx)
 	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, fmt.Errorf("--timeout %s is over: %w", c.Timeout, context.DeadlineExceeded))
 	defer cancel()
+	ctx = waiting.ShareTime(ctx)
 	if !c.Yes && recheck != nil {
 		if err := recheck(ctx); err != nil {
 			return err

@@ -62,6 +62,7 @@ type Tracker struct {
 	open       map[*Wait]struct{}
 	limit      time.Duration
 	muted      int
+	optional   int  // pieces of optional work in progress, which have limits of their own
 	spoke      bool // there has been a report or a prompt
 	timedOut   *Wait
 	timedOutAt time.Time
@@ -220,7 +221,7 @@ func (t *Tracker) slow() (out []slowWait, limit time.Duration) {
 	defer t.mu.Unlock()
 	for w := range t.open {
 		waited := time.Since(w.since)
-		if exceeds := t.limit > 0 && waited >= t.limit && !w.unlimited; t.muted == 0 && (exceeds || waited >= reportAfter) {
+		if exceeds := t.limit > 0 && t.optional == 0 && waited >= t.limit && !w.unlimited; t.muted == 0 && (exceeds || waited >= reportAfter) {
 			out = append(out, slowWait{wait: w, since: w.since, exceeds: exceeds})
 		}
 	}
@@ -235,7 +236,7 @@ func (t *Tracker) confirm(ctx context.Context, s slowWait, limit time.Duration) 
 	text, _ := s.wait.describe(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.limit == 0 || t.muted > 0 || t.stopped.Load() || s.wait.since != s.since {
+	if t.limit == 0 || t.muted > 0 || t.optional > 0 || t.stopped.Load() || s.wait.since != s.since {
 		return nil
 	}
 	return &LimitError{Limit: limit, Description: text}

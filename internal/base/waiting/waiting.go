@@ -1,6 +1,7 @@
 // Package waiting lets code that blocks say what it waits for, and lets a command report those waits and give up on them.
 //
 // A command puts a [Tracker] into its context with [Track]. Without one, [Begin] does nothing, so the service pays nothing.
+// Work that a command can do without runs under [Optional], and gets only a share of its time.
 // A tracker has one goroutine, which calls the functions of its Options and the waits' causes.
 package waiting
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -86,8 +87,8 @@ func TransactionalTails(ctx context.Context, parts []Partition) map[string]bool 
 }
 
 func scanAll(ctx context.Context, timeout time.Duration, parts []Partition, scan func(context.Context, Partition) error) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, timeout)
+	defer done()
 	errs := make([]error, len(parts))
 	parallel.For(len(parts), logsAtOnce, func(i int) {
 		p := parts[i]

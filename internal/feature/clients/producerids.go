@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/kafka"
 )
 
@@ -63,8 +64,8 @@ func MoveProducerIDs(ctx context.Context, c *kafka.Cluster, topic string, highes
 
 // eachBrokerBehind calls move for the brokers whose ids are not known to be well above highest, unless the cluster is too far behind.
 func eachBrokerBehind(ctx context.Context, c *kafka.Cluster, topic string, highest int64, move func(context.Context, *kgo.Broker) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, MoveTimeout, fmt.Errorf("not done within %s", MoveTimeout))
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, MoveTimeout)
+	defer done()
 	meta, err := c.Metadata(ctx, topic)
 	if err != nil {
 		return err

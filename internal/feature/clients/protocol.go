@@ -14,12 +14,13 @@ import (
 
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
 const (
-	// protocolTimeout bounds the joins of all groups. The leaves get leaveTimeout more.
+	// protocolTimeout bounds the joins of all groups. The leaves get leaveTimeout more. A shorter share of time is divided alike.
 	protocolTimeout = 5 * time.Second
 	leaveTimeout    = 2 * time.Second
 	checkTimeout    = 2 * time.Second
@@ -31,8 +32,8 @@ const (
 // CheckConsumerProtocol returns an error if the cluster is known to lack the consumer protocol. Brokers offer its requests even
 // where it is turned off, but then describe no group.
 func CheckConsumerProtocol(ctx context.Context, c *kafka.Cluster, group string) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
+	ctx, done := waiting.Optional(ctx, checkTimeout)
+	defer done()
 	if err := c.Require(ctx, kmsg.ConsumerGroupHeartbeat); err != nil {
 		return err
 	}
@@ -51,7 +52,11 @@ func CheckConsumerProtocol(ctx context.Context, c *kafka.Cluster, group string) 
 // A commit creates a classic group. Its coordinator answers a running member's heartbeat with GROUP_ID_NOT_FOUND, which is
 // fatal. After a join it answers UNKNOWN_MEMBER_ID, on which the member joins again.
 func UseConsumerProtocol(ctx context.Context, c *kafka.Cluster, groups []string) map[string]error {
-	ctx, cancel := context.WithTimeout(ctx, protocolTimeout)
+	ctx, done := waiting.Optional(ctx, protocolTimeout+leaveTimeout)
+	defer done()
+	deadline, _ := ctx.Deadline()
+	forLeaves := time.Duration(float64(time.Until(deadline)) * float64(leaveTimeout) / float64(protocolTimeout+leaveTimeout))
+	ctx, cancel := context.WithDeadline(ctx, deadline.Add(-forLeaves))
 	defer cancel()
 	failed := make(map[string]error)
 	cl, err := c.NewClient("clients") // a request that times out must not close the connections of later steps
@@ -69,7 +74,7 @@ func UseConsumerProtocol(ctx context.Context, c *kafka.Cluster, groups []string)
 		maps.Copy(failed, unknown)
 		found := slices.Collect(maps.Keys(coordinators))
 		parallel.For(len(found), groupsAtOnce, func(i int) {
-			err := joinAndLeave(ctx, kafka.BrokerOf(ctx, cl, coordinators[found[i]]), found[i], member)
+			err := joinAndLeave(ctx, kafka.BrokerOf(ctx, cl, coordinators[found[i]]), found[i], member, forLeaves)
 			mu.Lock()
 			defer mu.Unlock()
 			failed[found[i]] = err
@@ -84,12 +89,12 @@ func UseConsumerProtocol(ctx context.Context, c *kafka.Cluster, groups []string)
 }
 
 // joinAndLeave subscribes to no topic, so the member takes no partition from a real one.
-func joinAndLeave(ctx context.Context, coordinator kmsg.Requestor, group, member string) error {
+func joinAndLeave(ctx context.Context, coordinator kmsg.Requestor, group, member string, forLeave time.Duration) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	// A member that stays would block commits by tools until its session ends.
-	ctx, cancel := pause.Outlast(ctx, leaveTimeout, context.DeadlineExceeded)
+	ctx, cancel := pause.Outlast(ctx, forLeave, context.DeadlineExceeded)
 	defer cancel()
 	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	join.Group = group
