@@ -25,7 +25,7 @@ type SchemaRegistry struct {
 
 // The values of SchemaRegistry.Proxy, which say when the proxy of the environment is used.
 const (
-	ProxyAuto   = "auto" // where no direct connection can be made
+	ProxyAuto   = "auto" // where no direct connection can be made, or the registry refuses it
 	ProxyAlways = "always"
 	ProxyNever  = "never"
 )
@@ -131,7 +131,7 @@ func registryKeys() []Key {
 			Help:   "Identity pool in Confluent Cloud, sent in the header Confluent-Identity-Pool-Id.",
 			Advice: "Set it for Confluent Cloud with oauth or token."},
 		{Path: "clusters.*.schema_registry.proxy", Type: TypeText, Allowed: "auto, always, never, or empty for auto", check: checkProxyMode,
-			Help:   "When the proxy in HTTPS_PROXY or HTTP_PROXY is used; auto uses it where no direct connection can be made.",
+			Help:   "When the proxy in HTTPS_PROXY or HTTP_PROXY is used; auto uses it where no direct connection can be made, or the registry refuses it.",
 			Advice: "Set always or never if only one way is permitted."},
 	}
 	reworded := strings.NewReplacer("brokers'", "registry's", "each broker's own", "that of url")

@@ -560,7 +560,7 @@ clusters:
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__IDENTITY_POOL_ID.
       # # Reload: automatic link restart.
       # identity_pool_id: ""
-      # # When the proxy in HTTPS_PROXY or HTTP_PROXY is used; auto uses it where no direct connection can be made.
+      # # When the proxy in HTTPS_PROXY or HTTP_PROXY is used; auto uses it where no direct connection can be made, or the registry refuses it.
       # # Set always or never if only one way is permitted.
       # # Allowed: auto, always, never, or empty for auto.
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__PROXY.

@@ -61,7 +61,8 @@ type httpTransport struct {
 	expires time.Time
 }
 
-// RoundTrip implements http.RoundTripper. A request that writes takes another way only if it got no connection, so none is sent twice.
+// RoundTrip implements http.RoundTripper. A request that writes takes another way only if it got no connection or was forbidden, so
+// none takes effect twice.
 func (t *httpTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.mode == config.ProxyNever {
 		return t.direct.RoundTrip(req)
@@ -88,8 +89,15 @@ func (t *httpTransport) sendEitherWay(req *http.Request, proxy *url.URL) (*http.
 	why := t.route.check(ctx, func(ctx context.Context) (net.Conn, error) { return dial(ctx, "tcp", addr) })
 	if why == nil {
 		resp, connected, err := send(ctx, t.direct, req)
-		if err == nil {
+		switch {
+		case err == nil && resp.StatusCode == http.StatusForbidden:
+			return t.afterForbidden(req, proxy, resp)
+		case err == nil:
 			return resp, nil
+		case connected && ctx.Err() == nil && req.Method == http.MethodGet: // some servers close the connections that they do not admit
+			if proxied, proxyErr := t.tryProxy(req, proxy, err); proxyErr == nil {
+				return proxied, nil
+			}
 		}
 		if connected || ctx.Err() != nil {
 			t.route.lost(nil)
@@ -105,6 +113,8 @@ func (t *httpTransport) sendEitherWay(req *http.Request, proxy *url.URL) (*http.
 		return resp, nil
 	case err != nil && ctx.Err() == nil:
 		t.route.noteProxy(false)
+	case err == nil:
+		t.route.forgetRefusal()
 	}
 	repeatable := !connected || req.Method == http.MethodGet
 	if !repeatable || !errors.Is(why, errStillConnecting) || t.route.await(ctx) != nil {

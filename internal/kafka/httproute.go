@@ -26,6 +26,10 @@ type directRoute struct {
 	failed     time.Time
 	proxyWorks bool         // since the failure, so that requests need not wait for a check
 	running    *directCheck // nil if there is none
+	// refused says that the server accepts direct connections and admits only the proxy, so that a check would mislead.
+	refused        bool
+	proxyRefusal   error // why the proxy did not help with the last refusal
+	proxyRefusedAt time.Time
 }
 
 type directCheck struct {
@@ -48,7 +52,7 @@ func (c *directCheck) wait(ctx context.Context, earlier error) error {
 // check returns nil if a request should go directly, and else why not. It uses at most a third of the time that ctx has left.
 func (r *directRoute) check(ctx context.Context, dial func(context.Context) (net.Conn, error)) error {
 	r.mu.Lock()
-	if !r.works && r.running == nil && (!r.proxyWorks || time.Since(r.failed) >= directCheckPause) {
+	if !r.works && r.running == nil && (!r.proxyWorks || !r.refused && time.Since(r.failed) >= directCheckPause) {
 		r.startLocked(dial)
 	}
 	running, known, decided := r.running, r.knownLocked(), r.works || r.proxyWorks
@@ -56,13 +60,17 @@ func (r *directRoute) check(ctx context.Context, dial func(context.Context) (net
 	if decided {
 		return known
 	}
-	patience := directPatience - time.Since(running.began)
-	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline)/3)
-	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, patienceWithin(ctx, directPatience-time.Since(running.began)))
 	defer cancel()
 	return running.wait(ctx, known)
+}
+
+// patienceWithin shortens a wait to a third of the time that ctx has left.
+func patienceWithin(ctx context.Context, patience time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(patience, time.Until(deadline)/3)
+	}
+	return patience
 }
 
 // await is check without a limit of its own, and starts none.
@@ -108,6 +116,39 @@ func (r *directRoute) lost(why error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.works, r.proxyWorks, r.failure, r.failed = false, false, why, time.Now()
+	r.refused = false
+}
+
+// refusedDirectly notes that a request has worked only through the proxy.
+func (r *directRoute) refusedDirectly(why error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.works, r.proxyWorks, r.failure, r.failed = false, true, why, time.Now()
+	r.refused = true
+}
+
+// forgetRefusal lets the checks start again, after a response that may be the proxy's own.
+func (r *directRoute) forgetRefusal() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refused = false
+}
+
+func (r *directRoute) refusedBothWays(proxyErr error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.proxyRefusal = proxyErr
+	r.proxyRefusedAt = time.Now()
+}
+
+// recentProxyRefusal returns the error of refusedBothWays for proxyRetryPause.
+func (r *directRoute) recentProxyRefusal() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.proxyRefusedAt) >= proxyRetryPause {
+		return nil
+	}
+	return r.proxyRefusal
 }
 
 func (r *directRoute) noteProxy(works bool) {

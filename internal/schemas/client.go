@@ -63,11 +63,17 @@ func newClient(c config.Cluster) *client {
 type responseError struct {
 	status  int
 	via     *kafka.Via
+	proxied error  // why the proxy did not help with a direct 403
 	Code    int    `json:"error_code"`
 	Message string `json:"message"`
 }
 
-func (e *responseError) Error() string { return e.via.Explain(errors.New(e.describe())).Error() }
+func (e *responseError) Error() string {
+	if e.proxied != nil {
+		return e.describe() + "; " + e.proxied.Error()
+	}
+	return e.via.Explain(errors.New(e.describe())).Error()
+}
 
 func (e *responseError) describe() string {
 	switch {
@@ -192,7 +198,7 @@ func (c *client) read(resp *http.Response, secrets []string, out any) error {
 	case len(body) > maxResponse:
 		return via.Explain(fmt.Errorf("the response is larger than %d MiB", maxResponse>>20))
 	case resp.StatusCode/100 != 2:
-		e := &responseError{status: resp.StatusCode}
+		e := &responseError{status: resp.StatusCode, proxied: kafka.ProxyRefusal(resp)}
 		_ = json.Unmarshal(body, e) // a proxy's page has no code, and is not shown
 		for _, secret := range append(secrets, via.Secrets()...) {
 			e.Message = strings.ReplaceAll(e.Message, secret, config.Redacted)

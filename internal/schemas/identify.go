@@ -102,7 +102,7 @@ func (u *use) unresolved(err error) bool {
 // withoutMessage removes the registry's own words from an error, since they may repeat an id that is four bytes of a record.
 func (c *client) withoutMessage(err error) error {
 	if e, ok := errors.AsType[*responseError](err); ok {
-		return fmt.Errorf("schema registry of %s: read the schema of a record: %w", c.cluster, &responseError{status: e.status, via: e.via})
+		return fmt.Errorf("schema registry of %s: read the schema of a record: %w", c.cluster, &responseError{status: e.status, via: e.via, proxied: e.proxied})
 	}
 	return err
 }

@@ -47,6 +47,19 @@ func TestClient_ErrorsNameTheProxy(t *testing.T) {
 	}
 }
 
+func TestClient_ARefusalOnBothWaysNamesTheProxy(t *testing.T) {
+	t.Parallel()
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	t.Cleanup(registry.Close)
+	c, proxy := behindProxy(t, registry.Listener.Addr().String(), http.StatusBadGateway)
+	_, err := c.subjects(t.Context())
+	for _, got := range []string{fmt.Sprint(err), fmt.Sprint(c.withoutMessage(err))} {
+		if !denied(err) || !strings.Contains(got, "(HTTP 403); through the proxy "+proxy+": HTTP 502") {
+			t.Errorf("got %s, want a denial that names the proxy", got)
+		}
+	}
+}
+
 func TestClient_TakesNoProxyForARegistryThatIsDown(t *testing.T) {
 	t.Parallel()
 	front := kafkatest.NewProxy(t, strings.TrimPrefix(kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}).URL, "http://"))
