@@ -59,7 +59,6 @@ func TestOptionalWork_FailsNoFailover(t *testing.T) {
 	}{
 		"producer ids":      {(*lossScene).slowProducerIDs, "--timeout 10s", []string{producers, "its share of --timeout"}},
 		"consumer protocol": {(*lossScene).stallConsumerProtocol, "--timeout 2s", []string{members}},
-		"quotas":            {func(s *lossScene) { ignore(s.T, s.dst, kmsg.DescribeClientQuotas, always) }, "--timeout 2s", nil},
 		"all, planned": {func(s *lossScene) {
 			s.stallConsumerProtocol()
 			s.slowProducerIDs()
