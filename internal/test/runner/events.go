@@ -22,6 +22,8 @@ type events struct {
 	unparsed   []byte
 	logs       map[testID][]string // of the tests and packages that have not ended
 	sawFailure bool
+	mayFail    mayFail
+	sawExcused bool
 }
 
 func (r *report) newRun(race bool) *events {
@@ -84,7 +86,7 @@ func (e *events) take(next event) {
 func (e *events) fail(id testID) {
 	e.sawFailure = true
 	if id.test != "" {
-		e.report.failTest(id, e.label, e.end(id))
+		e.failTest(id, e.end(id))
 		return
 	}
 	var log string
@@ -93,7 +95,21 @@ func (e *events) fail(id testID) {
 			log += "=== " + running.test + " did not end\n" + e.end(running)
 		}
 	}
-	e.report.failPackage(id.dir, e.label, log+e.end(id))
+	own := e.end(id)
+	if e.sawExcused && log == "" && !runtimeReport.MatchString(own) { // any other failure of a test is reported already
+		return
+	}
+	e.report.failPackage(id.dir, e.label, log+own)
+}
+
+func (e *events) failTest(id testID, log string) {
+	reason, excused := e.mayFail.excuses(id.test, log)
+	if !excused {
+		e.report.failTest(id, e.label, log)
+		return
+	}
+	e.sawExcused = true
+	e.report.writeLine("== may fail: " + id.test + " " + reason)
 }
 
 // end returns a log and forgets it.

@@ -64,6 +64,7 @@ func parts() []part {
 		{"soak", `e2e/Soak_*`},
 		{racePart, `e2e/Kill_AtEachFailPoint e2e/Copy_TransactionsInterleaved e2e/Groups_StandAtTheSameRecord e2e/Orders_SkipARecord
 			e2e/Reload_RefusedLinkStopsAlone e2e/Trio_SharesAndOutlivesAWorker e2e/Failover_SourceGone`},
+		{previousPart, ""}, // its tests are not in this tree
 	}
 }
 

@@ -135,7 +135,7 @@ func (s *suite) e2e(names, match string) error {
 	var results []string
 	for _, selected := range selections {
 		s.report.writeLine("== part " + selected.part)
-		results = append(results, s.runPart(selected))
+		results = append(results, s.runPart(selected, match))
 		s.report.writeLine(results[len(results)-1])
 	}
 	if len(results) > 1 {
@@ -145,13 +145,17 @@ func (s *suite) e2e(names, match string) error {
 }
 
 // runPart returns a line with the part's result.
-func (s *suite) runPart(selected selection) string {
+func (s *suite) runPart(selected selection, match string) string {
 	began, before := time.Now(), s.report.count()
 	env := []string{"LOCKSTEP_E2E=1"}
 	if selected.part == racePart {
 		env = append(env, "LOCKSTEP_RACE=1")
 	}
-	if selected.part != racePart && os.Getenv("LOCKSTEP_RACE") != "1" || s.canDetectRaces() {
+	if selected.part == previousPart {
+		if err := s.runPrevious(match); err != nil {
+			s.report.fail("the release's scenarios", err.Error()+"\n")
+		}
+	} else if selected.part != racePart && os.Getenv("LOCKSTEP_RACE") != "1" || s.canDetectRaces() {
 		s.goTest(env, selected.args, "-count=1", "-timeout=40m", "-p=2")
 	}
 	after, result := s.report.count(), "passed"
@@ -174,10 +178,16 @@ func (s *suite) phase(name string, run func()) {
 	s.report.writeLine(fmt.Sprintf("== phase %s took %.0f s", name, took.Seconds()))
 }
 
-// goTest leaves go vet to the linter. The compiler and the linker take a quarter less time with rarer garbage collections.
 func (s *suite) goTest(env, packages []string, flags ...string) {
+	s.goTestIn("", nil, env, packages, flags...)
+}
+
+// goTestIn leaves go vet to the linter. The compiler and the linker take a quarter less time with rarer garbage collections.
+func (s *suite) goTestIn(dir string, excused mayFail, env, packages []string, flags ...string) {
 	cmd := exec.Command("go", slices.Concat([]string{"test", "-json", "-tags=synctests", "-vet=off", "-toolexec=env GOGC=300"}, flags, packages, s.flags)...)
 	events := s.report.newRun(slices.Contains(flags, "-race"))
+	events.mayFail = excused
+	cmd.Dir = dir
 	cmd.Env, cmd.Stdout, cmd.Stderr = slices.Concat(os.Environ(), s.env, env), events, os.Stderr
 	if err := cmd.Run(); err != nil && !events.sawFailure {
 		s.report.fail("go test", err.Error()+"\n")

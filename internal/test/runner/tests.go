@@ -19,7 +19,7 @@ type selection struct {
 }
 
 // selectParts selects the long tests, and the Kafka 3 half of those that make ci runs on Kafka 4. Empty names or an empty match mean
-// all. It leaves out parts without a matching test. With a match, the race part runs only if it is named.
+// all. It leaves out parts without a matching test. With a match, the parts race and previous run only if they are named.
 func selectParts(tests []test, parts []part, names, match string) ([]selection, error) {
 	wanted, err := regexp.Compile(match)
 	if err != nil {
@@ -34,12 +34,14 @@ func selectParts(tests []test, parts []part, names, match string) ([]selection, 
 		return nil, err
 	}
 	if names == "" && match != "" {
-		delete(assigned, racePart)
+		chosen = slices.DeleteFunc(slices.Clone(chosen), func(p part) bool { return p.name == racePart || p.name == previousPart })
 	}
 	var selections []selection
 	for _, p := range chosen {
 		selected := slices.DeleteFunc(assigned[p.name], func(t test) bool { return !wanted.MatchString(t.name) })
-		if len(selected) > 0 {
+		if p.name == previousPart && !slices.ContainsFunc(selections, func(s selection) bool { return s.part == previousPart }) {
+			selections = append(selections, selection{part: p.name})
+		} else if len(selected) > 0 {
 			selections = append(selections, selection{p.name, goTestArgs(selected)})
 		}
 		delete(assigned, p.name) // a part that is named twice runs once
