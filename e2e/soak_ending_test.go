@@ -77,7 +77,7 @@ func (s *soak) changeSides(e soakEnding) {
 	s.source.awaitInSync()
 	s.target.awaitInSync()
 	if !e.planned {
-		s.active.finishTransactions()
+		s.finishTransactions()
 	}
 	s.each(func(f soakFeature) func(*soak) { return f.beforeFailback })
 	s.failBack(e.planned)

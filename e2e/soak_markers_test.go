@@ -1,56 +1,95 @@
 package e2e
 
 import (
-	"cmp"
-	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"lockstep/api"
+	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
-// finishTransactions waits until no transaction is open on a cluster whose brokers and producers were killed. A coordinator that
-// starts while a partition has no leader takes it for deleted, and completes its transaction without the marker. That marker is
-// written here, since Kafka never does.
-func (c *soakCluster) finishTransactions() {
-	c.t.Helper()
-	kafkatest.Eventually(c.t, 30*time.Second, func() (bool, string) {
-		err := writeSkippedMarkers(c.t.Context(), c.Kadm(), c.step)
-		return err == nil, fmt.Sprint(err)
+// finishTransactions follows the failback's plan until no transaction is open on a cluster whose brokers and producers were killed. A
+// coordinator that starts while a partition has no leader takes it for deleted, and completes its transaction without the marker.
+func (s *soak) finishTransactions() {
+	s.t.Helper()
+	began := time.Now()
+	kafkatest.Eventually(s.t, time.Minute, func() (bool, string) {
+		r := s.nodes[0].command("failback", "plan", s.active.link, "-o", "json")
+		if r.stdout == "" {
+			return false, r.String()
+		}
+		var answer api.FailoverPlan
+		decode(s.t, r, &answer)
+		i := slices.IndexFunc(answer.Plan.Findings, func(f model.Finding) bool { return f.Kind == "transaction_open" })
+		if i < 0 {
+			return s.noTransactionIsOpen()
+		}
+		open := answer.Plan.Findings[i]
+		for _, abort := range abortCommand.FindAllStringSubmatch(open.Remedy, -1) {
+			var lane soakcheck.Lane
+			var start int64
+			if _, err := fmt.Sscanf(abort[1], "abort --topic %s --partition %d --start-offset %d", &lane.Topic, &lane.Partition, &start); err != nil {
+				s.t.Fatalf("%s: %v", abort[0], err)
+			}
+			// The advice has a condition unless the transaction is known to hang. All of the soak's time out within seconds.
+			if hangs(open.Detail, lane, start) || time.Since(began) > 30*time.Second {
+				s.abortTransaction(lane, start)
+			}
+		}
+		return false, open.String()
 	})
 }
 
-// writeSkippedMarkers returns an error unless it has found no open transaction.
-func writeSkippedMarkers(ctx context.Context, admin *kadm.Client, step func(string)) (open error) {
-	partitions := kadm.TopicsSet{}
+func hangs(detail string, lane soakcheck.Lane, start int64) bool {
+	return regexp.MustCompile(regexp.QuoteMeta(fmt.Sprintf("%s from offset %d,", lane, start)) + `[^;]* hangs`).MatchString(detail)
+}
+
+func (s *soak) noTransactionIsOpen() (bool, string) {
 	for p := range int32(soakPartitions) {
-		partitions.Add(soakTxns, p)
-	}
-	described, err := admin.DescribeProducers(ctx, partitions)
-	if err != nil {
-		return err
-	}
-	described.EachPartition(func(p kadm.DescribedProducersPartition) { open = cmp.Or(open, p.Err) })
-	txns, err := admin.DescribeTransactions(ctx)
-	if err != nil {
-		return err
-	}
-	described.EachProducer(func(p kadm.DescribedProducer) {
-		if p.CurrentTxnStartOffset < 0 {
-			return
+		if kafkatest.StableEnd(s.t, s.active.Cluster, soakTxns, p) < kafkatest.End(s.t, s.active.Cluster, soakTxns, p) {
+			return false, fmt.Sprintf("a transaction is open in %s/%d, and the plan does not name it", soakTxns, p)
 		}
-		open = fmt.Errorf("%s/%d has an open transaction of producer %d", p.Topic, p.Partition, p.ProducerID)
-		for _, txn := range txns {
-			if txn.ProducerID != p.ProducerID || txn.State != "CompleteCommit" && txn.State != "CompleteAbort" {
-				continue
+	}
+	return true, ""
+}
+
+// abortTransaction sends the requests of kafka-transactions.sh abort. If the transaction was committed, that costs its records in the partition.
+func (s *soak) abortTransaction(lane soakcheck.Lane, start int64) {
+	s.t.Helper()
+	partition := kadm.TopicsSet{lane.Topic: {lane.Partition: {}}}
+	described, err := s.active.Kadm().DescribeProducers(s.t.Context(), partition)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for _, p := range described.SortedProducers() {
+		if p.CurrentTxnStartOffset != start {
+			continue
+		}
+		s.step(fmt.Sprintf("  the transaction that hangs in %s from offset %d is aborted", lane, start))
+		marker := kadm.TxnMarkers{ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, CoordinatorEpoch: max(p.CoordinatorEpoch, 0), Topics: partition}
+		if _, err := s.active.Kadm().WriteTxnMarkers(s.t.Context(), marker); err != nil {
+			s.t.Fatal(err)
+		}
+		s.ledger.AbortIn(lane, s.apps.transactionAt(lane, start))
+	}
+}
+
+// transactionAt returns the ids of the committed transaction that had a record at an offset before the last failover, or nil.
+func (a *soakApps) transactionAt(lane soakcheck.Lane, offset int64) []int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, ids := range a.begun {
+		for _, id := range ids {
+			if e := a.s.ledger.Entry(id); e.Outcome == soakcheck.Committed && e.Phase == a.phase-1 && e.Lane == lane && e.Offset == offset {
+				return ids
 			}
-			step(fmt.Sprintf("  %s/%d gets the marker of %s, whose state is %s", p.Topic, p.Partition, txn.TxnID, txn.State))
-			_, err := admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{ProducerID: p.ProducerID, ProducerEpoch: txn.ProducerEpoch, Commit: txn.State == "CompleteCommit",
-				CoordinatorEpoch: p.CoordinatorEpoch, Topics: kadm.TopicsSet{p.Topic: {p.Partition: {}}}})
-			open = cmp.Or(err, open)
 		}
-	})
-	return open
+	}
+	return nil
 }

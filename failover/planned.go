@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -249,7 +250,7 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 	wait := waiting.BeginUnlimited(ctx, "the copy to cluster "+j.Dst.Name())
 	defer wait.End(ctx)
 	for began, poll := time.Now(), pause.NewPoll(sourcePollInterval); ; {
-		left, err := j.describeBacklog(ctx)
+		left, open, err := j.describeBacklog(ctx)
 		if err != nil {
 			left = err.Error()
 		}
@@ -257,7 +258,11 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 		if err == nil && left == "" {
 			return Result{Detail: j.drainedText()}, nil
 		}
-		if time.Since(began) > drainTimeout {
+		late := time.Since(began) > drainTimeout
+		if open.Hangs || late && open.Detail != "" {
+			return Result{}, open.Err()
+		}
+		if late {
 			if err == nil {
 				err = errors.New(left)
 			}
@@ -285,20 +290,20 @@ func (j *job) drainedText() string {
 	return text
 }
 
-// describeBacklog names the partitions that have open transactions or uncopied records. It returns "" if all are copied.
-func (j *job) describeBacklog(ctx context.Context) (string, error) {
+// describeBacklog names the partitions that have open transactions or uncopied records. left is "" if all are copied.
+func (j *job) describeBacklog(ctx context.Context) (left string, open opentxn.Report, _ error) {
 	lanes, err := j.sourceLanes(ctx)
 	if err != nil {
-		return "", err
+		return "", open, err
 	}
 	highWatermarks, err := j.listEndOffsets(ctx, lanes, false)
 	if err != nil {
-		return "", err
+		return "", open, err
 	}
 	readable := highWatermarks
 	if j.Link.Isolation != "read_uncommitted" {
 		if readable, err = j.listEndOffsets(ctx, lanes, true); err != nil {
-			return "", err
+			return "", open, err
 		}
 	}
 	stored := make(map[model.Lane]offsetsync.LaneState)
@@ -308,13 +313,14 @@ func (j *job) describeBacklog(ctx context.Context) (string, error) {
 		}
 	}
 	landed, _ := replicator.Landed(ctx, j.Dst, stored)
-	var late, open []string
+	var late []string
+	stable := make(map[kafka.Part]int64)
 	for id, end := range highWatermarks {
 		name := fmt.Sprintf("%s/%d", id.Topic, id.Partition)
 		st, ok := landed[id]
 		switch {
 		case readable[id] < end:
-			open = append(open, name)
+			stable[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = readable[id]
 		case ok && st.Cursor.Src >= end, !ok && end == 0 && slices.ContainsFunc(j.observed.Lanes, func(l Lane) bool { return l.Lane == id }):
 			// Nothing is left to copy: the lane has caught up, or the partition is empty and its mirror exists.
 		default:
@@ -322,12 +328,12 @@ func (j *job) describeBacklog(ctx context.Context) (string, error) {
 		}
 	}
 	slices.Sort(late)
-	slices.Sort(open)
 	switch {
-	case len(open) > 0:
-		return fmt.Sprintf("open transactions hold %s (%s)", phrase.Count(len(open), "lane"), phrase.List(open)), nil
+	case len(stable) > 0:
+		open = opentxn.Describe(ctx, j.Src, stable)
+		return open.Detail, open, nil
 	case len(late) > 0:
-		return fmt.Sprintf("%s not copied up to the end offset (%s)", phrase.Count(len(late), "lane"), phrase.List(late)), nil
+		return fmt.Sprintf("%s not copied up to the end offset (%s)", phrase.Count(len(late), "lane"), phrase.List(late)), open, nil
 	}
-	return "", nil
+	return "", open, nil
 }

@@ -135,6 +135,7 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	f.failIfKnown(j.checkMissingTopics(ctx))
 	j.checkGroups(ctx, &f)
 	j.checkFence(ctx, &f)
+	j.checkOpenTransactions(ctx, &f)
 	j.checkChanges(ctx, &f)
 	fills := j.Back.PreservesOffsets() && !j.Forth.Src.RefusesMarkers(ctx)
 	f.others = append(f.others, offsetWarnings(j.Forth.Link, j.Back, j.reversedLanes(), j.choices.Tail, fills)...)

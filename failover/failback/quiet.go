@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -28,15 +31,22 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", failover.QuietFor(j.choices), j.Forth.Src.Name()))
 	defer wait.End(ctx)
 	for poll := pause.NewPoll(pollInterval); ; {
-		ends, open, err := j.listOldEnds(ctx)
-		state = state.after(endsPoll{at: time.Now(), ends: ends, open: open, err: err}, failover.QuietFor(j.choices))
+		ends, stable, err := j.listOldEnds(ctx)
+		var open opentxn.Report
+		if len(stable) > 0 && maps.Equal(ends, state.ends) { // otherwise the writes are the reason to wait
+			open = opentxn.Describe(ctx, j.Forth.Src, stable)
+		}
+		state = state.after(endsPoll{at: time.Now(), ends: ends, open: anyPart(stable), err: err}, failover.QuietFor(j.choices))
 		if state.quiet {
 			return j.storeDivergences(ctx, run)
 		}
-		wait.Because(state.why)
-		if late := time.Since(began) > max(quietTimeout, 2*failover.QuietFor(j.choices)); late && err != nil {
+		wait.Because(cmp.Or(open.Detail, state.why))
+		switch late := time.Since(began) > max(quietTimeout, 2*failover.QuietFor(j.choices)); {
+		case open.Hangs, late && open.Detail != "":
+			return failover.Result{}, open.Err()
+		case late && err != nil:
 			return failover.Result{}, fmt.Errorf("%w; resume once cluster %s responds", err, j.Forth.Src.Name())
-		} else if late {
+		case late:
 			return failover.Result{}, fmt.Errorf("cluster %s still receives writes: %s; stop its producers, then resume", j.Forth.Src.Name(), state.why)
 		}
 		if !poll.Wait(ctx, err) {
@@ -94,8 +104,25 @@ func (j *job) storeDivergences(ctx context.Context, run *model.FailoverRun) (fai
 	return failover.Result{Detail: "no writes for " + failover.QuietFor(j.choices).String()}, failover.KeepAll(ctx, j.hold, keptDivergences, divergences)
 }
 
-// listOldEnds returns the old source's high watermarks, and one partition with an open transaction, or "".
-func (j *job) listOldEnds(ctx context.Context) (ends map[kafka.Part]int64, open string, err error) {
+// checkOpenTransactions warns of the transactions for which the quiet step would wait.
+func (j *job) checkOpenTransactions(ctx context.Context, f *findings) {
+	ctx, done := waiting.Optional(ctx, noteTimeout)
+	defer done()
+	if _, stable, _ := j.listOldEnds(ctx); len(stable) > 0 { // that step reports an error
+		open := opentxn.Describe(ctx, j.Forth.Src, stable)
+		f.others = append(f.others, finding.TransactionOpenAtFailback.New(open.Detail, open.Advice))
+	}
+}
+
+func anyPart(offsets map[kafka.Part]int64) string {
+	for p := range offsets {
+		return p.String()
+	}
+	return ""
+}
+
+// listOldEnds returns the old source's high watermarks, and the last stable offsets of the partitions with an open transaction.
+func (j *job) listOldEnds(ctx context.Context) (ends, open map[kafka.Part]int64, err error) {
 	var parts []kafka.Part
 	for _, l := range j.observed.lanes {
 		if l.onOldSource {
@@ -103,12 +130,13 @@ func (j *job) listOldEnds(ctx context.Context) (ends map[kafka.Part]int64, open 
 		}
 	}
 	ends = make(map[kafka.Part]int64, len(parts))
+	open = make(map[kafka.Part]int64)
 	stable := j.Forth.Src.ListOffsets(ctx, parts, kafka.AtEnd, true)
 	for p, o := range j.Forth.Src.ListOffsets(ctx, parts, kafka.AtEnd, false) {
 		if s := stable[p]; o.Err != nil || s.Err != nil {
-			return nil, "", fmt.Errorf("list the end offset of %s on cluster %s: %w", p, j.Forth.Src.Name(), cmp.Or(o.Err, s.Err))
+			return nil, nil, fmt.Errorf("list the end offset of %s on cluster %s: %w", p, j.Forth.Src.Name(), cmp.Or(o.Err, s.Err))
 		} else if s.Offset < o.Offset {
-			open = p.String()
+			open[p] = s.Offset
 		}
 		ends[p] = o.Offset
 	}

@@ -40,6 +40,11 @@ type Part struct {
 // String returns "topic/partition".
 func (p Part) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Partition) }
 
+// CompareParts orders partitions by topic and number.
+func CompareParts(a, b Part) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
 // Leader is a partition's leader and its leader epoch. Epoch is -1 if unknown.
 type Leader struct {
 	Broker int32

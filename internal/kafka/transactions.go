@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -9,40 +10,107 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TransactionStarts returns when the open transactions began that have these first offsets. A partition is absent if that is not
-// known: the brokers are older than Kafka 3.0, the user lacks DESCRIBE on the transactional id, or the transaction hangs.
-func (c *Cluster) TransactionStarts(ctx context.Context, firstOffsets map[Part]int64) map[Part]time.Time {
+// OpenTransaction is a transaction's part in one partition that has no marker yet.
+type OpenTransaction struct {
+	Part  Part
+	Start int64 // its first offset
+	PID   int64
+
+	// The fields below are the coordinator's. They are zero if the brokers are older than Kafka 3.0, the user lacks DESCRIBE on the
+	// transactional id, or no coordinator knows the producer.
+	ID, State string
+	Began     time.Time
+	Timeout   time.Duration
+	// Hangs says that the coordinator has no open transaction in the partition, so it will never write the marker.
+	Hangs bool
+}
+
+// OpenTransactions returns the open transactions of those partitions whose leaders describe their producers, sorted.
+func OpenTransactions(ctx context.Context, c *Cluster, parts []Part) []OpenTransaction {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	out, partsOf := make(map[Part]time.Time), make(map[int64][]Part)
-	for part, producers := range c.DescribeProducers(ctx, slices.Collect(maps.Keys(firstOffsets))) {
+	open := c.openOnLeaders(ctx, parts)
+	if len(open) == 0 {
+		return nil
+	}
+	known := c.describeTransactions(ctx, open)
+	for i := range open {
+		if t, ok := known[open[i].PID]; ok {
+			open[i].setCoordinatorState(t)
+		}
+	}
+	if !slices.ContainsFunc(open, func(t OpenTransaction) bool { return t.Hangs }) {
+		return open
+	}
+	// A coordinator drops a partition only after its marker. So a transaction that has just ended is missing from a second response.
+	still := make(map[OpenTransaction]bool)
+	for _, t := range c.openOnLeaders(ctx, parts) {
+		still[t] = true
+	}
+	return slices.DeleteFunc(open, func(t OpenTransaction) bool {
+		return t.Hangs && !still[OpenTransaction{Part: t.Part, Start: t.Start, PID: t.PID}]
+	})
+}
+
+func (c *Cluster) openOnLeaders(ctx context.Context, parts []Part) (open []OpenTransaction) {
+	for part, producers := range c.DescribeProducers(ctx, parts) {
 		for _, p := range producers.Active {
-			if p.TxnStart == firstOffsets[part] {
-				partsOf[p.PID] = append(partsOf[p.PID], part)
+			if p.TxnStart >= 0 {
+				open = append(open, OpenTransaction{Part: part, Start: p.TxnStart, PID: p.PID})
 			}
 		}
 	}
-	if len(partsOf) == 0 {
-		return out
-	}
+	slices.SortFunc(open, func(a, b OpenTransaction) int {
+		return cmp.Or(CompareParts(a.Part, b.Part), cmp.Compare(a.Start, b.Start))
+	})
+	return open
+}
+
+// describeTransactions returns what the coordinators show of the transactions' producers, by producer id.
+func (c *Cluster) describeTransactions(ctx context.Context, open []OpenTransaction) map[int64]kmsg.DescribeTransactionsResponseTransactionState {
 	list, describe := kmsg.NewPtrListTransactionsRequest(), kmsg.NewPtrDescribeTransactionsRequest()
-	list.ProducerIDFilters = slices.Collect(maps.Keys(partsOf))
+	for _, t := range open {
+		list.ProducerIDFilters = append(list.ProducerIDFilters, t.PID)
+	}
 	listed, err := list.RequestWith(ctx, c.admin)
 	if err != nil || len(listed.TransactionStates) == 0 {
-		return out
+		return nil
 	}
 	for _, t := range listed.TransactionStates {
 		describe.TransactionalIDs = append(describe.TransactionalIDs, t.TransactionalID)
 	}
 	described, err := describe.RequestWith(ctx, c.admin)
 	if err != nil {
-		return out
+		return nil
 	}
+	known := make(map[int64]kmsg.DescribeTransactionsResponseTransactionState)
 	for _, t := range described.TransactionStates {
-		for _, part := range partsOf[t.ProducerID] {
-			if t.ErrorCode == 0 && t.StartTimestamp > 0 {
-				out[part] = time.UnixMilli(t.StartTimestamp)
-			}
+		if t.ErrorCode == 0 {
+			known[t.ProducerID] = t
+		}
+	}
+	return known
+}
+
+func (t *OpenTransaction) setCoordinatorState(s kmsg.DescribeTransactionsResponseTransactionState) {
+	t.ID = s.TransactionalID
+	t.State = s.State
+	t.Timeout = time.Duration(s.TimeoutMillis) * time.Millisecond
+	if s.StartTimestamp > 0 {
+		t.Began = time.UnixMilli(s.StartTimestamp)
+	}
+	t.Hangs = !slices.ContainsFunc(s.Topics, func(topic kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
+		return topic.Topic == t.Part.Topic && slices.Contains(topic.Partitions, t.Part.Partition)
+	})
+}
+
+// TransactionStarts returns when the open transactions began that have these first offsets. A partition is absent if that is not
+// known: the brokers are older than Kafka 3.0, the user lacks DESCRIBE on the transactional id, or the transaction hangs.
+func (c *Cluster) TransactionStarts(ctx context.Context, firstOffsets map[Part]int64) map[Part]time.Time {
+	out := make(map[Part]time.Time)
+	for _, t := range OpenTransactions(ctx, c, slices.Collect(maps.Keys(firstOffsets))) {
+		if t.Start == firstOffsets[t.Part] && !t.Began.IsZero() {
+			out[t.Part] = t.Began
 		}
 	}
 	return out

@@ -97,7 +97,7 @@ func commandUses() []Use {
 		members = "the members of a group are not named when they prevent a reset"
 		drill   = "a drill cannot consume with copies of groups"
 		metrics = "the brokers get no client metrics"
-		age     = "an archive counts the age of an open transaction from the first commit that sees it"
+		age     = "an archive counts the age of an open transaction from the first commit that sees it, and a run cannot tell that one hangs"
 		repair  = "replicas have to be added with the cluster's own tools"
 		login   = "SASL logins fail"
 	)

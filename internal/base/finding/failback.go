@@ -11,6 +11,9 @@ var (
 	GroupBlockedAtFailback = Failback.add(Kind{Name: "group_blocked", Level: warning, Runbook: "failover#groups",
 		Meaning: "A group has members on the old source, so Kafka rejects its newer offsets, and the run would exit with 5.",
 		Action:  "Stop those members. The run waits for the sessions of killed ones to time out."})
+	TransactionOpenAtFailback = Failback.add(Kind{Name: "transaction_open", Level: warning, Runbook: "failback#open-transactions",
+		Meaning: "A transaction is open on the old source. The run waits for it, or stops if it hangs.",
+		Action:  "Wait for its timeout. If it hangs, [save its records and abort it](failback.md#open-transactions)."})
 	ReversePaused = Failback.add(Kind{Name: "reverse_paused", Level: warning, Runbook: "lanes#pauses",
 		Meaning: "The reverse link, or a topic of it, is still paused from when it last copied.",
 		Action:  "[Resume it](lanes.md#pauses) after the failback."})

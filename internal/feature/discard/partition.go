@@ -15,6 +15,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -262,7 +263,7 @@ func (j *job) unchanged(ctx context.Context) error {
 		case end.Offset != p.End:
 			return model.Refused(fmt.Errorf("a client still writes to %s on cluster %s, whose end offset went from %d to %d: stop it first", p.dst(), j.Dst.Name(), p.End, end.Offset))
 		case lso.Offset < p.End:
-			return model.Refused(fmt.Errorf("a transaction is open in %s on cluster %s: stop its producer, and wait until it has ended", p.dst(), j.Dst.Name()))
+			return model.Refused(opentxn.Describe(ctx, j.Dst, map[kafka.Part]int64{p.dst(): lso.Offset}).Err())
 		}
 	}
 	return nil

@@ -90,6 +90,17 @@ func (l *Ledger) Resolve(outcome Outcome, records ...*kgo.Record) {
 	}
 }
 
+// AbortIn marks those of the records as aborted that were sent to a lane, as an operator's abort of a hanging transaction does.
+func (l *Ledger) AbortIn(lane Lane, ids []int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, id := range ids {
+		if e := l.entryLocked(id); e.Lane == lane {
+			e.Outcome = Aborted
+		}
+	}
+}
+
 // Confirm marks a phase's in-doubt records as committed if they are in log, the committed records of the cluster they were sent to.
 func (l *Ledger) Confirm(phase int, log []Record) {
 	l.mu.Lock()
