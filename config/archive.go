@@ -42,6 +42,8 @@ type Archive struct {
 	KeepFor    Duration      `yaml:"keep_for,omitempty" json:"keep_for,omitempty"` // 0 is forever
 
 	Transactions string `yaml:"transactions,omitempty" json:"transactions,omitempty"` // TransactionsAll or "", TransactionsWhole
+
+	OpenTransactions Duration `yaml:"open_transactions,omitempty" json:"open_transactions,omitempty"` // 0 leaves the limit to Every
 }
 
 // ArchiveTopics says which topics are archived, as [Topics] does for a link.
@@ -122,6 +124,9 @@ func archiveKeys() []Key {
 		{Path: "archives[].transactions", Type: TypeEnum, Default: TransactionsAll, Values: []string{TransactionsAll, TransactionsWhole},
 			Help:   "Whether a restore has all archived records, or only whole transactions and the offsets that they committed.",
 			Advice: "Choose whole for exactly-once applications; it needs Kafka 4.0 with transaction.version=2, and READ on __consumer_offsets."},
+		{Path: "archives[].open_transactions", Type: TypeSpan, Default: "0", Min: 0, Max: int64(15 * time.Minute),
+			Help:   "How long a transaction may stay open before commits are incomplete; three intervals, and a minute, are always allowed.",
+			Advice: "Set it above your longest transactions, such as Flink's checkpoint interval; a restore can then lack that much of their partitions and still succeed."},
 	}
 }
 

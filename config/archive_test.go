@@ -79,6 +79,7 @@ func TestArchive_DiffAndDigest(t *testing.T) {
 	}{
 		{"b/k", "b/l", "archives[my-vault].url: s3://b/k → s3://b/l (live)", true},
 		{"1A", "1B", `archives[my-vault].key: "[redacted]" → "[redacted]" (live)`, false},
+		{"topics:", "open_transactions: 10m, topics:", "archives[my-vault].open_transactions: 0s → 10m (live)", true},
 		{"my-vault", "other", "archives[other]: (none) → primary (live)", true},
 	} {
 		next := loadText(t, strings.Replace(archiveBase, c.from, c.to, 1))
@@ -87,6 +88,17 @@ func TestArchive_DiffAndDigest(t *testing.T) {
 		}
 		if got := Fingerprint(base.Digest()) != Fingerprint(next.Digest()); got != c.conflict {
 			t.Errorf("%s: the digests differ: %v", c.change, got)
+		}
+	}
+}
+
+// A node of 0.5.0 lacks the key, and would take any value for a conflict.
+func TestArchive_DefaultOpenTransactionsIsNotInTheDigest(t *testing.T) {
+	t.Parallel()
+	for keys, want := range map[string]bool{"": false, "open_transactions: 0, ": false, "open_transactions: 15m, ": true} {
+		c := loadText(t, strings.Replace(archiveBase, "topics:", keys+"topics:", 1))
+		if _, got := c.Digest()["archives[my-vault].open_transactions"]; got != want {
+			t.Errorf("with %q, the digest has the key: %v", keys, got)
 		}
 	}
 }

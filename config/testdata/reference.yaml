@@ -1460,6 +1460,12 @@ hooks:
     # # Default: all. Variable: LOCKSTEP_ARCHIVES__<N>__TRANSACTIONS.
     # # Reload: immediately.
     # transactions: all
+    # # How long a transaction may stay open before commits are incomplete; three intervals, and a minute, are always allowed.
+    # # Set it above your longest transactions, such as Flink's checkpoint interval; a restore can then lack that much of their partitions and still succeed.
+    # # Allowed: a duration with its unit (ms, s, m, h, d), such as 2s or 1m30s, at most 15m.
+    # # Default: 0. Variable: LOCKSTEP_ARCHIVES__<N>__OPEN_TRANSACTIONS.
+    # # Reload: immediately.
+    # open_transactions: "0"
 
 # Dated copies of committed offsets, topic configs, ACLs and quotas.
 snapshots:

@@ -26,6 +26,8 @@ type Head struct {
 	Kept    Window        `json:"kept,omitzero"`
 
 	Open map[RunID]OpenTransaction `json:"open,omitempty"`
+	// OpenFor is the archive's open_transactions: see Lacks.
+	OpenFor time.Duration `json:"open_for_ns,omitempty"`
 	// Again has the runs of which a new copy is due, and why.
 	Again    map[RunID]copyReason `json:"again,omitempty"`
 	ByRepair bool                 `json:"by_repair,omitempty"` // and not by a writer that keeps running

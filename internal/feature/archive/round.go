@@ -28,6 +28,7 @@ type source struct {
 	observer *checkpoint.Observer
 	every    time.Duration
 	keepFor  time.Duration
+	openFor  time.Duration
 	now      func() time.Time // gives commits their time
 
 	settings    *snapshot.Snapshot
@@ -44,7 +45,8 @@ func newSource(cfg config.Archive, cluster *kafka.Cluster) (*source, error) {
 	link := cfg.Selection()
 	groups, err := link.Groups.Filter()
 	return &source{cluster: cluster, selects: link, groups: groups, observer: checkpoint.NewObserver(cluster),
-		every: time.Duration(cfg.Every), keepFor: time.Duration(cfg.KeepFor), now: time.Now, copyErrs: make(map[RunID]copyFailure)}, err
+		every: time.Duration(cfg.Every), keepFor: time.Duration(cfg.KeepFor), openFor: time.Duration(cfg.OpenTransactions),
+		now: time.Now, copyErrs: make(map[RunID]copyFailure)}, err
 }
 
 // forget drops what may be older than another writer's commits.
@@ -74,7 +76,7 @@ type round struct {
 func (s *source) begin(ctx context.Context, state *State, e expiry) (*round, error) {
 	r := &round{source: s, state: state, aging: e.aging, topics: make(map[string]Topic), commit: &commit{
 		Head: Head{Archive: cmp.Or(state.Archive, rand.Text()), Number: state.Number + 1, Every: s.every, Behind: make(map[RunID]string),
-			KeepFor: s.keepFor, Kept: state.Kept, Open: make(map[RunID]OpenTransaction), Again: make(map[RunID]copyReason)},
+			KeepFor: s.keepFor, Kept: state.Kept, Open: make(map[RunID]OpenTransaction), OpenFor: s.openFor, Again: make(map[RunID]copyReason)},
 		Previous: state.Hash, LastState: state.lastState, Runs: make(map[RunID]Run), Starts: make(map[RunID]int64), Copies: make(map[RunID]Copies),
 	}}
 	if e.window.After > state.Kept.After {

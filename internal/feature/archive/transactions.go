@@ -22,6 +22,7 @@ func (o OpenTransaction) String() string {
 }
 
 // longestTransaction is Kafka's default of transaction.max.timeout.ms. An older one hangs, and holds back expiry.
+// It is also the highest value of open_transactions.
 const longestTransaction = 15 * time.Minute
 
 // findTransactions records the open transactions in the commit.
@@ -55,8 +56,9 @@ func (r *round) findTransactions(ctx context.Context) {
 }
 
 // Lacks says why a run lacks records that the source had, so that the commit is not complete. It is empty otherwise.
+// An open transaction counts once it is older than both the tolerance and OpenFor.
 func (s *State) Lacks(id RunID) string {
-	if open, ok := s.Open[id]; ok && s.Behind[id] == "" && s.Time.Sub(open.Since) > s.Tolerance() {
+	if open, ok := s.Open[id]; ok && s.Behind[id] == "" && s.Time.Sub(open.Since) > max(s.Tolerance(), s.OpenFor) {
 		return open.String()
 	}
 	return s.Behind[id]

@@ -47,3 +47,62 @@ func TestWriter_OpenTransactionIsStoredAndAges(t *testing.T) {
 		t.Error(s.Open, s.Problems())
 	}
 }
+
+// A job with checkpoints begins its next transaction before it commits the last, so one is always open.
+func TestWriter_OpenTransactionsKeepsCommitsComplete(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, kfake.SeedTopics(1, "orders"))
+	r.cfg.Every = config.Duration(10 * time.Second)
+	r.cfg.OpenTransactions = config.Duration(6 * time.Minute)
+	r.w = r.writer()
+	finish := func() {}
+	for range 3 {
+		next := r.open(valueIn("orders", "x"))
+		finish()
+		finish = next
+		for range 10 {
+			s := r.step()
+			if st := r.w.Status(); !st.CompleteAt.Equal(s.Time) || st.Behind+len(st.Problems) > 0 || len(s.Waiting("orders")) != 1 {
+				t.Fatalf("after %s: %+v", r.ahead, st)
+			}
+			r.ahead += 30 * time.Second // after a longer pause, the age would come from the brokers, whose clock is not ahead
+		}
+	}
+	r.ahead += 2 * time.Minute
+	s := r.step()
+	if st := r.w.Status(); st.CompleteAt.Equal(s.Time) || st.Behind != 1 || len(st.Problems) != 1 {
+		t.Errorf("a transaction of 7 minutes: %+v", st)
+	}
+	if got := s.Tolerance(); got != time.Minute {
+		t.Errorf("the tolerance of the clock and of --at is %s", got)
+	}
+}
+
+func TestWriter_OpenTransactionsNeverLowersTheLimit(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, kfake.SeedTopics(1, "orders"))
+	r.cfg.OpenTransactions = r.cfg.Every
+	r.w = r.writer()
+	r.open(valueIn("orders", "x"))
+	r.step()
+	r.ahead = 2 * time.Duration(r.cfg.Every)
+	if problems := r.step().Problems(); len(problems) > 0 {
+		t.Error(problems)
+	}
+}
+
+// An old cut costs the records of all topics, and not only of those with the transaction.
+func TestCut_OpenTransactionsExcusesNoOldCut(t *testing.T) {
+	t.Parallel()
+	r := newCutRig(t)
+	r.cfg.OpenTransactions = config.Duration(10 * time.Minute)
+	r.w = r.writer()
+	r.wantFresh(r.cutStep())
+	r.open(valueIn("slow", "long"))
+	r.step()
+	r.ahead = 5 * time.Minute
+	s := r.step()
+	if st := r.w.Status(); !st.CompleteAt.Equal(s.Time) || !st.Transactions.Stale || !r.atCut(s).Cut().Stale {
+		t.Errorf("%+v, with the cut %+v", st, st.Transactions)
+	}
+}

@@ -25,7 +25,7 @@ func Archive(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 		c.Detail = a.Error
 	case len(a.Problems) > 0 || a.Behind > 0:
 		kind, c.Summary, c.Detail = finding.ArchiveIncomplete, "the archive's newest commit is not complete", strings.Join(a.Problems, "; ")
-		c.Next[0].Text = "wait if it is a backlog; otherwise check the source and its ACLs"
+		c.Next[0].Text = "wait if it is a backlog, or raise open_transactions if long transactions are normal; otherwise check the source and its ACLs"
 	case stale:
 		kind, c.Summary = finding.ArchiveStale, "the archive has no recent complete commit"
 		if a.CompleteAt.After(now) {
