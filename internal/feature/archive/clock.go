@@ -58,8 +58,8 @@ func closer(at time.Time, earlier, later *State) *State {
 // Twin returns the time of a later commit that fits the requested time as well as this state, or zero.
 func (s *State) Twin() time.Time { return s.twin }
 
-// clock is the time by which commits expire. It never goes back, and it leaves out a jump unless the step before was as long:
-// one reading cannot tell an outage from a wrong clock, and a job that runs once a day still has to expire.
+// clock counts the time that has passed for certain. It never goes back, and it leaves out a jump unless the step before was as
+// long: one reading cannot tell an outage from a wrong clock. State.age adds what later commits confirm.
 type clock struct {
 	Doubted time.Duration `json:"doubted_ns,omitempty"` // what it has left out; negative after steps back
 	Jump    time.Duration `json:"jump_ns,omitempty"`    // the last step beyond the tolerance, while it vouches for the next
@@ -93,12 +93,14 @@ func (s *State) settledTime() time.Time { return cmp.Or(s.Clock.Settled, s.Compl
 
 // applyTime updates what depends on the time and the completeness of the commit that was just applied.
 func (s *State) applyTime(previous time.Time) {
-	settled := s.settledTime()
+	settled, doubted := s.settledTime(), s.Clock.Doubted
+	settles := len(s.Behind) == 0 && len(s.unread()) == 0 && s.loss == nil
 	s.Clock.step(previous, s.Head)
+	s.applyDoubts(previous, doubted, settles)
 	if s.CompleteAt.After(s.Time) {
 		s.CompleteAt = time.Time{}
 	}
-	if len(s.Behind) == 0 && len(s.unread()) == 0 && s.loss == nil {
+	if settles {
 		settled = s.expiryTime()
 		if len(s.Problems()) == 0 {
 			s.CompleteAt = s.Time

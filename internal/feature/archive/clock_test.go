@@ -1,11 +1,14 @@
 package archive
 
 import (
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -90,4 +93,127 @@ func TestAt_NamesBothCommitsOfATimeThatCameTwice(t *testing.T) {
 	if s := r.at(second.Time); s.Number != second.Number || !s.Twin().IsZero() {
 		t.Errorf("its exact time gives commit %d", s.Number)
 	}
+}
+
+// job is a writer that is started again for each commit, as by run --once.
+type job struct {
+	*rig
+	commits []time.Time // by the right clock
+	wrong   time.Duration
+}
+
+// newJob keeps its commits for eight hours.
+func newJob(t *testing.T) *job {
+	t.Helper()
+	j := &job{rig: newRig(t)}
+	j.cfg.KeepFor, j.cfg.Encryption = config.Duration(keepFor), config.EncryptionNone
+	j.w = j.writer()
+	return j
+}
+
+// runAfter runs the job after each pause. It fails if a commit within keep_for has expired, and returns the age of the oldest.
+func (j *job) runAfter(pauses ...time.Duration) (oldest time.Duration) {
+	j.Helper()
+	for _, pause := range pauses {
+		j.ahead += pause
+		j.w.close()
+		j.must(j.w.Once(j.Context()))
+		j.must(j.w.open(j.Context()))
+		now := time.Now().Add(j.ahead - j.wrong)
+		for int64(len(j.commits)) < j.w.state.Number {
+			j.commits = append(j.commits, now)
+		}
+		after := j.w.state.Kept.After
+		if oldest = now.Sub(j.commits[max(after-1, 0)]); after > 0 && oldest < keepFor {
+			j.Fatalf("commit %d has expired after %s", after, oldest)
+		}
+	}
+	return oldest
+}
+
+func (j *job) setClock(wrong time.Duration) {
+	j.ahead += wrong - j.wrong
+	j.wrong = wrong
+}
+
+// storeAsRelease stores a state of the last commit as 0.5.0 does, whose clock has no other fields.
+func (j *job) storeAsRelease() {
+	j.Helper()
+	s, name := j.w.state, objectName(stateFolder, j.w.state.Number)
+	raw, err := json.Marshal(s)
+	j.must(err)
+	var fields map[string]json.RawMessage
+	j.must(json.Unmarshal(raw, &fields))
+	delete(fields, "doubts")
+	raw, err = json.Marshal(fields)
+	j.must(err)
+	var old State
+	j.must(json.Unmarshal(raw, &old))
+	j.must(j.w.archive.bucket.Delete(j.Context(), name))
+	j.must(j.w.archive.storeState(j.Context(), &old))
+}
+
+// week has the pauses of a job that runs on five of seven days. Its day is half an hour, so that keep_for is 16 days.
+var week = []time.Duration{shortDay, shortDay, shortDay, shortDay, 3 * shortDay}
+
+const shortDay = 30 * time.Minute
+
+func TestExpiry_CountsAPauseOnceLaterCommitsConfirmIt(t *testing.T) {
+	kafkatest.NoRace(t)
+	t.Parallel()
+	for name, c := range map[string]struct {
+		pauses []time.Duration
+		oldest time.Duration
+	}{
+		"weekends":           {slices.Concat(week, week, week, week, week[:3]), keepFor + 3*shortDay},
+		"twice a day":        {slices.Repeat([]time.Duration{5 * time.Minute, 2 * time.Hour}, 8), keepFor + 3*time.Hour},
+		"nearly of keep_for": {slices.Repeat([]time.Duration{130 * time.Minute, 460 * time.Minute}, 2), 1050*time.Minute + time.Minute},
+		"one outage":         {slices.Concat([]time.Duration{0, 3 * time.Hour}, slices.Repeat(week[:1], 14), []time.Duration{0}), keepFor + 2*time.Hour + time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			j := newJob(t)
+			j.runAfter(0)
+			if oldest := j.runAfter(c.pauses...); oldest > c.oldest || j.w.state.Kept.After == 0 {
+				t.Errorf("the oldest commit is %s old, and %d have expired", oldest, j.w.state.Kept.After)
+			}
+			j.wantIntact()
+		})
+	}
+}
+
+func TestExpiry_LaterCommitsDoNotConfirmAWrongClock(t *testing.T) {
+	kafkatest.NoRace(t)
+	t.Parallel()
+	for _, wrong := range []time.Duration{year, keepFor * 3 / 4, -keepFor / 2} {
+		for _, upgraded := range []bool{false, true} {
+			t.Run(fmt.Sprint(wrong, upgraded), func(t *testing.T) {
+				t.Parallel()
+				j := newJob(t)
+				j.runAfter(slices.Repeat(week[:1], 18)...)
+				j.setClock(wrong)
+				if j.runAfter(shortDay); upgraded {
+					j.storeAsRelease()
+				}
+				j.runAfter(0, 0, shortDay, shortDay, shortDay, shortDay)
+				j.setClock(0)
+				j.runAfter(slices.Repeat(week[:1], 18)...)
+			})
+		}
+	}
+}
+
+func TestExpiry_CountsThePausesThatTheReleaseLeftOut(t *testing.T) {
+	kafkatest.NoRace(t)
+	t.Parallel()
+	j := newJob(t)
+	for _, pause := range slices.Repeat(week, 5) {
+		j.runAfter(pause)
+		j.storeAsRelease()
+	}
+	j.wantIntact()
+	if oldest := j.runAfter(slices.Concat(week, week[:3])...); oldest > keepFor+3*shortDay {
+		t.Errorf("the oldest commit is %s old", oldest)
+	}
+	j.wantIntact()
 }

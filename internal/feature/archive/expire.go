@@ -102,7 +102,7 @@ func (a *Archive) planExpiry(ctx context.Context, s *State) (w Window, aging *St
 		return before, last, nil
 	}
 	within := func(age time.Duration) func(*State) bool {
-		return func(earlier *State) bool { return s.settledTime().Sub(earlier.expiryTime()) < age }
+		return func(earlier *State) bool { return s.age(earlier) < age }
 	}
 	if states, aging, err = upTo(states, within(s.KeepFor/2)); aging == nil {
 		return s.Kept, nil, err

@@ -32,6 +32,7 @@ type State struct {
 	Periods  map[string][]Period     `json:"periods"` // by topic, oldest first
 
 	Clock            clock       `json:"clock,omitzero"`
+	Doubts           *doubts     `json:"doubts,omitempty"`               // nil without keep_for, and in a state that 0.5.0 or earlier stored
 	KeyPeriods       []KeyPeriod `json:"key_periods,omitempty"`          // oldest first
 	LastRunOfOldKeys RunID       `json:"last_run_of_old_keys,omitempty"` // LastRun before the newest of them
 
