@@ -202,5 +202,5 @@ func explainAzure(err error) error {
 	case e.StatusCode == http.StatusForbidden || e.StatusCode == http.StatusUnauthorized:
 		return fmt.Errorf("access denied (%.60s)", code)
 	}
-	return statusError{e.StatusCode, fmt.Sprintf("%.60s", e.ErrorCode)}
+	return statusError{status: e.StatusCode, code: e.ErrorCode}
 }

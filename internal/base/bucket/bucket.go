@@ -59,7 +59,7 @@ type Bucket struct {
 	backend backend
 	name    string
 	timeout time.Duration // for a request without progress
-	writer  bool          // it reports a lost connection at once
+	writer  bool          // it reports a lost connection sooner
 
 	responded  atomic.Bool            // a request has succeeded
 	lastRead   atomic.Pointer[string] // the key of the last read that succeeded

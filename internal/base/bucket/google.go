@@ -268,5 +268,5 @@ func explainGoogle(status int, body []byte) error {
 	case status == http.StatusForbidden || status == http.StatusUnauthorized:
 		return fmt.Errorf("access denied (%.60s)", reason)
 	}
-	return statusError{status, fmt.Sprintf("%.60s: %.200s", reason, parsed.Error.Message)}
+	return statusError{status, reason, parsed.Error.Message}
 }

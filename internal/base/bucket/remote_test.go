@@ -68,7 +68,7 @@ func TestClouds_ErrorsNameTheCause(t *testing.T) {
 	want(googleURL(serve(t, http.RedirectHandler("http://"+kafkatest.Address(t), http.StatusFound).ServeHTTP)), "HTTP 302")
 	for _, place := range clouds {
 		want(place(serve(t, failing(http.StatusForbidden, "forbidden", "sig=hunter2"))), "access denied")
-		want(place(serve(t, failing(http.StatusServiceUnavailable, "ServerBusy", ""))), "HTTP 503")
+		want(place(serve(t, failing(http.StatusServiceUnavailable, "backendError", ""))), "HTTP 503")
 		want(place("http://"+kafkatest.Address(t)), "unreachable")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"time"
 
 	"lockstep/internal/base/pause"
@@ -19,14 +18,19 @@ var (
 
 // statusError is a response that has no meaning of its own here.
 type statusError struct {
-	status int
-	detail string
+	status        int
+	code, message string
 }
 
-func (e statusError) Error() string { return fmt.Sprintf("HTTP %d %s", e.status, e.detail) }
+func (e statusError) Error() string {
+	if e.message == "" {
+		return fmt.Sprintf("HTTP %d %.60s", e.status, e.code)
+	}
+	return fmt.Sprintf("HTTP %d %.60s: %.200s", e.status, e.code, e.message)
+}
 
 // request runs a request, and reports it as a wait. The clients give up after three attempts, which a job of a million requests
-// would not survive. So a store that has responded before gets more, for half the timeout: a command gives up after all of it.
+// would not survive, so it repeats them for as long as retryFor says.
 func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx context.Context, progress func()) error) error {
 	if !fs.ValidPath(key) { // keys are also read from stored objects, and must not lead out of the place
 		return b.wrap(verb, key, errors.New("invalid key"))
@@ -43,7 +47,7 @@ func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx cont
 			b.responded.Store(true)
 			return nil
 		}
-		if _, known := b.unreadable.Load(key); known || !b.mayPass(err) || time.Since(began) >= b.timeout/2 {
+		if _, known := b.unreadable.Load(key); known || time.Since(began) >= b.retryFor(err) {
 			return b.wrap(verb, key, err)
 		}
 		wait.Because(err.Error())
@@ -72,17 +76,6 @@ func (b *Bucket) attempt(ctx context.Context, progress func(), do func(ctx conte
 		return fmt.Errorf("%w: no response for %s", errUnreachable, b.timeout)
 	}
 	return err
-}
-
-// mayPass reports whether a failure is worth waiting out.
-func (b *Bucket) mayPass(err error) bool {
-	if !b.responded.Load() {
-		return false
-	}
-	if e, ok := errors.AsType[statusError](err); ok {
-		return e.status == http.StatusTooManyRequests || e.status >= http.StatusInternalServerError && e.status != http.StatusNotImplemented
-	}
-	return !b.writer && (errors.Is(err, errUnreachable) || errors.Is(err, errIncomplete))
 }
 
 // mayBeTheObjects reports whether a read's error can be the fault of an object that exists.

@@ -106,8 +106,7 @@ func (*s3Store) close() error { return nil }
 // requestOptions apply to every request.
 func requestOptions(o *s3.Options) {
 	o.Logger = logging.Nop{} // it would warn on standard error of each ranged response without a checksum
-	// S3 responds with 409 while another write of the key is in progress.
-	o.Retryer = retry.AddWithErrorCodes(o.Retryer, "ConditionalRequestConflict", "OperationAborted")
+	o.Retryer = retry.AddWithErrorCodes(o.Retryer, conflictCodes...)
 	if o.Credentials != nil {
 		o.Credentials = markedCredentials{o.Credentials}
 	}

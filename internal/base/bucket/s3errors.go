@@ -21,20 +21,10 @@ func explain(err error) error {
 		return e
 	}
 	if e, ok := errors.AsType[smithy.APIError](err); ok {
-		switch code, status := e.ErrorCode(), statusOf(err); {
-		case code == "NoSuchKey":
-			return ErrNotFound
-		case code == "NoSuchBucket":
-			return errNoBucket
-		case code == "InvalidObjectState":
-			return errors.New("it is in cold storage (InvalidObjectState)")
-		case status == http.StatusPreconditionFailed:
-			return ErrExists
-		case status == http.StatusForbidden || status == http.StatusUnauthorized:
-			return fmt.Errorf("access denied (%s)", code)
-		default:
-			return statusError{status, fmt.Sprintf("%s: %.200s", code, e.ErrorMessage())}
-		}
+		return explainResponse(statusError{statusOf(err), e.ErrorCode(), e.ErrorMessage()})
+	}
+	if status := statusOf(err); status >= http.StatusBadRequest { // the body is not S3's XML, as from a proxy or a gateway
+		return explainResponse(statusError{status: status, code: http.StatusText(status)})
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return unreachable(e)
@@ -43,6 +33,22 @@ func explain(err error) error {
 		return errors.New("no valid region: add one to the URL, as in ?region=eu-central-1, or set AWS_REGION")
 	}
 	return err
+}
+
+func explainResponse(e statusError) error {
+	switch {
+	case e.code == "NoSuchKey":
+		return ErrNotFound
+	case e.code == "NoSuchBucket":
+		return errNoBucket
+	case e.code == "InvalidObjectState":
+		return errors.New("it is in cold storage (InvalidObjectState)")
+	case e.status == http.StatusPreconditionFailed:
+		return ErrExists
+	case e.status == http.StatusForbidden || e.status == http.StatusUnauthorized:
+		return fmt.Errorf("access denied (%s)", e.code)
+	}
+	return e
 }
 
 // statusOf returns the HTTP status of the store's response, or 0.
