@@ -22,6 +22,7 @@ import (
 
 type exportFlags struct {
 	into, format string
+	topicColumn  string
 	topics       command.Patterns
 	period       command.PeriodFlags
 }
@@ -41,6 +42,7 @@ The exit code is 5 if the archive lacks records of the period.`,
 	f := cmd.Flags()
 	f.StringVar(&e.into, "into", "", "`place` for the files: a directory, or a bucket's URL")
 	f.StringVar(&e.format, "format", string(export.Parquet), "`format` of the files: parquet or jsonl")
+	f.StringVar(&e.topicColumn, "topic-column", "", "`type` of the column topic in Parquet: dictionary for pandas, or string for pyarrow.dataset and Polars (default: that of the place's files, or dictionary)")
 	f.Var(&e.topics, "topics", "only these topics: names or regular expressions")
 	e.period.Add(cmd)
 	return a.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
@@ -88,6 +90,10 @@ func (a app) exportOptions(cmd *cobra.Command, f exportFlags, from *archive.Arch
 	o.Archive, o.Format = from, export.Format(f.format)
 	if o.Format != export.Parquet && o.Format != export.JSONLines {
 		return o, ui.Usage(fmt.Errorf("--format %q is neither %s nor %s", f.format, export.Parquet, export.JSONLines))
+	}
+	o.TopicColumn = export.TopicColumn(f.topicColumn)
+	if cmd.Flags().Changed("topic-column") && o.TopicColumn != export.TopicDictionary && o.TopicColumn != export.TopicString {
+		return o, ui.Usage(fmt.Errorf("--topic-column %q is neither %s nor %s", f.topicColumn, export.TopicDictionary, export.TopicString))
 	}
 	o.Period, err = f.period.Resolve(cmd, a.Stderr, time.Now())
 	if err != nil {

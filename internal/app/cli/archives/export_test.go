@@ -129,18 +129,57 @@ func TestExport_PyArrowAndPandasReadIt(t *testing.T) {
 	t.Parallel()
 	kafkatest.Long(t)
 	v, _, _ := fakeVault(t)
-	into := t.TempDir()
+	into, ofStrings := t.TempDir(), t.TempDir()
 	for day, topic := range []string{"orders", "users"} { // the second export continues the first
 		v.topic(topic, 1, "retention.ms=-1")
 		v.write(topic, january(day+1, 0), "a", "b")
 		v.archive()
 		v.export(0, into, "--format", "parquet")
+		v.export(0, ofStrings, "--format", "parquet", "--topic-column", "string")
 	}
 	const records = "orders 2026-01-01 0 a, orders 2026-01-01 1 b, users 2026-01-02 0 a, users 2026-01-02 1 b"
 	want := []string{records, records, "orders orders"}
 	if diff := cmp.Diff(want, kafkatest.RunPython(t, "testdata/frames.py", into)); diff != "" {
 		t.Error(diff)
 	}
+	if diff := cmp.Diff([]string{records, "string"}, kafkatest.RunPython(t, "testdata/dataset.py", ofStrings)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestExport_APlaceKeepsItsTopicColumn(t *testing.T) {
+	t.Parallel()
+	v, _, _ := fakeVault(t)
+	v.topic("orders", 1, "retention.ms=-1")
+	places := map[string]string{"string": t.TempDir(), "dictionary": t.TempDir()}
+	for day := range 3 {
+		v.write("orders", january(day+1, 0), "a")
+		v.archive()
+		for column, other := range map[string]string{"string": "dictionary", "dictionary": "string"} {
+			if day == 1 {
+				v.export(3, places[column], "--format", "parquet", "--topic-column", other).says("--topic-column " + column)
+				v.export(0, places[column], "--format", "parquet")
+			} else if out := v.export(0, places[column], "--format", "parquet", "--topic-column", column); strings.Contains(out.stdout, "match") {
+				t.Errorf("%s has a note: %s", column, out.stdout)
+			}
+		}
+	}
+	for column, place := range places {
+		var dictionaries []bool
+		for _, file := range v.exportedFiles(place) {
+			raw, err := os.ReadFile(file)
+			v.must(err)
+			dictionaries = append(dictionaries, bytes.Contains(raw, []byte("ARROW:schema")))
+		}
+		if !slices.Equal(dictionaries, slices.Repeat([]bool{column == "dictionary"}, 3)) {
+			t.Errorf("with %s, the files have a dictionary: %v", column, dictionaries)
+		}
+	}
+	v.export(2, t.TempDir(), "--topic-column", "text").says("neither dictionary nor string")
+	lines := t.TempDir()
+	v.export(0, lines, "--topic-column", "string")
+	v.export(0, lines, "--topic-column", "dictionary").says("only to Parquet")
+	v.wantExported("a a a", lines)
 }
 
 func TestExport_FollowsTheUmaskAndTheEarlierFiles(t *testing.T) {

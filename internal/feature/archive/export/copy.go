@@ -192,7 +192,7 @@ func (c *copier) flush(ctx context.Context, s *stream) error {
 }
 
 func (c *copier) write(ctx context.Context, f file, records []batch.Record) error {
-	data, contentType, err := c.Format.encode(f.topic, f.partition, records, c.forArrow)
+	data, contentType, err := c.Format.encode(f.topic, f.partition, records, cmp.Or(c.TopicColumn, TopicDictionary))
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", f.name(c.Format), err)
 	}

@@ -25,6 +25,8 @@ type Options struct {
 	Period  model.Period
 	Into    *bucket.Bucket
 	Format  Format
+	// TopicColumn applies to Parquet. "" is that of the place's files, and TopicDictionary in a new place.
+	TopicColumn TopicColumn
 	// Memory bounds the bytes of records that wait for their file, and half of it those of one file. 0 is 128 MiB.
 	Memory int
 }
@@ -49,7 +51,6 @@ type exporter struct {
 	codecs   *batch.Codecs
 	progress *Progress
 	result   Result
-	forArrow bool // see matchEarlierFiles
 
 	from, to bound
 	exported map[archive.RunID]exported
@@ -59,7 +60,7 @@ type exporter struct {
 // Run writes the records of the period that the place does not have yet. Its result is also valid with an error.
 func Run(ctx context.Context, o Options, progress *Progress) (Result, error) {
 	o.Memory = cmp.Or(o.Memory, 128<<20)
-	e := &exporter{Options: o, id: fmt.Sprintf("%.4x", sha256.Sum256([]byte(o.State.Archive))), progress: progress, forArrow: true,
+	e := &exporter{Options: o, id: fmt.Sprintf("%.4x", sha256.Sum256([]byte(o.State.Archive))), progress: progress,
 		result: Result{Notes: []string{}, Lacks: []string{}}, exported: make(map[archive.RunID]exported), repeated: make(map[archive.RunID]int64)}
 	err := e.run(ctx)
 	return e.result, err
@@ -68,6 +69,9 @@ func Run(ctx context.Context, o Options, progress *Progress) (Result, error) {
 func (e *exporter) run(ctx context.Context) (err error) {
 	if i := slices.IndexFunc(e.Topics, func(topic string) bool { return !legalTopic.MatchString(topic) }); i >= 0 {
 		return model.Refused(fmt.Errorf("%q is not a name that Kafka allows for a topic: leave it out with --topics", e.Topics[i]))
+	}
+	if e.Format != Parquet && e.TopicColumn == TopicDictionary {
+		e.notef("--topic-column applies only to Parquet; topic is a string in these files")
 	}
 	e.codecs, err = batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {

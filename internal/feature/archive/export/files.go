@@ -121,7 +121,9 @@ func (e *exporter) listExported(ctx context.Context) error {
 		f, ok := parseName(o.Key)
 		if ok && !matched && strings.HasSuffix(o.Key, "."+string(Parquet)) {
 			matched = true
-			e.matchEarlierFiles(ctx, o)
+			if err := e.matchEarlierFiles(ctx, o); err != nil {
+				return err
+			}
 		}
 		if _, selected := slices.BinarySearch(e.Topics, f.topic); !ok || !selected {
 			continue
@@ -156,12 +158,22 @@ func (e *exporter) listExported(ctx context.Context) error {
 	return nil
 }
 
-// matchEarlierFiles leaves out the Arrow schema if the place's files have none, since a reader may reject files whose types differ.
-// A user who may not read the files gets what every reader took so far.
-func (e *exporter) matchEarlierFiles(ctx context.Context, first bucket.Object) {
-	var err error
-	e.forArrow, err = hasArrowSchema(ctx, e.Into, first)
-	if !e.forArrow && err == nil {
-		e.notef("the files match those that an earlier release wrote there, which pyarrow and pandas read only with partitioning=None; a new place needs no such option")
+// matchEarlierFiles keeps the place's type of the column topic, since readers reject files whose types differ. A user who may not
+// read the files gets the type that was asked for, or else that of the earliest releases.
+func (e *exporter) matchEarlierFiles(ctx context.Context, first bucket.Object) error {
+	found, err := topicColumnOf(ctx, e.Into, first)
+	switch {
+	case err != nil && e.TopicColumn == "":
+		e.TopicColumn = TopicString
+		e.notef("topic is a string in the new files; give --topic-column if that of the earlier ones differs: %v", err)
+	case err != nil:
+	case e.TopicColumn == "":
+		e.TopicColumn = found
+		if found == TopicString {
+			e.notef("the files match those that an earlier release or --topic-column string wrote there, which pandas and pyarrow's read_table read only with partitioning=None")
+		}
+	case e.TopicColumn != found:
+		return model.Refused(fmt.Errorf("%s has files in which topic is a %s, such as %s, and readers reject a mix: give --topic-column %s, or another place", e.Into, found, first.Key, found))
 	}
+	return nil
 }

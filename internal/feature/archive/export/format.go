@@ -21,10 +21,19 @@ const (
 	JSONLines Format = "jsonl"
 )
 
-func (f Format) encode(topic string, partition int32, records []batch.Record, forArrow bool) (data []byte, contentType string, err error) {
+// TopicColumn is the type that Arrow gives to the column topic of a Parquet file. No type suits every reader.
+type TopicColumn string
+
+// The types of the column topic.
+const (
+	TopicDictionary TopicColumn = "dictionary" // for pyarrow's read_table, and pandas
+	TopicString     TopicColumn = "string"     // for pyarrow.dataset, and Polars' string functions
+)
+
+func (f Format) encode(topic string, partition int32, records []batch.Record, column TopicColumn) (data []byte, contentType string, err error) {
 	var out bytes.Buffer
 	if f == Parquet {
-		err = writeParquet(&out, topic, partition, records, forArrow)
+		err = writeParquet(&out, topic, partition, records, column)
 		return out.Bytes(), "application/vnd.apache.parquet", err
 	}
 	enc := json.NewEncoder(&out)
@@ -67,18 +76,24 @@ const (
 		"CAAAAAQACAAAAAwAAAAIAAwACAAHAAgAAAAAAAABIAAAAAQABAAEAAAA"
 )
 
-// hasArrowSchema reads the end of a file's footer.
-func hasArrowSchema(ctx context.Context, place *bucket.Bucket, file bucket.Object) (bool, error) {
+// topicColumnOf reads the end of a file's footer.
+func topicColumnOf(ctx context.Context, place *bucket.Bucket, file bucket.Object) (TopicColumn, error) {
 	const footerEnd = 4 << 10
 	end, err := place.Read(ctx, file.Key, max(file.Size-footerEnd, 0), footerEnd)
-	return bytes.Contains(end, []byte(arrowSchemaKey)), err
+	switch {
+	case err != nil:
+		return "", err
+	case bytes.Contains(end, []byte(arrowSchemaKey)):
+		return TopicDictionary, nil
+	}
+	return TopicString, nil
 }
 
-func writeParquet(out *bytes.Buffer, topic string, partition int32, records []batch.Record, forArrow bool) error {
+func writeParquet(out *bytes.Buffer, topic string, partition int32, records []batch.Record, column TopicColumn) error {
 	w := parquet.NewWriter(out, parquet.SchemaOf(columns{}), parquet.Compression(&parquet.Zstd), parquet.WriteBufferSize(0),
 		parquet.DefaultEncoding(&parquet.Plain), parquet.DataPageVersion(1), parquet.DataPageStatistics(false), // for the most readers
 		parquet.SkipPageBounds("key"), parquet.SkipPageBounds("value"), parquet.SkipPageBounds("headers", "list", "element", "value")) // they would repeat whole values
-	if forArrow {
+	if column == TopicDictionary {
 		w.SetKeyValueMetadata(arrowSchemaKey, arrowSchema)
 	}
 	rows, name := make([]parquet.Row, 1), parquet.ByteArrayValue([]byte(topic))
