@@ -194,7 +194,8 @@ func fieldNotes() map[string]string {
 		drillResult      = "`ok`, `warning`, `not_run` or `failed`."
 	)
 	return map[string]string{
-		"ArchiveStatus.state":            "`starting`, `writing`, `failing`, or `standing_by` while another writer commits.",
+		"ArchiveStatus.state":            "`starting`, `writing`, `waiting` for the store, `failing`, or `standing_by` while another writer commits.",
+		"ArchiveStatus.waiting_since":    "Since when the requests to the store have made no progress; absent for the first ten seconds.",
 		"ArchiveStatus.complete_at":      "The time of the newest complete commit; absent if none is known.",
 		"ArchiveStatus.keep_for_seconds": "How far back every time stays restorable; 0 is forever.",
 		"ArchiveStatus.restorable_from":  "The earliest time that can be restored; absent if none is known.",

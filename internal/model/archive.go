@@ -9,6 +9,7 @@ type ArchiveState string
 const (
 	ArchiveStarting   ArchiveState = "starting"
 	ArchiveWriting    ArchiveState = "writing"
+	ArchiveWaiting    ArchiveState = "waiting"     // for the store
 	ArchiveStandingBy ArchiveState = "standing_by" // another writer commits
 	ArchiveFailing    ArchiveState = "failing"
 )
@@ -34,6 +35,8 @@ type ArchiveStatus struct {
 	Gaps         int          `json:"gaps"`
 	Bytes        int64        `json:"bytes"`    // stored in total
 	Failures     int64        `json:"failures"` // failed attempts since the writer started
+
+	WaitingSince time.Time `json:"waiting_since,omitzero"` // when the store's requests last made progress, if that is long ago
 
 	KeepForSeconds float64   `json:"keep_for_seconds"`         // 0 is forever
 	RestorableFrom time.Time `json:"restorable_from,omitzero"` // the earliest time that can be restored

@@ -61,6 +61,7 @@ type Bucket struct {
 	timeout time.Duration // for a request without progress
 	writer  bool          // it reports a lost connection sooner
 
+	requests   openRequests
 	responded  atomic.Bool            // a request has succeeded
 	lastRead   atomic.Pointer[string] // the key of the last read that succeeded
 	unreadable sync.Map               // of keys, whose reads are not retried any more

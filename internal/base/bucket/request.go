@@ -31,7 +31,7 @@ func (e statusError) Error() string {
 
 // request runs a request, and reports it as a wait. The clients give up after three attempts, which a job of a million requests
 // would not survive, so it repeats them for as long as retryFor says.
-func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx context.Context, progress func()) error) error {
+func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx context.Context, progress func()) error) (err error) {
 	if !fs.ValidPath(key) { // keys are also read from stored objects, and must not lead out of the place
 		return b.wrap(verb, key, errors.New("invalid key"))
 	}
@@ -40,6 +40,8 @@ func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx cont
 	}
 	wait := waiting.Begin(ctx, "the store "+b.name, nil)
 	defer wait.End(ctx)
+	b.requests.begin()
+	defer func() { b.requests.end(err) }()
 	backoff := pause.Backoff{First: b.timeout / 200, Max: b.timeout / 10, Jitter: 0.5}
 	for began := time.Now(); ; {
 		err := b.attempt(ctx, wait.Progress, do)
@@ -47,6 +49,7 @@ func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx cont
 			b.responded.Store(true)
 			return nil
 		}
+		b.requests.failed(err)
 		if _, known := b.unreadable.Load(key); known || time.Since(began) >= b.retryFor(err) {
 			return b.wrap(verb, key, err)
 		}
@@ -65,6 +68,7 @@ func (b *Bucket) attempt(ctx context.Context, progress func(), do func(ctx conte
 	defer timer.Stop()
 	err := do(limited, func() {
 		timer.Reset(b.timeout)
+		b.requests.progress()
 		progress()
 	})
 	switch {

@@ -17,8 +17,11 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"golang.org/x/sync/errgroup"
 
+	"lockstep/internal/base/grace"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -215,5 +218,55 @@ func TestCheck_FindsAPackInColdStorageAndOutlastsABusyStore(t *testing.T) { //no
 	store.busy.Store(true)
 	if report := r.check(Everything); report.Damaged > 0 || report.Commits != 100 {
 		t.Errorf("%+v", report)
+	}
+}
+
+func TestStatus_SaysSinceWhenTheStoreIsSilent(t *testing.T) {
+	kafkatest.NoRace(t)
+	t.Parallel()
+	backend := s3mem.New()
+	r := newRig(t, kfake.SeedTopics(1, "orders"))
+	r.must(backend.CreateBucket("vault"))
+	var frozen atomic.Bool
+	thawed, store := make(chan struct{}), gofakes3.New(backend).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if frozen.Load() {
+			<-thawed
+		}
+		store.ServeHTTP(w, req)
+	}))
+	defer server.Close()
+	r.cfg.URL = "s3://vault?anonymous=true&endpoint=" + server.URL
+	writers := []*Writer{r.writer(), r.writer()} // the second has yet to open the store
+	r.w = writers[0]
+	r.step()
+
+	frozen.Store(true)
+	frozenAt := time.Now()
+	var steps errgroup.Group
+	for _, w := range writers {
+		steps.Go(func() error {
+			_, err := w.step(t.Context())
+			return err
+		})
+	}
+	thaw := sync.OnceFunc(func() { close(thawed) })
+	defer thaw()
+	for _, w := range writers {
+		kafkatest.Eventually(t, 11*time.Second, func() (bool, string) { return w.Status().State == model.ArchiveWaiting, string(w.Status().State) })
+		st := w.Status()
+		if st.Error != "" || st.Failures > 0 || !strings.Contains(fmt.Sprint(st.Notes), "waiting for the store since") {
+			t.Errorf("after %s: %+v", time.Since(frozenAt), st)
+		}
+		if st.WaitingSince.Before(frozenAt) || time.Since(st.WaitingSince) < grace.Period {
+			t.Errorf("it waits since %s, and the store froze at %s", st.WaitingSince, frozenAt)
+		}
+	}
+	thaw()
+	r.must(steps.Wait())
+	for _, w := range writers {
+		if st := w.Status(); st.State == model.ArchiveWaiting || !st.WaitingSince.IsZero() || strings.Contains(fmt.Sprint(st.Notes), "waiting") {
+			t.Errorf("after the store has responded: %+v", st)
+		}
 	}
 }

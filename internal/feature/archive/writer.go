@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -15,6 +16,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/grace"
 	"lockstep/internal/base/loglimit"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
@@ -59,6 +61,8 @@ type Writer struct {
 	lastArchive string // of the newest commit that this process has seen
 	lastCommit  int64
 
+	store atomic.Pointer[bucket.Bucket] // the last that was opened, for Status
+
 	mu     sync.Mutex // guards status
 	status model.ArchiveStatus
 
@@ -86,11 +90,31 @@ func NewWriter(cfg config.Archive, src *kafka.Cluster, log *slog.Logger) (_ *Wri
 	return w, nil
 }
 
-// Status describes the newest commit that the writer knows, and its last attempt.
+// Status describes the newest commit that the writer knows, its last attempt, and a long wait for the store.
 func (w *Writer) Status() model.ArchiveStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.status
+	st := w.status
+	if store := w.store.Load(); store != nil {
+		describeStall(&st, store.Stall())
+	}
+	return st
+}
+
+// describeStall reports no error, since an upload that drains slowly from a socket's buffer looks like a stall too.
+func describeStall(st *model.ArchiveStatus, stall bucket.Stall) {
+	if stall.Since.IsZero() || time.Since(stall.Since) < grace.Period {
+		return
+	}
+	st.WaitingSince = stall.Since.UTC()
+	if st.State != model.ArchiveFailing {
+		st.State = model.ArchiveWaiting
+	}
+	note := "waiting for the store since " + st.WaitingSince.Format(time.RFC3339)
+	if stall.Cause != nil {
+		note += ": " + stall.Cause.Error()
+	}
+	st.Notes = slices.Concat([]string{note}, st.Notes)
 }
 
 // Validate checks without writing that the store responds, and that an archive in it has this key and this source.
@@ -214,6 +238,7 @@ func (w *Writer) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		w.store.Store(b)
 		a := &Archive{bucket: b, key: w.key}
 		if _, _, err = a.outline(ctx); errors.Is(err, ErrEmpty) {
 			err = w.mayBegin() // before the probe writes under a mount point

@@ -27,9 +27,9 @@ export const archiveSummary = (archive) => h('li', { class: 'card', 'data-key': 
   name(archive.name), stateBadge(archive, 'Archive: '),
   archive.committed_at && h('span', { class: 'muted' }, `Complete: ${complete(archive)}`));
 
-/** No state looks healthy while the archive has a cause, or the nodes have no leader. @param {Archive} archive @param {string} label */
+/** No state looks healthy while the archive has a cause or waits for its store, or the nodes have no leader. @param {Archive} archive @param {string} label */
 function stateBadge({ state, causes }, label = '') {
-  return badge(causes?.[0]?.severity ?? (live.partial() ? 'warning' : state), label + state);
+  return badge(causes?.[0]?.severity ?? (live.partial() || state === 'waiting' ? 'warning' : state), label + state);
 }
 
 /** @param {Archive} archive */
