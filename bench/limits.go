@@ -54,6 +54,7 @@ func limits() []limit {
 		{"observe_groups_cpu_seconds", "TestObserve_Cost", "checkpoint", 0.05},
 		{"idle_topic_pass_seconds", "TestScale_FiveThousandTopics", "topicsync", 10},
 		{"open_month_seconds", "TestScale_MonthOfCommits", "internal/feature/archive", 10},
+		{"long_list_cpu_seconds", "TestLongLists_Cost", "config", 10},
 	}
 }
 

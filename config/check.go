@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // missing reports the required keys that are absent or empty.
@@ -176,18 +177,22 @@ func sharedBroker(a, b Cluster) string {
 	if a.TLS != nil && b.TLS != nil && a.TLS.ServerName != b.TLS.ServerName {
 		return ""
 	}
+	others := xslices.Set(b.Brokers, canonicalAddress)
 	for _, broker := range a.Brokers {
-		if slices.ContainsFunc(b.Brokers, func(o string) bool { return sameAddress(broker, o) }) {
+		if address := canonicalAddress(broker); address != "" && others[address] {
 			return broker
 		}
 	}
 	return ""
 }
 
-func sameAddress(a, b string) bool {
-	hostA, portA, errA := net.SplitHostPort(a)
-	hostB, portB, errB := net.SplitHostPort(b)
-	return errA == nil && errB == nil && portA == portB && strings.EqualFold(hostA, hostB)
+// canonicalAddress returns the same text for different spellings of one host:port, and "" for anything else.
+func canonicalAddress(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return ""
+	}
+	return net.JoinHostPort(strings.ToLower(host), port)
 }
 
 // checkLinkNames rejects equal names, and names that differ only in dots and underscores. Their state topics would collide,

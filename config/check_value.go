@@ -128,7 +128,7 @@ func checkListen(text string) string {
 
 // checkPattern compiles a pattern. A wildcard of the shell is the usual mistake, so the message says how to write it.
 func checkPattern(text string) string {
-	_, err := input.CompileWhole(text)
+	err := input.CheckPattern(text)
 	if err == nil {
 		return ""
 	}

@@ -75,39 +75,34 @@ func (c Collision) String() string {
 // on each source cluster, by the cluster's name; topics that only come to be by copying need not be there. The
 // result is sorted and does not depend on the order of links and topics. It reads nothing but its arguments.
 func Collisions(links []Link, topicsBySourceCluster map[string][]string) []Collision {
-	var all []Collision
-	for _, some := range atOnce(links) {
-		for _, c := range collisionsOf(some, topicsBySourceCluster) {
-			if !slices.ContainsFunc(all, func(o Collision) bool { return o.String() == c.String() }) {
-				all = append(all, c)
-			}
-		}
-	}
-	slices.SortStableFunc(all, Collision.compare)
-	return all
+	return newRoutes(links).collisions(topicsBySourceCluster)
 }
 
-// atOnce returns the sets of links that may copy at the same time. A link and its reverse link never do.
-func atOnce(links []Link) [][]Link {
-	forth := slices.DeleteFunc(slices.Clone(links), func(l Link) bool { return l.ReverseOf != "" })
-	sets := [][]Link{forth}
-	for _, back := range links {
-		if back.ReverseOf != "" {
-			others := slices.DeleteFunc(slices.Clone(forth), func(l Link) bool { return l.Name == back.ReverseOf })
-			sets = append(sets, append(others, back))
-		}
-	}
-	return sets
-}
-
-func collisionsOf(links []Link, topicsBySourceCluster map[string][]string) []Collision {
-	w := newWays(links)
+// collisions searches each set of links that may copy at the same time. A link and its reverse link never do.
+func (r *routes) collisions(topicsBySourceCluster map[string][]string) []Collision {
+	var starts []spot
 	for _, cluster := range slices.Sorted(maps.Keys(topicsBySourceCluster)) {
 		for _, topic := range slices.Sorted(slices.Values(topicsBySourceCluster[cluster])) {
-			w.start(spot{cluster, topic})
+			starts = append(starts, spot{cluster, topic})
 		}
 	}
-	return w.collisions()
+	forth := newWays(r, nil)
+	all, reverse := forth.search(starts), r.reverse
+	if len(all) == 0 { // only a reverse link that copies one of these topics can add a collision
+		reverse = slices.Sorted(maps.Keys(forth.passed))
+	}
+	for _, i := range reverse {
+		all = append(all, newWays(r, &r.links[i]).search(starts)...)
+	}
+	known := map[string]bool{}
+	all = slices.DeleteFunc(all, func(c Collision) bool {
+		text := c.String()
+		repeated := known[text]
+		known[text] = true
+		return repeated
+	})
+	slices.SortStableFunc(all, Collision.compare)
+	return all
 }
 
 // spot is a topic on a cluster.
@@ -115,12 +110,14 @@ type spot struct{ cluster, topic string }
 
 // ways is a depth-first search of the paths along which links copy a topic from cluster to cluster.
 type ways struct {
-	from      map[string][]Link // by source cluster
-	seen      map[spot]bool     // false while the spot is on the current path
-	writers   map[spot][]Hop    // by the key of the topic that they write
-	byPattern map[string]bool   // the links with topics.renames
-	cycles    []Collision
-	circles   map[Hop]bool // last hops of the cycles that were found
+	*routes
+	back    *Link          // the only reverse link that copies, in place of its forward link; nil for none
+	passed  map[int]bool   // the links that do not copy now, but might have copied a visited spot
+	renames bool           // a link that copies has topics.renames
+	seen    map[spot]bool  // false while the spot is on the current path
+	writers map[spot][]Hop // by the key of the topic that they write
+	cycles  []Collision
+	circles map[Hop]bool // last hops of the cycles that were found
 
 	visited int  // spots visited since start
 	over    bool // an endlessly growing name was found, which ends the search from this start
@@ -130,10 +127,13 @@ type ways struct {
 // names doubles with every round.
 const maxSpots = 1000
 
-// start follows one topic of a source cluster.
-func (w *ways) start(at spot) {
-	w.visited, w.over = 0, false
-	w.follow(at, nil)
+// search follows each topic of the source clusters.
+func (w *ways) search(starts []spot) []Collision {
+	for _, at := range starts {
+		w.visited, w.over = 0, false
+		w.follow(at, nil)
+	}
+	return w.found()
 }
 
 // step is a path, as a linked list from its last hop.
@@ -142,22 +142,20 @@ type step struct {
 	before *step
 }
 
-func newWays(links []Link) *ways {
-	w := &ways{from: map[string][]Link{}, seen: map[spot]bool{}, writers: map[spot][]Hop{}, circles: map[Hop]bool{}, byPattern: map[string]bool{}}
-	byName := func(a, b Link) int { return cmp.Compare(a.Name, b.Name) }
-	for _, l := range slices.SortedFunc(slices.Values(links), byName) {
-		w.from[l.Source] = append(w.from[l.Source], l)
-		if len(l.Topics.Renames) > 0 {
-			w.byPattern[l.Name] = true
-		}
-	}
+func newWays(r *routes, back *Link) *ways {
+	w := &ways{routes: r, back: back, passed: map[int]bool{}, seen: map[spot]bool{}, writers: map[spot][]Hop{}, circles: map[Hop]bool{}}
+	w.renames = len(r.byPattern) > 1 || len(r.byPattern) == 1 && (back == nil || !r.byPattern[back.ReverseOf])
 	return w
+}
+
+func (w *ways) copies(l *Link) bool {
+	return l == w.back || l.ReverseOf == "" && (w.back == nil || l.Name != w.back.ReverseOf)
 }
 
 // key is equal for topics that cannot both exist. Kafka rejects a topic that differs from another only in dots and
 // underscores. Some services accept it, so that this counts only in configurations with topics.renames.
 func (w *ways) key(at spot) spot {
-	if len(w.byPattern) > 0 {
+	if w.renames {
 		at.topic = strings.ReplaceAll(at.topic, ".", "_")
 	}
 	return at
@@ -171,7 +169,12 @@ func (w *ways) follow(at spot, way *step) {
 	}
 	w.seen[at] = false
 	w.visited++
-	for _, l := range w.from[at.cluster] {
+	for _, i := range w.candidates(at) {
+		l := &w.links[i]
+		if !w.copies(l) {
+			w.passed[i] = true
+			continue
+		}
 		// A mesh of clusters has too many paths to search. MirrorMaker 2's default policy keeps each of them finite.
 		if w.over || w.visited > maxSpots && l.MirrorMaker.Policy == PolicyDefault || !l.asksFor(at.topic) {
 			continue
@@ -255,7 +258,7 @@ func newCycle(way []Hop) Collision {
 	}
 }
 
-func (w *ways) collisions() []Collision {
+func (w *ways) found() []Collision {
 	all := slices.Clone(w.cycles)
 	for at, hops := range w.writers {
 		if len(hops) > 1 {

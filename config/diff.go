@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"lockstep/internal/base/xslices"
 )
 
 // Change is one difference between two configurations.
@@ -176,9 +178,9 @@ func linkNames(links []Link) []string {
 
 // union returns the names of both lists, those of the first in its order before the rest of the second.
 func union(a, b []string) []string {
-	out := slices.Clone(a)
+	out, inFirst := slices.Clone(a), xslices.SetOf(a)
 	for _, name := range b {
-		if !slices.Contains(a, name) {
+		if !inFirst[name] {
 			out = append(out, name)
 		}
 	}

@@ -2,8 +2,6 @@ package config
 
 import (
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 
 	"lockstep/internal/base/input"
@@ -17,9 +15,8 @@ const ownGroups = "lockstep."
 
 // GroupFilter decides which consumer groups a link syncs to the target, and under which names.
 type GroupFilter struct {
-	include, exclude []*regexp.Regexp
-	pipelines        []*regexp.Regexp
-	excludes         []string // the texts that exclude was made from
+	include, exclude input.Patterns
+	pipelines        input.Patterns
 	rename           string
 	forwardRename    string // on a reverse link: the forward link's groups.rename, which is undone before patterns are matched
 	connectSinks     bool
@@ -28,33 +25,21 @@ type GroupFilter struct {
 
 // Filter compiles the patterns. The error names one that is not a regular expression; a configuration from Load has none.
 func (g Groups) Filter() (*GroupFilter, error) {
-	f := &GroupFilter{excludes: slices.Clone(g.Exclude), rename: g.Rename, forwardRename: g.forwardRename, connectSinks: g.ConnectSinks, sinks: g.sinks}
+	f := &GroupFilter{rename: g.Rename, forwardRename: g.forwardRename, connectSinks: g.ConnectSinks, sinks: g.sinks}
 	var err error
-	f.include, err = compileAll("groups.include", g.Include)
+	f.include, err = compileKey("groups.include", g.Include)
 	if err != nil {
 		return nil, err
 	}
-	f.exclude, err = compileAll("groups.exclude", g.Exclude)
+	f.exclude, err = compileKey("groups.exclude", g.Exclude)
 	if err != nil {
 		return nil, err
 	}
-	f.pipelines, err = compileAll("groups.pipelines", g.Pipelines)
+	f.pipelines, err = compileKey("groups.pipelines", g.Pipelines)
 	if err != nil {
 		return nil, err
 	}
 	return f, nil
-}
-
-func compileAll(key string, patterns []string) ([]*regexp.Regexp, error) {
-	out := make([]*regexp.Regexp, 0, len(patterns))
-	for _, p := range patterns {
-		re, err := input.CompileWhole(p)
-		if err != nil {
-			return nil, fmt.Errorf("compile %s %q: %w", key, p, err)
-		}
-		out = append(out, re)
-	}
-	return out, nil
 }
 
 // Excludes returns why a source group is excluded, or "". groups.exclude wins over groups.include.
@@ -67,17 +52,14 @@ func (f *GroupFilter) Excludes(group string) string {
 		return fmt.Sprintf("its name does not match the forward link's groups.rename %q", f.forwardRename)
 	}
 	ofConnect := false
-	for i, re := range f.exclude {
-		switch {
-		case !re.MatchString(original):
-		case f.excludes[i] == connectGroups:
-			ofConnect = true
-		default:
-			return fmt.Sprintf("groups.exclude %q matches", f.excludes[i])
+	for i := range f.exclude.Matching(original) {
+		if text := f.exclude.Text(i); text != connectGroups {
+			return fmt.Sprintf("groups.exclude %q matches", text)
 		}
+		ofConnect = true
 	}
 	switch {
-	case !slices.ContainsFunc(f.include, func(re *regexp.Regexp) bool { return re.MatchString(original) }):
+	case !f.include.Matches(original):
 		return "no pattern of groups.include matches"
 	case ofConnect:
 		return f.excludesSink(group)
@@ -92,7 +74,7 @@ func ownGroup(name string) bool {
 // Pipeline reports whether a source group matches groups.pipelines.
 func (f *GroupFilter) Pipeline(group string) bool {
 	original, ok := invert(f.forwardRename, groupVariable, group)
-	return ok && slices.ContainsFunc(f.pipelines, func(re *regexp.Regexp) bool { return re.MatchString(original) })
+	return ok && f.pipelines.Matches(original)
 }
 
 // Target returns the name that a source group has on the target.

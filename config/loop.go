@@ -10,20 +10,24 @@ import (
 // depend on the real topics are found by Collisions at run time.
 func (l *loader) checkLoops() {
 	links := l.wholeLinks()
-	reported, followed := map[string]bool{}, map[spot]bool{}
+	routes, reported, followed := newRoutes(links), map[string]bool{}, map[spot]bool{}
+	states := map[spot]string{}
+	for _, link := range links {
+		states[spot{link.Target, "lockstep." + link.Name + ".state"}] = link.Name
+	}
 	for _, link := range links {
 		for _, topic := range samples(link) {
-			l.checkState(link, topic, links)
+			l.checkState(link, topic, states)
 			if followed[spot{link.Source, topic}] {
 				continue
 			}
 			followed[spot{link.Source, topic}] = true
-			for _, c := range Collisions(links, map[string][]string{link.Source: {topic}}) {
+			for _, c := range routes.collisions(map[string][]string{link.Source: {topic}}) {
 				l.collision(c, reported)
 			}
 		}
 		if len(link.Topics.Renames) > 0 { // topics that are named literally are meant to exist together
-			for _, c := range Collisions(links, map[string][]string{link.Source: spelledOut(link)}) {
+			for _, c := range routes.collisions(map[string][]string{link.Source: spelledOut(link)}) {
 				l.collision(c, reported)
 			}
 		}
@@ -72,16 +76,15 @@ func (l *loader) checkReverse(i int) {
 	}
 }
 
-// checkState rejects copying a topic onto the state topic of a link with the same target.
-func (l *loader) checkState(link Link, topic string, links []Link) {
-	for _, other := range links {
-		if other.Target != link.Target || link.TargetTopic(topic) != "lockstep."+other.Name+".state" {
-			continue
-		}
-		i := slices.IndexFunc(l.config.Links, link.Equal)
-		at := path{"links", index(i), "topics", "include"}
-		l.fault(Fault{Place: l.place(at, l.whole()), What: fmt.Sprintf("%s would overwrite the state topic of link %s", quote(topic), other.Name), Allowed: "any other topic"}, at)
+// checkState rejects copying a topic onto a state topic. states has the name of the link that owns each.
+func (l *loader) checkState(link Link, topic string, states map[spot]string) {
+	owner, taken := states[spot{link.Target, link.TargetTopic(topic)}]
+	if !taken {
+		return
 	}
+	i := slices.IndexFunc(l.config.Links, link.Equal)
+	at := path{"links", index(i), "topics", "include"}
+	l.fault(Fault{Place: l.place(at, l.whole()), What: fmt.Sprintf("%s would overwrite the state topic of link %s", quote(topic), owner), Allowed: "any other topic"}, at)
 }
 
 // wholeLinks returns the links whose name, source, target and topics are valid, with their patterns compiled.
@@ -93,7 +96,7 @@ func (l *loader) wholeLinks() []Link {
 		if slices.ContainsFunc(parts, func(p path) bool { return !l.ok(at.add(p...)) }) {
 			continue
 		}
-		if s, err := newSelector(link.Topics); err == nil {
+		if s, err := link.patterns(); err == nil {
 			link.selector = s
 			links = append(links, *link)
 		}

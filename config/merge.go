@@ -1,9 +1,6 @@
 package config
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // The values of a link's merge key besides a size.
 const (
@@ -76,23 +73,20 @@ func checkMerge(text string) string {
 // Merging is a link's merge keys with their patterns compiled. What Load would reject merges or matches nothing.
 type Merging struct {
 	link    Link
-	topics  []patternList // of link.MergeTopics
+	topics  entryPatterns // of link.MergeTopics
 	ignores patternList
 }
 
 // Merging compiles the link's merge keys.
 func (l Link) Merging() Merging {
-	m := Merging{link: l, ignores: compilePatterns(l.MergeIgnores)}
-	for _, t := range l.MergeTopics {
-		m.topics = append(m.topics, compilePatterns(t.Topics))
-	}
-	return m
+	topics := compileEntries(l.MergeTopics, func(t TopicMerge) []string { return t.Topics })
+	return Merging{link: l, topics: topics, ignores: compilePatterns(l.MergeIgnores)}
 }
 
 // Largest returns the size of the largest merged batch for a source topic, 0 if merging is off.
 func (m Merging) Largest(topic string) int64 {
 	text := m.link.Merge
-	if i := slices.IndexFunc(m.topics, func(p patternList) bool { return p.matches(topic) }); i >= 0 {
+	if i := m.topics.firstEntry(topic); i >= 0 {
 		text = m.link.MergeTopics[i].Merge
 	}
 	size, _ := parseMerge(text)
@@ -100,4 +94,4 @@ func (m Merging) Largest(topic string) int64 {
 }
 
 // Ignores reports whether merge_ignores matches the name of a user, client id or share group.
-func (m Merging) Ignores(name string) bool { return m.ignores.matches(name) }
+func (m Merging) Ignores(name string) bool { return m.ignores.Matches(name) }

@@ -175,12 +175,15 @@ func (l *loader) checkMirrorMaker(i int) {
 
 // checkHeartbeats rejects a link that would copy a topic onto a heartbeats topic that it or another link writes.
 func (l *loader) checkHeartbeats() {
-	links := l.wholeLinks()
+	links := slices.DeleteFunc(l.wholeLinks(), func(o Link) bool {
+		selected, _ := o.Selects(heartbeatsTopic)
+		return !selected || o.TargetTopic(heartbeatsTopic) != heartbeatsTopic
+	})
 	for i, link := range l.config.Links {
 		at := path{"links", index(i), "mirrormaker", "topics"}
 		for _, other := range links {
 			writes := other.Target == link.Target && link.MirrorMaker.Writes(Heartbeats) || other.Target == link.Source && link.MirrorMaker.Writes(SourceHeartbeats)
-			if ok, _ := other.Selects(heartbeatsTopic); ok && writes && l.ok(at) && other.TargetTopic(heartbeatsTopic) == heartbeatsTopic {
+			if writes && l.ok(at) {
 				l.fault(Fault{Place: l.place(at, l.whole()), What: fmt.Sprintf("link %s copies %s from %s, and both would write the topic of that name on %s", other.Name, heartbeatsTopic, other.Source, other.Target),
 					Allowed: fmt.Sprintf("false, or topics.rename of that link such as %s.{topic}", other.Source)}, at)
 			}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,8 +10,9 @@ import (
 // TargetTopic returns the name that the source topic has on the target.
 func (l Link) TargetTopic(src string) string {
 	if l.forward == nil {
-		for _, r := range l.renamers() {
-			if dst, ok := r.rename(src); ok {
+		s := l.renaming()
+		for _, i := range s.byMatch.Candidates(src) {
+			if dst, ok := s.renamers[i].rename(src); ok {
 				return dst
 			}
 		}
@@ -44,17 +46,17 @@ func (l Link) MayWrite(dst string) bool {
 	return len(names) > 0 || !complete
 }
 
-// renamers returns the compiled topics.renames; none if a pattern is not valid, and the link then selects no topic.
-func (l Link) renamers() []*renamer {
+// renaming returns the selector with the compiled topics.renames. It has none if a pattern is not valid, and the link then
+// selects no topic.
+func (l Link) renaming() *selector {
 	if len(l.Topics.Renames) == 0 {
-		return nil
+		return noRenames
 	}
-	s, err := l.patterns()
-	if err != nil {
-		return nil
-	}
-	return s.renamers
+	s, _ := l.patterns()
+	return cmp.Or(s, noRenames)
 }
+
+var noRenames = &selector{}
 
 // RenamesByPattern reports whether the link has topics.renames, or reverses a link that has. TopicTemplates is then not enough.
 func (l Link) RenamesByPattern() bool {
@@ -161,16 +163,21 @@ func (l *loader) relateLinks() {
 		}
 	}
 	whole := slices.DeleteFunc(l.wholeLinks(), func(o Link) bool { return o.ReverseOf != "" })
+	writers := map[string][]Link{} // by target
+	for _, o := range whole {
+		o.MaskKey = Secret{} // names do not depend on it, and Equal cannot compare it here
+		writers[o.Target] = append(writers[o.Target], o)
+	}
 	for i := range links {
 		back := &links[i]
+		if back.ReverseOf == "" {
+			continue
+		}
 		j := slices.IndexFunc(whole, func(o Link) bool { return o.Name == back.ReverseOf })
-		if back.ReverseOf == "" || j < 0 || !whole[j].Renames() && !whole[j].MirrorMaker.HasPolicy() {
+		if j < 0 || !whole[j].Renames() && !whole[j].MirrorMaker.HasPolicy() {
 			continue
 		}
 		back.forward, back.Groups.forwardRename = &whole[j], whole[j].Groups.Rename
-		back.upstream = slices.DeleteFunc(slices.Clone(whole), func(o Link) bool { return o.Target != back.Target })
-		for k := range back.upstream {
-			back.upstream[k].MaskKey = Secret{} // names do not depend on it, and Equal cannot compare it here
-		}
+		back.upstream = writers[back.Target]
 	}
 }

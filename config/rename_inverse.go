@@ -140,8 +140,9 @@ func (l Link) preimages(dst string) (names []string, complete bool) {
 		}
 	}
 	complete = true
-	for _, r := range l.renamers() {
-		if r.irreversible == "" {
+	s := l.renaming()
+	for _, i := range s.byOutcome.Candidates(dst) {
+		if r := s.renamers[i]; r.irreversible == "" {
 			add(r.restore(dst))
 		} else if r.made.MatchString(dst) {
 			complete = false
@@ -179,7 +180,7 @@ func (l Link) likeliest(names []string) string {
 
 // Irreversible says why no reverse link can restore the names of the link's topics; "" if one can.
 func (l Link) Irreversible() string {
-	for i, r := range l.renamers() {
+	for i, r := range l.renaming().renamers {
 		if r.irreversible != "" {
 			return fmt.Sprintf("topics.renames[%d] of link %s (%s to %s) cannot be reversed: %s", i, l.Name, r.Match, r.To, r.irreversible)
 		}

@@ -17,7 +17,7 @@ type prefixRename struct {
 
 // prefixRenames returns the link's renames in the order in which they apply.
 func (l Link) prefixRenames() (out []prefixRename) {
-	for _, r := range l.renamers() {
+	for _, r := range l.renaming().renamers {
 		out = append(out, r.prefixes())
 	}
 	before, after, _ := strings.Cut(l.Topics.Rename, topicVariable)

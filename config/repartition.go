@@ -1,7 +1,5 @@
 package config
 
-import "slices"
-
 func repartitionKeys() []Key {
 	return []Key{
 		{Path: "links[].repartition", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
@@ -15,10 +13,11 @@ func (l Link) Repartitions(topic string) bool {
 	if len(l.Repartition) == 0 {
 		return false
 	}
-	if slices.Equal(l.repartition.texts, l.Repartition) {
-		return l.repartition.matches(topic)
+	patterns := l.repartition
+	if !patterns.compiledFrom(l.Repartition) {
+		patterns = compilePatterns(l.Repartition)
 	}
-	return compilePatterns(l.Repartition).matches(topic)
+	return patterns.Matches(topic)
 }
 
 // checkRepartition checks the repartitioned topics of link i, and compiles their patterns.

@@ -1,10 +1,9 @@
 package config
 
 import (
-	"regexp"
 	"slices"
 
-	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // Rule says what happens to the records of some topics before they are written to the target.
@@ -106,7 +105,7 @@ func (l Link) RuleIndex(topic string) int {
 	if len(l.Rules) == 0 {
 		return -1
 	}
-	return slices.IndexFunc(l.rulePatterns().rules, func(p patternList) bool { return p.matches(topic) })
+	return l.rulePatterns().topics.firstEntry(topic)
 }
 
 // Unchanged reports whether the records of a source topic may be copied as they are: the link has no rules, the topic's
@@ -119,55 +118,36 @@ func (l Link) Unchanged(topic string) bool {
 	if r, ok := l.RuleFor(topic); ok {
 		return !s.invalid && r.onlySlices()
 	}
-	return !s.invalid && s.unmasked.matches(topic)
-}
-
-// patternList is a list of compiled patterns and the texts they were made from.
-type patternList struct {
-	texts    []string
-	compiled []*regexp.Regexp
-}
-
-// compilePatterns omits the patterns that are not valid.
-func compilePatterns(texts []string) patternList {
-	list := patternList{texts: slices.Clone(texts)}
-	for _, text := range texts {
-		if re, err := input.CompileWhole(text); err == nil {
-			list.compiled = append(list.compiled, re)
-		}
-	}
-	return list
-}
-
-func (p patternList) matches(name string) bool {
-	return slices.ContainsFunc(p.compiled, func(re *regexp.Regexp) bool { return re.MatchString(name) })
+	return !s.invalid && s.unmasked.Matches(topic)
 }
 
 // ruleSelector holds the compiled patterns of a link's Rules and Unmasked.
 type ruleSelector struct {
-	rules    []patternList
+	rules    []Rule
+	texts    [][]string // a copy of each rule's topics
+	topics   entryPatterns
 	unmasked patternList
 	invalid  bool // a pattern does not compile, which Load reports
 }
 
 func newRuleSelector(l Link) *ruleSelector {
-	s := &ruleSelector{}
-	compile := func(texts []string) patternList {
-		list := compilePatterns(texts)
-		s.invalid = s.invalid || len(list.compiled) < len(texts)
-		return list
-	}
-	s.unmasked = compile(l.Unmasked)
-	for _, r := range l.Rules {
-		s.rules = append(s.rules, compile(r.Topics))
-	}
+	s := &ruleSelector{rules: l.Rules, unmasked: compilePatterns(l.Unmasked)}
+	s.texts = xslices.Map(l.Rules, func(r Rule) []string { return slices.Clone(r.Topics) })
+	s.topics = compileEntries(l.Rules, func(r Rule) []string { return r.Topics })
+	_, inRules := s.topics.Invalid()
+	_, inUnmasked := s.unmasked.Invalid()
+	s.invalid = inRules != nil || inUnmasked != nil
 	return s
+}
+
+func (s *ruleSelector) compiledFrom(rules []Rule, unmasked []string) bool {
+	same := func(texts []string, r Rule) bool { return slices.Equal(texts, r.Topics) }
+	return s.unmasked.compiledFrom(unmasked) && (sameLongList(s.rules, rules, len(s.topics.entries)) || slices.EqualFunc(s.texts, rules, same))
 }
 
 // rulePatterns returns the link's ruleSelector, compiled again if the link's patterns have changed.
 func (l Link) rulePatterns() *ruleSelector {
-	same := func(p patternList, r Rule) bool { return slices.Equal(p.texts, r.Topics) }
-	if s := l.ruleSelector; s != nil && slices.Equal(s.unmasked.texts, l.Unmasked) && slices.EqualFunc(s.rules, l.Rules, same) {
+	if s := l.ruleSelector; s != nil && s.compiledFrom(l.Rules, l.Unmasked) {
 		return s
 	}
 	return newRuleSelector(l)

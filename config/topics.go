@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // MaxTopicName is the longest name that Kafka accepts for a topic.
@@ -72,34 +73,30 @@ func (l Link) builtIn(topic string) (Exclusion, string) {
 	return NotExcluded, ""
 }
 
-// selector is a link's compiled topic patterns, and the texts they were made from.
+// selector is a link's compiled topic patterns.
 type selector struct {
-	include, exclude   []string
-	includes, excludes []*regexp.Regexp
-	literals           map[string]bool // names that topics.include gives literally
-	renamers           []*renamer
+	include, exclude patternList
+	literals         map[string]bool // names that topics.include gives literally
+
+	renames   []TopicRename
+	renamers  []*renamer
+	byMatch   input.PatternIndex // of the renamers
+	byOutcome input.PatternIndex // of the names that they make
 }
 
 // newSelector compiles the patterns. The error names the first pattern that is not a regular expression.
 func newSelector(t Topics) (*selector, error) {
-	s := &selector{include: slices.Clone(t.Include), exclude: slices.Clone(t.Exclude), literals: map[string]bool{}}
-	for _, p := range t.Include {
-		re, err := input.CompileWhole(p)
-		if err != nil {
+	s := &selector{include: compilePatterns(t.Include), exclude: compilePatterns(t.Exclude), literals: map[string]bool{}, renames: t.Renames}
+	for _, list := range []*patternList{&s.include, &s.exclude} {
+		if _, err := list.Invalid(); err != nil {
 			return nil, err
 		}
-		s.includes = append(s.includes, re)
+	}
+	for _, p := range t.Include {
 		s.literals[p] = true
 		if name, ok := literalName(p); ok {
 			s.literals[name] = true
 		}
-	}
-	for _, p := range t.Exclude {
-		re, err := input.CompileWhole(p)
-		if err != nil {
-			return nil, err
-		}
-		s.excludes = append(s.excludes, re)
 	}
 	for _, rename := range t.Renames {
 		r, err := newRenamer(rename)
@@ -108,7 +105,15 @@ func newSelector(t Topics) (*selector, error) {
 		}
 		s.renamers = append(s.renamers, r)
 	}
+	s.byMatch = input.NewPatternIndex(xslices.Map(s.renamers, func(r *renamer) string { return r.Match }))
+	s.byOutcome = input.NewPatternIndex(xslices.Map(s.renamers, (*renamer).madePattern))
 	return s, nil
+}
+
+func (s *selector) compiledFrom(t Topics) bool {
+	same := func(r *renamer, t TopicRename) bool { return r.TopicRename == t }
+	return s.include.compiledFrom(t.Include) && s.exclude.compiledFrom(t.Exclude) &&
+		(sameLongList(s.renames, t.Renames, len(t.Renames)) || slices.EqualFunc(s.renamers, t.Renames, same))
 }
 
 // literalName returns the only name that a pattern matches, such as "a.b" for `a\.b`.
@@ -122,8 +127,7 @@ func literalName(pattern string) (string, bool) {
 
 // patterns returns the link's selector, or compiles a new one if the link's patterns have changed.
 func (l Link) patterns() (*selector, error) {
-	if s := l.selector; s != nil && slices.Equal(s.include, l.Topics.Include) && slices.Equal(s.exclude, l.Topics.Exclude) &&
-		slices.EqualFunc(s.renamers, l.Topics.Renames, func(r *renamer, t TopicRename) bool { return r.TopicRename == t }) {
+	if s := l.selector; s != nil && s.compiledFrom(l.Topics) {
 		return s, nil
 	}
 	return newSelector(l.Topics)
@@ -176,12 +180,10 @@ func (l Link) asksFor(topic string) bool {
 
 // refuses returns why the patterns exclude the topic, or "".
 func (s *selector) refuses(topic string) string {
-	for i, re := range s.excludes {
-		if re.MatchString(topic) {
-			return fmt.Sprintf("topics.exclude %q matches", s.exclude[i])
-		}
+	if i := s.exclude.First(topic); i >= 0 {
+		return fmt.Sprintf("topics.exclude %q matches", s.exclude.Text(i))
 	}
-	if !s.literals[topic] && !slices.ContainsFunc(s.includes, func(re *regexp.Regexp) bool { return re.MatchString(topic) }) {
+	if !s.literals[topic] && !s.include.Matches(topic) {
 		return "no pattern of topics.include matches"
 	}
 	return ""
@@ -190,17 +192,11 @@ func (s *selector) refuses(topic string) string {
 // Filter returns a function that reports whether the named topic config is synced. The error names a
 // pattern of exclude that is not a regular expression; a configuration from Load has none.
 func (c Configs) Filter() (func(setting string) bool, error) {
-	var excludes []*regexp.Regexp
-	for _, p := range c.Exclude {
-		re, err := input.CompileWhole(p)
-		if err != nil {
-			return nil, fmt.Errorf("compile configs.exclude %q: %w", p, err)
-		}
-		excludes = append(excludes, re)
+	excludes, err := compileKey("configs.exclude", c.Exclude)
+	if err != nil {
+		return nil, err
 	}
-	return func(setting string) bool {
-		return c.Sync && !slices.ContainsFunc(excludes, func(re *regexp.Regexp) bool { return re.MatchString(setting) })
-	}, nil
+	return func(setting string) bool { return c.Sync && !excludes.Matches(setting) }, nil
 }
 
 // Trims reports whether the link is in charge of its mirrors' retention, and so deletes from them what the source has deleted.

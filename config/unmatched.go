@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -29,9 +28,11 @@ func (l Link) Unmatched(topics []string) (out []Unmatched) {
 		return nil
 	}
 	topics = l.originals(topics)
-	for i, re := range s.includes {
-		if !slices.ContainsFunc(topics, re.MatchString) {
-			out = append(out, Unmatched{s.include[i], nearMiss(s.include[i], topics)})
+	first := s.include.FirstNames(topics)
+	hints := nearMisses(l.Topics.Include, first, topics)
+	for i, p := range l.Topics.Include {
+		if first[i] == "" {
+			out = append(out, Unmatched{p, hints[p]})
 		}
 	}
 	return out
@@ -67,32 +68,18 @@ func (l Link) SelectionWarnings(topics []string) (out []string) {
 		case by == NotExcluded:
 			copied = append(copied, t)
 		case by == ExcludedInternal:
-		case slices.ContainsFunc(s.includes, func(re *regexp.Regexp) bool { return re.MatchString(t) }):
+		case s.include.Matches(t):
 			empty = fmt.Sprintf("%q is excluded because %s", t, why)
 		default:
 			notIncluded = append(notIncluded, t)
 		}
 	}
-	for _, p := range s.include {
-		if t := asWildcard(p, notIncluded); t != "" {
-			out = append(out, fmt.Sprintf("topics.include %q does not match topic %q, which is not copied: %s", p, t, starHint))
+	for i, t := range asWildcards(l.Topics.Include, notIncluded) {
+		if t != "" {
+			out = append(out, fmt.Sprintf("topics.include %q does not match topic %q, which is not copied: %s", l.Topics.Include[i], t, starHint))
 		}
 	}
-	for i, p := range s.exclude {
-		if separatorStar.MatchString(p) || listInPattern.MatchString(p) {
-			continue // mistakes has named it
-		}
-		if t := asWildcard(p, copied); t != "" {
-			out = append(out, fmt.Sprintf("topics.exclude %q does not match topic %q, which is copied: %s", p, t, starHint))
-			continue
-		}
-		if slices.ContainsFunc(topics, s.excludes[i].MatchString) {
-			continue
-		}
-		if hint := nearMiss(p, copied); hint != "" {
-			out = append(out, fmt.Sprintf("topics.exclude %q matches no topic: %s", p, hint))
-		}
-	}
+	out = append(out, excludeWarnings(l.Topics.Exclude, s.exclude.FirstNames(topics), copied)...)
 	if names := l.WithoutRule(topics); len(names) > 0 {
 		out = append(out, "not copied, because neither a rule nor unmasked matches: "+phrase.ListUpTo(10, names))
 	}
@@ -103,59 +90,19 @@ func (l Link) SelectionWarnings(topics []string) (out []string) {
 	return out
 }
 
-// asWildcard returns a topic that a pattern such as orders* would match in a shell; "" if there is none.
-func asWildcard(pattern string, topics []string) string {
-	prefix, star := strings.CutSuffix(pattern, "*")
-	if !star || strings.HasSuffix(prefix, ".") || !legal(prefix) {
-		return ""
-	}
-	if i := slices.IndexFunc(topics, func(t string) bool { return strings.HasPrefix(t, prefix) }); i >= 0 {
-		return topics[i]
-	}
-	return ""
-}
-
-// nearMiss finds topics that a pattern would match if it were a little different.
-func nearMiss(pattern string, topics []string) string {
-	if listInPattern.MatchString(pattern) {
-		return "a topic name has no comma or space; " + listHint
-	}
-	for _, try := range []struct{ expr, says string }{
-		{`(?is)\A(?:` + pattern + `)\z`, "with different capitalization it would match %q"},
-		{`(?s)\A(?:` + strings.ReplaceAll(pattern, `\`, "") + `)\z`, `without its backslashes it would match %q`},
-		{`(?s)` + strings.Trim(pattern, "^$"), "patterns match whole names: with .* around it, it would match %q"},
-	} {
-		re, err := regexp.Compile(try.expr)
-		if err != nil {
-			continue
-		}
-		if i := slices.IndexFunc(topics, re.MatchString); i >= 0 {
-			return fmt.Sprintf(try.says, topics[i])
+// excludeWarnings names the patterns of topics.exclude that miss a copied topic. first has the first match of each, or "".
+func excludeWarnings(patterns, first, copied []string) (out []string) {
+	wildcards, hints := asWildcards(patterns, copied), nearMisses(patterns, first, copied)
+	for i, p := range patterns {
+		switch {
+		case separatorStar.MatchString(p) || listInPattern.MatchString(p): // mistakes has named it
+		case wildcards[i] != "":
+			out = append(out, fmt.Sprintf("topics.exclude %q does not match topic %q, which is copied: %s", p, wildcards[i], starHint))
+		case hints[p] != "":
+			out = append(out, fmt.Sprintf("topics.exclude %q matches no topic: %s", p, hints[p]))
 		}
 	}
-	plain := strings.NewReplacer(`\`, "", "^", "", "$", "").Replace(pattern)
-	if i := slices.IndexFunc(topics, func(t string) bool { return nextTo(plain, t) }); i >= 0 {
-		return fmt.Sprintf("there is a topic %q", topics[i])
-	}
-	return ""
-}
-
-// nextTo reports whether one letter more, less or another makes two names the same.
-func nextTo(a, b string) bool {
-	if len(a) > len(b) {
-		a, b = b, a
-	}
-	if len(b)-len(a) > 1 || a == b {
-		return false
-	}
-	i := 0
-	for i < len(a) && a[i] == b[i] {
-		i++
-	}
-	if len(a) == len(b) {
-		return i == len(a) || a[i+1:] == b[i+1:]
-	}
-	return a[i:] == b[i+1:]
+	return out
 }
 
 // WithoutRule returns those of the source's topics that are not copied only because neither a rule nor unmasked names them.
@@ -175,15 +122,22 @@ func (l Link) RuleWarnings(topics []string) (out []string) {
 		by, _ := l.Excludes(t)
 		return by != NotExcluded && by != ExcludedNoRule
 	})
-	for i, patterns := range l.rulePatterns().rules {
-		for j, re := range patterns.compiled {
-			what := fmt.Sprintf("rules[%d].topics %q", i, patterns.texts[j])
-			switch first := slices.IndexFunc(included, re.MatchString); {
-			case first < 0:
-				out = append(out, strings.TrimSuffix(what+" matches no selected topic: "+nearMiss(patterns.texts[j], included), ": "))
-			case !slices.ContainsFunc(included[first:], func(t string) bool { return re.MatchString(t) && l.RuleIndex(t) == i }):
-				out = append(out, fmt.Sprintf("%s has no effect: only the first matching rule applies, which for %q is rules[%d]", what, included[first], l.RuleIndex(included[first])))
-			}
+	s := l.rulePatterns()
+	texts, first := slices.Concat(s.texts...), s.topics.FirstNames(included)
+	hints, applies := nearMisses(texts, first, included), make([]bool, len(texts))
+	for _, t := range included {
+		rule := s.topics.firstEntry(t)
+		for i := range s.topics.Matching(t) {
+			applies[i] = applies[i] || s.topics.entries[i] == rule
+		}
+	}
+	for i, text := range texts {
+		what := fmt.Sprintf("rules[%d].topics %q", s.topics.entries[i], text)
+		switch {
+		case first[i] == "":
+			out = append(out, strings.TrimSuffix(what+" matches no selected topic: "+hints[text], ": "))
+		case !applies[i]:
+			out = append(out, fmt.Sprintf("%s has no effect: only the first matching rule applies, which for %q is rules[%d]", what, first[i], s.topics.firstEntry(first[i])))
 		}
 	}
 	return out

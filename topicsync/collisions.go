@@ -23,10 +23,11 @@ func Colliding(link config.Link, links []config.Link, src map[string]kafka.Topic
 	}
 	found := make(map[string]string)
 	for _, collision := range config.Collisions(links, map[string][]string{link.Source: names}) {
+		why := collision.String()
 		for _, hop := range collision.Hops {
 			rival := func(o config.Hop) bool { return o.Link == link.Name && o != hop && held[o.Topic] == hop.Target }
 			if hop.Link == link.Name && (held[hop.Topic] != hop.Target || slices.ContainsFunc(collision.Hops, rival)) {
-				found[hop.Topic] = collision.String()
+				found[hop.Topic] = why
 			}
 		}
 	}

@@ -135,7 +135,7 @@ func (p *pass) refuseContexts(ctx context.Context, source []version) error {
 		it.refuse("it is in context "+strings.Trim(prefix, ":")+", and "+why,
 			fmt.Sprintf("%s, or add '%s.*' to schemas.exclude if no record uses it", contextRemedy(prefix), regexp.QuoteMeta(prefix)))
 		onlyOneOfItsTopic := it.topic != "" && !subjects[strings.TrimPrefix(it.Subject, prefix)]
-		skipped[it] = !onlyOneOfItsTopic && !p.scope.include.match(it.Subject)
+		skipped[it] = !onlyOneOfItsTopic && !p.scope.include.Matches(it.Subject)
 	}
 	p.skip(skipped)
 	return err

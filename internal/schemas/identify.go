@@ -240,7 +240,7 @@ func (s *scope) holder(versions []version, topic string) (best version, ok bool)
 		_, _, named := splitSubject(v)
 		r := s.roleOf(v)
 		rank := slices.Index([]bool{r.wanted && r.topic == topic, r.wanted, !named, true}, true)
-		if !s.exclude.match(v.Subject) && (!ok || cmp.Or(rank-bestRank, v.compare(best.versionKey)) < 0) {
+		if !s.exclude.Matches(v.Subject) && (!ok || cmp.Or(rank-bestRank, v.compare(best.versionKey)) < 0) {
 			best, bestRank, ok = v, rank, true
 		}
 	}

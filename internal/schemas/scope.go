@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,25 +16,16 @@ import (
 // scope decides which subjects a link copies, and under which names.
 type scope struct {
 	link                           config.Link
-	include, exclude, keys, values patterns
+	include, exclude, keys, values input.Patterns
 	used                           map[versionKey]bool // by records; version 0 means all versions of a subject
-}
-
-type patterns []*regexp.Regexp
-
-func (p patterns) match(name string) bool {
-	return slices.ContainsFunc(p, func(re *regexp.Regexp) bool { return re.MatchString(name) })
 }
 
 func newScope(link config.Link) (*scope, error) {
 	s, cfg := &scope{link: link}, link.Schemas
-	for into, texts := range map[*patterns][]string{&s.include: cfg.Include, &s.exclude: cfg.Exclude, &s.keys: cfg.RewriteKeys, &s.values: cfg.RewriteValues} {
-		for _, text := range texts {
-			re, err := input.CompileWhole(text)
-			if err != nil {
-				return nil, fmt.Errorf("compile the pattern %q of schemas: %w", text, err)
-			}
-			*into = append(*into, re)
+	for into, texts := range map[*input.Patterns][]string{&s.include: cfg.Include, &s.exclude: cfg.Exclude, &s.keys: cfg.RewriteKeys, &s.values: cfg.RewriteValues} {
+		*into = input.CompilePatterns(texts)
+		if text, err := into.Invalid(); err != nil {
+			return nil, fmt.Errorf("compile the pattern %q of schemas: %w", text, err)
 		}
 	}
 	return s, nil
@@ -44,7 +34,7 @@ func newScope(link config.Link) (*scope, error) {
 // Rewrites says which parts of a source topic's records get the target's ids.
 func (s *scope) Rewrites(topic string) rules.Rewrites {
 	name := s.link.PatternName(topic)
-	return rules.Rewrites{Key: s.keys.match(name), Value: s.values.match(name)}
+	return rules.Rewrites{Key: s.keys.Matches(name), Value: s.values.Matches(name)}
 }
 
 // role is what a version of the source means to a link.
@@ -76,7 +66,7 @@ func (s *scope) roleOf(v version) role {
 		}
 	}
 	used := s.used[v.versionKey] || s.used[versionKey{Subject: v.Subject}]
-	r.wanted = (r.wanted || used || s.include.match(v.Subject)) && !s.exclude.match(v.Subject)
+	r.wanted = (r.wanted || used || s.include.Matches(v.Subject)) && !s.exclude.Matches(v.Subject)
 	return r
 }
 

@@ -66,6 +66,15 @@ func (n Name) covers(m Name) bool {
 	return false
 }
 
+// covering returns all names that cover n. Links may list thousands of topics, so these are looked up rather than each compared.
+func (n Name) covering() []Name {
+	names := append(make([]Name, 0, len(n.Text)+3), n, all)
+	for end := 0; n != all && end <= len(n.Text); end++ {
+		names = append(names, Name{Text: n.Text[:end], Prefixed: true})
+	}
+	return names
+}
+
 // sample returns a name to probe: n itself if it is a literal, and otherwise an unused name that n matches.
 func (n Name) sample() string {
 	const unused = "lockstep-permission-check"
@@ -116,18 +125,13 @@ func (g Grant) covers(h Grant) bool {
 // least removes every grant that another one covers, and sorts the rest. An optional grant never replaces a required one.
 func least(grants []Grant) []Grant {
 	grants = once(grants)
-	// Links may list thousands of topics, so compare a grant only with prefixes, wildcards and grants of the same name.
-	var wide []Grant
-	same := make(map[Name][]Grant)
+	byName := make(map[Name][]Grant)
 	for _, g := range grants {
-		if g.Name.Prefixed || g.Name == all {
-			wide = append(wide, g)
-		}
-		same[g.Name] = append(same[g.Name], g)
+		byName[g.Name] = append(byName[g.Name], g)
 	}
 	return slices.DeleteFunc(slices.Clone(grants), func(g Grant) bool {
 		instead := func(o Grant) bool { return compare(o, g) != 0 && o.covers(g) && (g.Optional || !o.Optional) }
-		return slices.ContainsFunc(wide, instead) || slices.ContainsFunc(same[g.Name], instead)
+		return slices.ContainsFunc(g.Name.covering(), func(n Name) bool { return slices.ContainsFunc(byName[n], instead) })
 	})
 }
 

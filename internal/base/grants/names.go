@@ -4,6 +4,8 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+
+	"lockstep/internal/base/xslices"
 )
 
 const (
@@ -140,11 +142,13 @@ func bounded(hs []head) []head {
 
 // widest removes duplicates, and names that another one covers.
 func widest(names []Name) (out []Name) {
-	for i, n := range names {
-		wider := func(o Name) bool { return o != n && o.covers(n) }
-		if !slices.Contains(names[:i], n) && !slices.ContainsFunc(names, wider) {
+	given, done := xslices.SetOf(names), map[Name]bool{}
+	for _, n := range names {
+		wider := func(o Name) bool { return o != n && given[o] }
+		if !done[n] && !slices.ContainsFunc(n.covering(), wider) {
 			out = append(out, n)
 		}
+		done[n] = true
 	}
 	return out
 }

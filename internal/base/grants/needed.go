@@ -227,13 +227,18 @@ func (n *list) state(own Own) {
 
 // unnamed gives each existing topic that no pattern matches the same grants as the link's first topic.
 func (n *list) unnamed(existing []string) {
-	named := slices.Clone(*n)
+	first, named := firstTopic(*n), map[Name]bool{}
+	for _, g := range *n {
+		if g.Resource == Topic {
+			named[g.Name] = true
+		}
+	}
 	for _, topic := range existing {
 		name := Name{Text: topic}
-		if slices.ContainsFunc(named, func(g Grant) bool { return g.Resource == Topic && g.Name.covers(name) }) {
+		if slices.ContainsFunc(name.covering(), func(o Name) bool { return named[o] }) {
 			continue
 		}
-		for _, g := range firstTopic(named) {
+		for _, g := range first {
 			g.Name = name
 			*n = append(*n, g)
 		}
@@ -306,12 +311,15 @@ func groupsOf(l config.Link) (src, dst []Name) {
 
 // included returns the ACL patterns for include, without the literal names that exclude spells out.
 func included(include, exclude []string) []Name {
-	var out, not []Name
+	var out []Name
+	not := map[Name]bool{}
 	for _, p := range exclude {
-		not = append(not, namesOf(p)...)
+		for _, n := range namesOf(p) {
+			not[n] = true
+		}
 	}
 	for _, p := range include {
 		out = append(out, namesOf(p)...)
 	}
-	return slices.DeleteFunc(widest(out), func(n Name) bool { return !n.Prefixed && n != all && slices.Contains(not, n) })
+	return slices.DeleteFunc(widest(out), func(n Name) bool { return !n.Prefixed && n != all && not[n] })
 }

@@ -39,7 +39,7 @@ var rules = []rule{
 	},
 	{
 		name: "config reads settings and knows nothing of Kafka", of: []string{"config"},
-		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/rules/keep", self + "/internal/rules/mask", self + "/internal/base/phrase", self + "/internal/when", self + "/internal/base/input", self + "/internal/base/properties", self + "/internal/base/mm2config"},
+		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/rules/keep", self + "/internal/rules/mask", self + "/internal/base/phrase", self + "/internal/base/xslices", self + "/internal/when", self + "/internal/base/input", self + "/internal/base/properties", self + "/internal/base/mm2config"},
 	},
 	{
 		name: "only config imports koanf", except: []string{"config"}, tests: true,
