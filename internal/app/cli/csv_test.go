@@ -64,6 +64,49 @@ func TestCSV_HoldsPlainNumbersAndTimes(t *testing.T) {
 	}
 }
 
+func TestCSV_SaysWhatTheTableQualifies(t *testing.T) {
+	t.Parallel()
+	lane, group := laneBehind("orders", 3, 7), groupBehind("billing", 3, 7)
+	lane.LagAtLeast, group.LagAtLeast = true, true
+	backend := lagBackend{link: api.Link{Name: "dr"}, lanes: []api.Lane{lane, laneBehind("payments", 2, 1)}, groups: []api.Group{group, groupBehind("audit", 2, 1)}}
+	url := backend.serve(t)
+	for line, want := range map[string][]string{
+		"lag":                 {",seconds,seconds_at_least\n", ",3,7,true\n", ",2,1,false\n"},
+		"lag --groups":        {",seconds,alarms,seconds_at_least\n", ",3,7,,true\n", ",2,1,,false\n"},
+		"lag --group billing": {",seconds,seconds_at_least\n", ",3,7,true\n", ",0,0,false\n"},
+		"groups list":         {",age_seconds,lag_seconds_at_least\n", ",3,7,-,-,true\n", ",2,1,-,-,false\n"},
+	} {
+		out, _, _ := lockstep(t, append(strings.Fields(line), "-o", "csv", "--server", url)...)
+		mustContain(t, out, want...)
+	}
+
+	records, seconds := ptr(int64(3)), ptr(7.0)
+	for _, c := range []struct {
+		link api.Link
+		want string
+	}{
+		{api.Link{RPO: api.RPO{Records: records, Seconds: seconds}}, "false,false"},
+		{api.Link{RPO: api.RPO{Records: records, Seconds: seconds, AtLeast: true}}, "false,true"},
+		{api.Link{RPO: api.RPO{Records: records, Seconds: seconds, UnknownLanes: 1}}, "true,true"},
+		{api.Link{RPO: api.RPO{UnknownLanes: 1}}, "false,false"},
+	} {
+		mustContain(t, asCSV(t, statusCSV([]api.Link{c.link})), ",seal,behind_at_least,seconds_at_least\n", ","+c.want+"\n")
+	}
+
+	a := &app{&command.Env{Terminal: ui.Terminal{Output: "csv"}}}
+	topics := a.topicsTable([]api.Topic{{Partitions: 3, TargetPartitions: 2}, {Partitions: 4}})
+	mustContain(t, asCSV(t, topics), ",detail,target_partitions\n", ",3,0,,2\n", ",4,0,,-\n")
+}
+
+func asCSV(t *testing.T, table *ui.Table) string {
+	t.Helper()
+	var out strings.Builder
+	if err := (&ui.Terminal{Output: "csv", Stdout: &out}).Print(nil, table); err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
+}
+
 func TestCSV_WarnsOfAFormulaInKafkasFormat(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -161,9 +161,10 @@ func (a *app) groupsTable(groups []api.Group) *ui.Table {
 }
 
 func groupsCSV(groups []api.Group) *ui.Table {
-	t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "TYPE", "PARTITIONS", "LAG", "LAG SECONDS", "AGAIN", "AGE SECONDS"}}
+	t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "TYPE", "PARTITIONS", "LAG", "LAG SECONDS", "AGAIN", "AGE SECONDS", "LAG SECONDS AT LEAST"}}
 	for _, g := range groups {
-		t.Add(g.Link, g.Group, g.State, g.Type, strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.Decimal(g.LagSeconds), ui.Offset(g.RecordsAgain), ui.Decimal(g.AgeSeconds))
+		t.Add(g.Link, g.Group, g.State, g.Type, strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.Decimal(g.LagSeconds), ui.Offset(g.RecordsAgain), ui.Decimal(g.AgeSeconds),
+			ui.AtLeast(g.LagSeconds, g.LagAtLeast))
 	}
 	return t
 }

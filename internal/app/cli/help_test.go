@@ -79,7 +79,7 @@ const commandsIntro = `# Commands
 - A command that changes something prints its plan and prompts. It takes '--yes' ('-y'), '--dry-run', '--reason' and '--timeout'.
 - 'run', 'validate' and 'config show' take configuration keys as flags, such as '--log.level debug'.
 - 'ls' is 'list'; 'describe' and 'get' are 'show'.
-- CSV has plain numbers, durations in seconds, and times in RFC 3339. '-' is unknown. With a header, an apostrophe precedes a name that a spreadsheet would run as a formula.
+- CSV has plain numbers, durations in seconds, and times in RFC 3339. '-' is unknown. A column ending in '_at_least' says whether a number is only a lower bound. With a header, an apostrophe precedes a name that a spreadsheet would run as a formula.
 - Exit codes: 0 done, 1 failed, 2 wrong command line or configuration, 3 rejected, 4 timed out, 5 partly done.
 
 | Flag of every command | Meaning |

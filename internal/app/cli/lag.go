@@ -173,21 +173,24 @@ func valueOr[N int64 | float64](p *N, unknown N) N {
 func (a *app) lagTable(w lagWanted, out api.LagAnswer) *ui.Table {
 	switch {
 	case w.group != "":
-		t := &ui.Table{Head: []string{"LINK", "GROUP", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
+		t := &ui.Table{Head: []string{"LINK", "GROUP", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS", "SECONDS AT LEAST"}, Labels: lagLabels, CSVOnly: 1}
 		for _, g := range out.Groups {
-			t.Add(g.Link, g.Group, g.Topic, strconv.Itoa(int(*g.Partition)), g.State, ui.Offset(g.Records), a.Cell(ui.LagTime(g.Seconds, g.AtLeast), g.Seconds))
+			t.Add(g.Link, g.Group, g.Topic, strconv.Itoa(int(*g.Partition)), g.State, ui.Offset(g.Records), a.Cell(ui.LagTime(g.Seconds, g.AtLeast), g.Seconds),
+				ui.AtLeast(g.Seconds, g.AtLeast))
 		}
 		return t
 	case w.groups:
-		t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "RECORDS", "SECONDS", "ALARMS"}, Labels: lagLabels}
+		t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "RECORDS", "SECONDS", "ALARMS", "SECONDS AT LEAST"}, Labels: lagLabels, CSVOnly: 1}
 		for _, g := range out.Groups {
-			t.Add(g.Link, g.Group, g.State, ui.Offset(g.Records), a.Cell(ui.LagTime(g.Seconds, g.AtLeast), g.Seconds), alarmsText(g.Alarms))
+			t.Add(g.Link, g.Group, g.State, ui.Offset(g.Records), a.Cell(ui.LagTime(g.Seconds, g.AtLeast), g.Seconds), alarmsText(g.Alarms),
+				ui.AtLeast(g.Seconds, g.AtLeast))
 		}
 		return t
 	}
-	t := &ui.Table{Head: []string{"LINK", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
+	t := &ui.Table{Head: []string{"LINK", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS", "SECONDS AT LEAST"}, Labels: lagLabels, CSVOnly: 1}
 	for _, l := range out.Lag {
-		t.Add(l.Link, l.Topic, strconv.Itoa(int(l.Partition)), l.State, ui.Offset(l.Records), a.Cell(ui.LagTime(l.Seconds, l.AtLeast), l.Seconds))
+		t.Add(l.Link, l.Topic, strconv.Itoa(int(l.Partition)), l.State, ui.Offset(l.Records), a.Cell(ui.LagTime(l.Seconds, l.AtLeast), l.Seconds),
+			ui.AtLeast(l.Seconds, l.AtLeast))
 	}
 	return t
 }

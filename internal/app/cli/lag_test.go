@@ -75,9 +75,9 @@ dr    deaf      0          retrying  -        -
 dr    payments  0          copying   900      12s
 dr    orders    0          copying   3        0.2s
 `},
-		{"lag --top 2 -o csv", `link,topic,partition,state,records,seconds
-dr,deaf,0,retrying,-,-
-dr,payments,0,copying,900,12
+		{"lag --top 2 -o csv", `link,topic,partition,state,records,seconds,seconds_at_least
+dr,deaf,0,retrying,-,-,false
+dr,payments,0,copying,900,12,false
 `},
 		{"lag --groups", `LINK  GROUP    STATE              RECORDS  LAG-TIME  ALARMS
 dr    new      source_unreadable  -        -

@@ -140,22 +140,19 @@ func (a *app) writeStatus(ctx context.Context, b api.Backend, status api.Status,
 func writeLinks(w io.Writer, links []api.Link) error {
 	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "LAG", "LANES", "GROUPS"}}
 	for _, l := range links {
-		records, lag := ui.Offset(l.RPO.Records), ui.Seconds(l.RPO.Seconds)
+		moreRecords, moreSeconds := lowerBounds(l)
+		records, lag := atLeast(ui.Offset(l.RPO.Records), moreRecords), atLeast(ui.Seconds(l.RPO.Seconds), moreSeconds)
 		state, lanes, groups := l.State, shareText(l.Lanes, model.StateCopying, model.StateFinished), shareText(l.Groups, checkpoint.StateSynced)
 		switch {
 		case l.Idle():
 			state, records, lag, lanes, groups = "idle", "", "", "", ""
 		case l.State == api.LinkStateFailedOver:
 			records, lag, lanes, groups = "", "", "", ""
-		case slices.ContainsFunc(l.Causes, diagnosis.IsOutage): // a lane without new records may not have noticed
-			records, lag, lanes, groups = atLeast(records), atLeast(lag), shareText[string](l.Lanes), shareText[string](l.Groups)
+		case slices.ContainsFunc(l.Causes, diagnosis.IsOutage):
+			lanes, groups = shareText[string](l.Lanes), shareText[string](l.Groups)
 			if state == api.LinkStateCopying {
 				state = api.LinkStateRetrying
 			}
-		case l.RPO.UnknownLanes > 0:
-			records, lag = atLeast(records), atLeast(lag)
-		case l.RPO.AtLeast:
-			lag = atLeast(lag)
 		}
 		t.Add(l.Name, l.Source, l.Target, state, records, lag, lanes, groups)
 	}
@@ -185,19 +182,30 @@ func writeLinks(w io.Writer, links []api.Link) error {
 	return err
 }
 
-// atLeast marks a cell as a lower bound. Zero says nothing then.
-func atLeast(cell string) string {
-	if strings.Trim(cell, "-0.s") == "" {
+// lowerBounds says whether a link may be behind by more records, and by more seconds, than its RPO has.
+func lowerBounds(l api.Link) (records, seconds bool) {
+	// In an outage, a lane without new records may not have noticed it.
+	records = l.RPO.UnknownLanes > 0 || slices.ContainsFunc(l.Causes, diagnosis.IsOutage)
+	return records, records || l.RPO.AtLeast
+}
+
+// atLeast marks a cell if it is a lower bound. Zero says nothing then.
+func atLeast(cell string, lowerBound bool) string {
+	switch {
+	case !lowerBound:
+		return cell
+	case strings.Trim(cell, "-0.s") == "":
 		return "-"
 	}
 	return ">=" + cell
 }
 
 func statusCSV(links []api.Link) *ui.Table {
-	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "SECONDS", "LANES", "GROUPS", "TERM", "SEAL"}}
+	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "SECONDS", "LANES", "GROUPS", "TERM", "SEAL", "BEHIND AT LEAST", "SECONDS AT LEAST"}}
 	for _, l := range links {
+		moreRecords, moreSeconds := lowerBounds(l)
 		t.Add(l.Name, l.Source, l.Target, l.State, ui.Offset(l.RPO.Records), ui.Decimal(l.RPO.Seconds), strconv.Itoa(l.Lanes.Total),
-			strconv.Itoa(l.Groups.Total), strconv.FormatUint(l.Term, 10), l.Seal)
+			strconv.Itoa(l.Groups.Total), strconv.FormatUint(l.Term, 10), l.Seal, ui.AtLeast(l.RPO.Records, moreRecords), ui.AtLeast(l.RPO.Seconds, moreSeconds))
 	}
 	return t
 }

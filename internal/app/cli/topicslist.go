@@ -83,7 +83,7 @@ func chooseTopics(topics []api.Topic, names []string, all bool) []api.Topic {
 }
 
 func (a *app) topicsTable(topics []api.Topic) *ui.Table {
-	t := &ui.Table{Head: []string{"TOPIC", "TARGET", "STATE", "PARTITIONS", "DIFFERS", "DETAIL"}}
+	t := &ui.Table{Head: []string{"TOPIC", "TARGET", "STATE", "PARTITIONS", "DIFFERS", "DETAIL", "TARGET PARTITIONS"}, CSVOnly: 1}
 	for i, x := range topics {
 		if r := x.Replication; r != nil && r.State != api.LinkStateCopying && x.Detail == "" && a.Output == "table" {
 			x.Detail = "lanes: " + strings.Join(lanesParts(r.Lanes), ", ")
@@ -92,7 +92,7 @@ func (a *app) topicsTable(topics []api.Topic) *ui.Table {
 			x.Detail = phrase.Clauses(x.Detail, "offsets "+x.Offsets.Detail)
 		}
 		differs := a.Cell(strings.Join(lanesParts(x.Differs), ", "), new(float64(x.Differs.Total)))
-		t.Add(x.Link+":"+ui.Printable(x.Topic), targetName(x), x.State, a.Cell(partitionsText(x), new(float64(x.Partitions))), differs, x.Detail)
+		t.Add(x.Link+":"+ui.Printable(x.Topic), targetName(x), x.State, a.Cell(partitionsText(x), new(float64(x.Partitions))), differs, x.Detail, targetPartitions(x))
 		repeated := i+1 < len(topics) && x.State == api.TopicFailedOver && topics[i+1].Remedy == x.Remedy
 		if x.Remedy != "" && a.Output == "table" && !repeated {
 			t.Add("", "", "what to do", ui.Harmless(remedyText(x.Remedy)))
@@ -107,6 +107,13 @@ func targetName(t api.Topic) string {
 		return "same"
 	}
 	return ui.Printable(t.TargetTopic)
+}
+
+func targetPartitions(t api.Topic) string {
+	if t.TargetPartitions == 0 {
+		return "-"
+	}
+	return strconv.Itoa(t.TargetPartitions)
 }
 
 func partitionsText(t api.Topic) string {

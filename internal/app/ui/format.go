@@ -19,6 +19,11 @@ func LagTime(s *float64, atLeast bool) string {
 	return Seconds(s)
 }
 
+// AtLeast prints for CSV whether a number is known, and only a lower bound.
+func AtLeast[N int64 | float64](n *N, atLeast bool) string {
+	return strconv.FormatBool(n != nil && atLeast)
+}
+
 // Printable shows a name as it is, quoted when it has characters that a terminal might act upon.
 func Printable(name string) string {
 	if !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) }) {

@@ -15,10 +15,23 @@ type Table struct {
 	Rows [][]string
 	// Labels replace headings for people. CSV keeps those of Head.
 	Labels map[string]string
+	// CSVOnly is the number of last columns that only CSV has. They say what people read in another cell, such as the > of a lower bound.
+	CSVOnly int
 }
 
 // Add adds a row.
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
+
+func (t *Table) forPeople() *Table {
+	if t.CSVOnly == 0 {
+		return t
+	}
+	shown := &Table{Head: t.Head[:len(t.Head)-t.CSVOnly], Labels: t.Labels}
+	for _, row := range t.Rows {
+		shown.Add(row[:min(len(row), len(shown.Head))]...)
+	}
+	return shown
+}
 
 const (
 	minText   = 28 // sentences are wrapped to this width before other columns get narrower
@@ -28,6 +41,7 @@ const (
 // Write prints the table with aligned columns. In a pipe each row is one line. On a terminal sentences are wrapped; a name
 // that is too wide for its column stays whole, and the row continues on the next line.
 func (t *Table) Write(w io.Writer) error {
+	t = t.forPeople()
 	head := make([]string, len(t.Head))
 	for i, h := range t.Head {
 		head[i] = cmp.Or(t.Labels[h], h)
