@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -174,9 +175,11 @@ func TestDocuments_InJSON(t *testing.T) {
 	}
 	for _, unread := range []string{nested(mask.MaxDocuments+1, adaObject), nested(1, adaObject[:20]), nested(1, inBase64("\x0a\x0fada@example.com")),
 		nested(1, inBase64("\x08\x01\x12\x0eada@mail.tests")), nested(1, "eyJhbGciOiJub25lIn0.e30."), nested(1, "data:application/json;base64,e30="), nested(1, `\x7b22656d61696c`),
-		nested(1, "H4sIAAAAAAAAA6tWSs1NzMxRsqoFAA"), nested(1, strings.Repeat("[", 101)+adaObject+strings.Repeat("]", 101))} {
+		nested(1, "H4sIAAAAAAAAA6tWSs1NzMxRsqoFAA")} {
 		wantNotes(t, deep, unread, unread, "value.**.email unread")
 	}
+	inLists := func(o string) string { return nested(1, strings.Repeat("[", 101)+o+strings.Repeat("]", 101)) }
+	wantNotes(t, deep, inLists(adaObject), inLists(hashedObject), "value.**.email unread")
 	allowing := topicOf(t, strictly("value.a[json].n as number"), false)
 	wantNotes(t, allowing, nested(1, adaObject), nested(1, `{"n": 1.10}`))
 	wantNotes(t, allowing, nested(1, ""), nested(1, ""))
@@ -277,17 +280,28 @@ func TestFound_RevisedOnlyWhereAnEarlierReleaseDiffers(t *testing.T) {
 	}
 }
 
-// FuzzDocuments checks that ** reads any string, changes only a document, and says so if it may have missed one.
+// objectWithEmail matches a text with an object that has the name email, or may hide it in escapes or base64.
+var objectWithEmail = regexp.MustCompile(`(?s)\{\s*".*(email|\\|"[eWICD7]).*\}`)
+
+// FuzzDocuments checks that ** reads any string, changes only a document or an object in it, and says so if it may have
+// missed one.
 func FuzzDocuments(f *testing.F) {
-	for _, seed := range []string{adaObject, inBase64(adaObject), strconv.Quote(adaObject), adaObject[:9], "<a>b</a>"} {
+	for _, seed := range []string{adaObject, inBase64(adaObject), strconv.Quote(adaObject), adaObject[:9], "<a>b</a>", "// c\n" + adaObject, `x {"a": {'b':`, `{"`} {
 		f.Add(seed)
 	}
 	deep, allowing := topicOf(f, config.Rule{Mask: masks("remove", "value.**.email")}, false), topicOf(f, strictly("value.a[json].n as number"), false)
 	f.Fuzz(func(t *testing.T, text string) {
 		in := record("-", `{"a":`+string(must(json.Marshal(text)))+`}`)
 		kind, _ := format.Open(strings.ToValidUTF8(text, "\ufffd"))
-		if out := copyOf(t, deep, in); !json.Valid(out.Value) || kind == 0 && string(out.Value) != string(in.Value) {
+		mayHoldOne := kind != 0 || objectWithEmail.MatchString(text)
+		if out := copyOf(t, deep, in); !json.Valid(out.Value) || !mayHoldOne && string(out.Value) != string(in.Value) {
 			t.Fatalf("%s gives %s", in.Value, out.Value)
+		}
+		var found Found
+		followed := record("-", `{"a":`+string(must(json.Marshal(text+`{"email":"\u0000ada"}`)))+`}`)
+		out, _, err := deep.ApplyMatching(t.Context(), followed, &found)
+		if err != nil || len(found.Notes) == 0 && strings.HasSuffix(string(out.Value), `u0000ada\"}"}`) {
+			t.Fatalf("%s gives %s without a note: %v", followed.Value, out.Value, err)
 		}
 		for _, field := range must(allowing.Trace(t.Context(), copyOf(t, allowing, in))).Fields {
 			if field.Value != "" && field.Value != "null" && field.Path != "value.a[json].n" {

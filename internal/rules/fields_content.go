@@ -28,7 +28,11 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 	l.masker.Notes = nil
 	inside := l.masker.Open(at.node, kind)
 	if inside == nil {
+		n := at.node
 		at.node = l.resolve(at, v)
+		if text, ok := v.(string); ok && kind == 0 && at.node == nil {
+			v = l.arriving(text, n)
+		}
 	}
 	for _, n := range l.masker.Notes {
 		if n.Unread {
@@ -43,6 +47,14 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 	l.masker.Depth++
 	l.walk(at, declared, content)
 	l.masker.Depth--
+}
+
+// arriving returns a text that is copied, with the JSON objects in it masked.
+func (l *lister) arriving(text string, n *mask.Node) string {
+	if masked, _ := format.MaskEmbedded([]byte(text), n, l.masker); masked != nil { // with an error, the record is not copied
+		return string(masked)
+	}
+	return text
 }
 
 // resolve returns the node that masks a single value as a whole, or nil if it stays.

@@ -89,7 +89,7 @@ type Found struct {
 	// Matched says for each of Topic.Masks whether the record or its schema has its field. The caller gives it its length.
 	Matched []bool
 	Notes   []mask.Note
-	// Revised says that 0.4.0 may have made another copy under the same fingerprint.
+	// Revised says that an earlier release may have made another copy under the same fingerprint.
 	Revised bool
 	// Buffers are the caller's. Unless they are nil, a masked record is valid only until they are used again.
 	Buffers *Buffers

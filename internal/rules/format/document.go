@@ -198,6 +198,7 @@ type Content struct {
 // MaskContent is the step of every format's walk at a string or at bytes. declared is the shape of their type, unless that is
 // mask.String.
 func MaskContent(text []byte, declared mask.Shape, n *mask.Node, m *mask.Masker) (c Content, err error) {
+	isText := false
 	switch {
 	case !n.Inspects(), declared == mask.Number:
 	case mask.IsPlaceholder(text), n.Opens() && (len(text) == 0 || string(text) == "null"):
@@ -211,9 +212,12 @@ func MaskContent(text []byte, declared mask.Shape, n *mask.Node, m *mask.Masker)
 			return c, err
 		}
 		if declared == mask.String {
-			declared = d.shapeOf(text)
+			declared, isText = d.shapeOf(text), d.kind == 0
 		}
 	}
 	c.Node, err = m.Single(n, declared)
+	if isText && c.Node == nil && err == nil {
+		c.Masked, err = MaskEmbedded(text, n, m)
+	}
 	return c, err
 }

@@ -171,6 +171,7 @@ func (b *builder) guard(n *Node) {
 func (b *builder) children(n *Node, open []position) {
 	n.inner, n.fields = true, map[string]*Node{}
 	b.documents(n, open)
+	b.embedded(n, open)
 	open = b.pastDocuments(open)
 	for _, p := range open {
 		s, shape := b.next(p), Object
@@ -215,6 +216,15 @@ func (b *builder) documents(n *Node, open []position) {
 			n.documents[d] = inside
 		}
 	}
+}
+
+// embedded sets the node of JSON inside a text that may be copied at n. The text is allowed as a whole, so only masks with ** apply.
+func (b *builder) embedded(n *Node, open []position) {
+	if n.rest != nil && n.shapes&(String|Encoded) == 0 {
+		return
+	}
+	searching := slices.DeleteFunc(slices.Clone(open), func(p position) bool { return b.next(p).tag || !b.paths[p.path].AnyDepth() })
+	n.embedded = b.node(b.advance(n, searching, func(s step) bool { return s.document == InJSON }), nil)
 }
 
 // pastDocuments lets a mask's path into a document also match where the record has the object or list itself.

@@ -28,11 +28,16 @@ func (m *Masker) Single(n *Node, s Shape) (*Node, error) {
 	case n.expects != nil:
 		return nil, n.unexpected(s)
 	case s == Encoded && n.rest == nil:
-		for _, name := range n.searching {
-			m.note(Note{name, true})
-		}
+		m.NoteUnread(n)
 	}
 	return n.rest, nil
+}
+
+// NoteUnread notes that the masks which look below a node could not search its value.
+func (m *Masker) NoteUnread(n *Node) {
+	for _, name := range n.searching {
+		m.note(Note{name, true})
+	}
 }
 
 func (n *Node) unexpected(s Shape) error {
@@ -76,6 +81,14 @@ func (m *Masker) Open(n *Node, d Document) *Node {
 		m.Revised = true
 	}
 	return n.documents[d]
+}
+
+// Embedded returns the node for a JSON object inside a text that is copied at the node, or nil if no mask searches there.
+func (n *Node) Embedded() *Node {
+	if n == nil {
+		return nil
+	}
+	return n.embedded
 }
 
 // Opens reports whether a path names a document at the node.

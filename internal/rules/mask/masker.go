@@ -44,7 +44,7 @@ type Masker struct {
 	Matched []bool
 	// Notes gets what the rule was not written for, each once.
 	Notes []Note
-	// Revised is set at a value that 0.4.0 masked differently under the same rule.
+	// Revised is set at a value that an earlier release masked differently under the same rule.
 	Revised bool
 	// Depth is the number of documents around the value that is being masked.
 	Depth int

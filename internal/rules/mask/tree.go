@@ -59,6 +59,7 @@ type Node struct {
 	rooted   []indexedMask // in the node of a key or value: the masks that start there
 
 	documents [InAny + 1]*Node
+	embedded  *Node    // for JSON inside other text
 	opens     uint8    // has a bit for each Document that a path names here
 	searching []string // the masks with ** or a tag that look below
 

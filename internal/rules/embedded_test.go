@@ -1,0 +1,71 @@
+package rules
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"lockstep/config"
+)
+
+func inField(text string) string { return `{"a":` + strconv.Quote(text) + `}` }
+
+func TestEmbedded_ObjectsInTextAreMasked(t *testing.T) {
+	deep := config.Rule{Mask: masks("hash", "value.**.email")}
+	for _, text := range []string{
+		"// the customer\n%", "/* {id} */ %", "```json\n%\n```", "sent % and %.", "got [%, %]", `a "{" and then %`, "callback(%);", "{{%}}", "é % é",
+	} {
+		in, want := strings.ReplaceAll(text, "%", adaObject), strings.ReplaceAll(text, "%", hashedObject)
+		for _, rule := range []config.Rule{
+			deep, withMasks(config.Rule{Allow: []string{"value.a"}}, "hash", "value.**.email"), withMasks(strictly("value.a as string"), "hash", "value.**.email"),
+		} {
+			wantNotes(t, topicOf(t, rule, false), inField(in), inField(want))
+		}
+		wantNotes(t, topicOf(t, deep, false), inField("body: "+inField(in)), inField("body: "+inField(want)))
+		wantNotes(t, under(deep, avroSchema(`{"name":"a","type":"string"}`)), framing+avroText(in), framing+avroText(want))
+		wantNotes(t, under(deep, protoSchema(`string a = 1;`)), framing+"\x00"+protoText(1, in), framing+"\x00"+protoText(1, want))
+	}
+}
+
+func TestEmbedded_OtherTextKeepsItsBytes(t *testing.T) {
+	deep := topicOf(t, config.Rule{Mask: masks("hash", "value.**.email")}, false)
+	for _, text := range []string{"Dear {name}, {} or {{email}}", `the set {"a", "b"}`, "so {'tis} }{", `if (x) { y = "z" }`, `see {"n": 1.10}`, "x {"} {
+		wantNotes(t, deep, inField(text), inField(text))
+	}
+	wantNotes(t, deep, `{"a":"see \u007b\"n\":1}"}`, `{"a":"see \u007b\"n\":1}"}`)
+
+	text := "// c\n" + adaObject
+	wantStop(t, topicOf(t, config.Rule{Mask: masks("hash", "value.a[json].email")}, false), record("-", inField(text)), "expects a document")
+	wantNotes(t, topicOf(t, strictly("value.a as string"), false), inField(text), inField(text))
+	// A length may precede the object in bytes.
+	wantNotes(t, under(config.Rule{Mask: masks("hash", "value.**.email")}, avroSchema(`{"name":"a","type":"bytes"}`)),
+		framing+avroText(text), framing+avroText(text), "value.**.email unread")
+}
+
+func TestEmbedded_WhatCannotBeReadIsReported(t *testing.T) {
+	deep := topicOf(t, config.Rule{Mask: masks("hash", "value.**.email")}, false)
+	tooDeep := adaObject
+	for range 5 {
+		tooDeep = "see " + inField(tooDeep)
+	}
+	for _, text := range []string{"cut: " + adaObject[:20], "got {'email': 'ada'}", "got " + strconv.Quote(adaObject), "x {\"email\": \"ada\" // c\n}", tooDeep} {
+		wantNotes(t, deep, inField(text), inField(text), "value.**.email unread")
+	}
+	for _, text := range []string{"% // the customer", "%\n%\n", `x {"cut": ] %`} {
+		wantNotes(t, deep, inField(strings.ReplaceAll(text, "%", adaObject)), inField(strings.ReplaceAll(text, "%", hashedObject)), "value.**.email unread")
+	}
+}
+
+// An earlier release copied the text in clear, which recovery must not take for a diverged mirror.
+func TestEmbedded_IsRevisedAndListedAsItArrives(t *testing.T) {
+	topic, in := topicOf(t, config.Rule{Mask: masks("hash", "value.**.email")}, false), record("-", inField("see "+adaObject))
+	var found Found
+	if _, _, err := topic.ApplyMatching(t.Context(), in, &found); err != nil || !found.Revised {
+		t.Errorf("revised: %t, %v", found.Revised, err)
+	}
+	fields := must(topic.Trace(t.Context(), in)).Fields
+	if !slices.ContainsFunc(fields, func(f Field) bool { return f.Path == "value.a" && f.Value == "see "+hashedObject }) {
+		t.Errorf("the fields are %+v", fields)
+	}
+}

@@ -1,0 +1,68 @@
+package format
+
+import (
+	"bytes"
+	"unicode/utf8"
+
+	"lockstep/internal/rules/mask"
+)
+
+// MaskEmbedded applies the masks with ** to each JSON object in a text that is no document itself and would be copied, such as a
+// log line. It returns nil if they change nothing. Lists are not sought, since ** finds the objects in them anyway.
+func MaskEmbedded(text []byte, n *mask.Node, m *mask.Masker) (out []byte, _ error) {
+	inside, copied := n.Embedded(), 0
+	if inside == nil {
+		return nil, nil
+	}
+	for start, end := nextObject(text, 0), 0; start >= 0; start = nextObject(text, end) {
+		var valid bool
+		end, valid = scanValue(text, start, maxScanDepth-mask.MaxDepth) // the search resumes at an error, so that it stays linear
+		if !valid || m.Depth >= mask.MaxDocuments || !utf8.Valid(text[start:end]) {
+			m.NoteUnread(n)
+			continue
+		}
+		masked, err := document{kind: mask.InJSON, text: text[start:end]}.mask(inside, m)
+		if err != nil {
+			return nil, err
+		}
+		if masked != nil {
+			out = append(append(out, text[copied:start]...), masked...)
+			copied = end
+		}
+	}
+	if out == nil {
+		return nil, nil
+	}
+	m.Revised = true
+	return append(out, text[copied:]...), nil
+}
+
+// nextObject returns the place of the first brace from text[from] on that a quoted name and a colon follow, or -1.
+func nextObject(text []byte, from int) int {
+	for {
+		i := bytes.IndexByte(text[from:], '{')
+		if i < 0 {
+			return -1
+		}
+		from += i + 1
+		if end, ok := scanQuoted(text, skipSpace(text, from)); ok && byteAt(text, skipSpace(text, end)) == ':' {
+			return from - 1
+		}
+	}
+}
+
+// scanQuoted is scanString, and also passes a name in single or in escaped quotes.
+func scanQuoted(text []byte, i int) (int, bool) {
+	if byteAt(text, i) == '"' {
+		return scanString(text, i)
+	}
+	for byteAt(text, i) == '\\' {
+		i++
+	}
+	quote := byteAt(text, i)
+	if quote != '"' && quote != '\'' {
+		return i, false
+	}
+	length := bytes.IndexByte(text[i+1:], quote)
+	return i + length + 2, length >= 0
+}
