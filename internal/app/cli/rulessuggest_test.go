@@ -21,11 +21,13 @@ type production struct {
 	t        *testing.T
 	src, dst *kafkatest.Fake
 	registry *kafkatest.Registry
+	dataDir  string
+	listen   string
 }
 
 func newProduction(t *testing.T) production {
 	src, dst := kafkatest.FakePair(t)
-	return production{t, src, dst, kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})}
+	return production{t, src, dst, kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}), t.TempDir(), kafkatest.Address(t)}
 }
 
 // keyed returns a record. An empty key or value is null, and headers are names and values in turn.
@@ -64,7 +66,8 @@ func (p production) run(code int, keys, line string) (string, string) {
 	if keys != "" {
 		keys = "purpose: staging\nmask_key: 0123456789abcdef\n" + keys
 	}
-	text := fmt.Sprintf("clusters: {a: {brokers: [%q], schema_registry: {url: %q}}, b: {brokers: [%q]}}\nlinks:\n- ", p.src.Brokers()[0], p.registry.URL, p.dst.Brokers()[0]) +
+	text := fmt.Sprintf("node: {data_dir: %q}\napi: {listen: %q}\n", p.dataDir, p.listen) +
+		fmt.Sprintf("clusters: {a: {brokers: [%q], schema_registry: {url: %q}}, b: {brokers: [%q]}}\nlinks:\n- ", p.src.Brokers()[0], p.registry.URL, p.dst.Brokers()[0]) +
 		strings.ReplaceAll("name: staging\nsource: a\ntarget: b\ntopics: {include: ['.*'], exclude: [excluded]}\n"+keys, "\n", "\n  ")
 	out, errs, got := lockstep(p.t, append(strings.Fields(line), "-c", p.file(text))...)
 	if got != code {

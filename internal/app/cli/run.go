@@ -157,6 +157,9 @@ func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode
 		for _, warning := range maskWarnings(api.CountMasks(lanes)) {
 			log.Warn("a mask has no matches", "detail", warning, "remedy", unmatchedMaskRemedy)
 		}
+		if d := countDropped(lanes); d.Dropped > 0 {
+			log.Warn("records were dropped", "detail", d.warning(), "remedy", d.remedy())
+		}
 	}
 	if summary {
 		err = errors.Join(err, a.printSummary(lanes, n.Archives(), took))
@@ -171,6 +174,7 @@ type onceSummary struct {
 	Records int64   `json:"records"`
 	Bytes   int64   `json:"bytes"`
 	Seconds float64 `json:"seconds"`
+	droppedRecords
 
 	Masks       []api.MaskCount       `json:"masks,omitempty"`
 	RuleEntries []api.EntryCount      `json:"rule_entries,omitempty"`
@@ -179,7 +183,7 @@ type onceSummary struct {
 
 func (a *app) printSummary(lanes []model.LaneStatus, archives []model.ArchiveStatus, took time.Duration) error {
 	w := ui.LaneWork(lanes)
-	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds(), api.CountMasks(lanes), api.CountEntries(lanes), archives}
+	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds(), countDropped(lanes), api.CountMasks(lanes), api.CountEntries(lanes), archives}
 	if a.Output == "json" {
 		return a.Print(s, nil)
 	}
@@ -196,6 +200,10 @@ func (a *app) printSummary(lanes []model.LaneStatus, archives []model.ArchiveSta
 	}
 	ui.Printf(a.Stdout, "copied %s (%s) on %s in %s, %s records/s\n", phrase.GroupedCount(s.Records, "record"), ui.HumanBytes(float64(s.Bytes)),
 		w.Label, ui.Seconds(&s.Seconds), phrase.Grouped(int64(float64(s.Records)/s.Seconds)))
+	if s.Dropped > 0 {
+		ui.Printf(a.Stdout, "\nwarning: %s\n", s.warning())
+		a.remedy(s.remedy())
+	}
 	return a.maskLines(s.Masks, s.RuleEntries)
 }
 
