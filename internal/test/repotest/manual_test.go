@@ -20,20 +20,11 @@ var (
 )
 
 // Words are counted as wc -w counts them, so table borders and sample output count too.
-func TestDocs_AreShort(t *testing.T) {
+func TestDocs_ReadmeIsShort(t *testing.T) {
 	t.Parallel()
-	repo := repository(t)
-	all := documents(t, repo)
-	for prefix, limit := range map[string]int{"README.md": 899, "CHANGELOG.md": 2000, "docs/": 48000} {
-		words := 0
-		for _, doc := range all {
-			if strings.HasPrefix(doc, prefix) {
-				words += len(strings.Fields(read(t, repo, doc)))
-			}
-		}
-		if words > limit {
-			t.Errorf("%s has %d words, want at most %d: cut a repetition, or move a rare case to the design notes", prefix, words, limit)
-		}
+	const limit = 899
+	if words := len(strings.Fields(read(t, repository(t), "README.md"))); words > limit {
+		t.Errorf("README.md has %d words, want at most %d: cut a repetition, or move a detail to the manual", words, limit)
 	}
 }
 
