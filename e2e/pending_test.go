@@ -215,12 +215,12 @@ func TestPending_NotWholeIsSaid(t *testing.T) {
 	s.command("validate").want(t, 0).says(t, "transaction.version=2", "whole; the cut is of")
 	s.stop()
 
-	// The last release opens the state, and copies past the cut.
+	// 0.4.0 opens the state, and copies past the cut.
 	plain := s.conf
 	plain.links = slices.Clone(plain.links[:1])
 	plain.links[0].more = nil
 	released := newService(t, plain)
-	released.binary = releasedProgram(t)
+	released.binary = program040(t)
 	released.start().copied(a.src, "debits", "credits")
 	released.kill()
 	s.command("failover", "plan", s.link()).says(t, "not whole", "without regard to cuts")

@@ -13,9 +13,12 @@ import (
 	"lockstep/internal/test/soakcheck"
 )
 
-// withUpgrade starts with the previous release, and replaces one node in each of three rounds.
-func withUpgrade(t *testing.T) soakFeature {
-	released := releasedProgram(t)
+func withUpgrade(t *testing.T) soakFeature { return upgradingFrom(releasedProgram(t)) }
+
+func withUpgradeFrom040(t *testing.T) soakFeature { return upgradingFrom(program040(t)) }
+
+// upgradingFrom starts with a release's binary, and replaces one node in each of three rounds.
+func upgradingFrom(released string) soakFeature {
 	upgrade := soakFault{name: "nodes: one is upgraded", domain: "nodes", beside: []string{"source", "target"}, inject: (*soak).upgradeNode}
 	return soakFeature{
 		faults: []soakFault{upgrade, upgrade, upgrade},

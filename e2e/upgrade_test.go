@@ -15,7 +15,17 @@ import (
 func TestUpgrade_NodeByNode(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	r := startRollout(t, releasedProgram(t))
+	upgradeFrom(t, releasedProgram(t))
+}
+
+func TestUpgrade_From040(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	upgradeFrom(t, program040(t))
+}
+
+func upgradeFrom(t *testing.T, old string) {
+	r := startRollout(t, old)
 	for _, i := range r.rand.Perm(3) {
 		r.replace(i, program(t), (*service).stop)
 	}
@@ -28,7 +38,17 @@ func TestUpgrade_NodeByNode(t *testing.T) {
 func TestDowngrade_NodeByNode(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	old := releasedProgram(t)
+	downgradeTo(t, releasedProgram(t))
+}
+
+// packaging/DOWNGRADING.md says that this is tested.
+func TestDowngrade_To040(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	downgradeTo(t, program040(t))
+}
+
+func downgradeTo(t *testing.T, old string) {
 	r := startRollout(t, program(t))
 	order := r.rand.Perm(3)
 	r.replace(order[0], old, (*service).stop)
@@ -37,21 +57,34 @@ func TestDowngrade_NodeByNode(t *testing.T) {
 	r.finish()
 }
 
+// releasedVersion is what the binary of any release reports here.
 const releasedVersion = "released"
 
-// releasedProgram returns the binary of the released commit, built from git history once per run.
+// releasedProgram returns the binary of the newest release.
 func releasedProgram(t testing.TB) string {
 	t.Helper()
-	file, err := whole.released.get(func() (string, error) {
+	return programOf(t, releasetest.Commit, &whole.released)
+}
+
+// program040 returns the binary of 0.4.0, which knows neither cuts nor the same offsets.
+func program040(t testing.TB) string {
+	t.Helper()
+	return programOf(t, releasetest.Commit040, &whole.released040)
+}
+
+// programOf builds a release from git history, once per run.
+func programOf(t testing.TB, commit string, built *once[string]) string {
+	t.Helper()
+	file, err := built.get(func() (string, error) {
 		tree := whole.TempDir()
-		if err := releasetest.Export(context.Background(), "..", releasetest.Commit, tree); err != nil {
+		if err := releasetest.Export(context.Background(), "..", commit, tree); err != nil {
 			return "", err
 		}
 		file := filepath.Join(tree, "lockstep")
 		return file, releasetest.Build(context.Background(), tree, releasedVersion, file)
 	})
 	if err != nil {
-		t.Fatalf("build the released lockstep: %v", err)
+		t.Fatalf("build the lockstep of commit %s: %v", commit, err)
 	}
 	return file
 }

@@ -24,10 +24,11 @@ type wholeRun struct {
 	undo   []func()
 	failed bool
 
-	clusters once[[2]*kafkatest.Cluster]
-	program  once[string]
-	released once[string]
-	tidy     tidier
+	clusters    once[[2]*kafkatest.Cluster]
+	program     once[string]
+	released    once[string]
+	released040 once[string]
+	tidy        tidier
 }
 
 // once is a value that is made by whoever needs it first; an error stays.

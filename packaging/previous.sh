@@ -12,5 +12,9 @@ fi
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 git archive "$commit" | tar -x -C "$tree"
+version=${commit:0:8}
+if [[ -f $tree/cmd/lockstep/VERSION ]]; then # up to 0.4.0, a binary prints only its commit
+	version=$(<"$tree/cmd/lockstep/VERSION")+$version
+fi
 # 0.4.0 links gRPC, and is 10 MB smaller with this tag.
-go build -C "$tree" -buildvcs=false -tags grpcnotrace -ldflags "-s -w -X main.version=${commit:0:8}" -o "${2:-$PWD/bin/lockstep-previous}" ./cmd/lockstep
+go build -C "$tree" -buildvcs=false -tags grpcnotrace -ldflags "-s -w -X main.version=$version" -o "${2:-$PWD/bin/lockstep-previous}" ./cmd/lockstep

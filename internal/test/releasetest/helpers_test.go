@@ -56,10 +56,10 @@ func treeOf(t *testing.T, commit string) string {
 }
 
 // binary builds the lockstep of a tree.
-func binary(t *testing.T, tree string) string {
+func binary(t *testing.T, tree string, tags ...string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "lockstep")
-	check(t, Build(t.Context(), tree, "test", file))
+	check(t, Build(t.Context(), tree, "test", file, tags...))
 	return file
 }
 

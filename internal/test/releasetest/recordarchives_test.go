@@ -48,6 +48,7 @@ func archivers() []archiver {
 		{"1c72703e", v1, false},
 		{"264f2d6b", v2, true},
 		{"669974df", append(v1, v2...), true},
+		{"4eff9c3b", append(v1, v2...), true},
 	}
 }
 

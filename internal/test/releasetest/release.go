@@ -3,7 +3,7 @@
 //
 // The tests compare with files in testdata/released and testdata/stored, so they need no git history. Those files are made by a
 // released commit's own code, never by this tree's. What older releases stored stays in testdata/stored. To make
-// those of the newest release again, and any missing file of archives, run in a full clone:
+// those of the newest release again, and any missing file of archives or situations, run in a full clone:
 //
 //	UPDATE_RELEASED=1 go test -count=1 ./internal/test/releasetest
 package releasetest
@@ -14,10 +14,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 // Commit is the newest release. packaging/previous.sh reads the next line.
-const Commit = "669974dfa0f56c47210cbcb5a652954aec467644"
+const Commit = "4eff9c3bf8ce797bcd67b68ad030dc53ced2f8d7"
+
+// Commit040 is release 0.4.0, the last one without offsets: preserve and transactions: whole.
+const Commit040 = "669974dfa0f56c47210cbcb5a652954aec467644"
 
 // Export writes the files of a commit from the git repository at root into dir, which must exist.
 func Export(ctx context.Context, root, commit, dir string) error {
@@ -32,8 +36,8 @@ func Export(ctx context.Context, root, commit, dir string) error {
 }
 
 // Build compiles the lockstep of a tree into file. The binary reports the given version.
-func Build(ctx context.Context, tree, version, file string) error {
-	return run(ctx, tree, "go", "build", "-buildvcs=false", "-ldflags", "-s -w -X main.version="+version, "-o", file, "./cmd/lockstep")
+func Build(ctx context.Context, tree, version, file string, tags ...string) error {
+	return run(ctx, tree, "go", "build", "-buildvcs=false", "-tags="+strings.Join(tags, ","), "-ldflags", "-s -w -X main.version="+version, "-o", file, "./cmd/lockstep")
 }
 
 func run(ctx context.Context, dir, program string, args ...string) error {

@@ -17,6 +17,7 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/failover/drill"
+	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -49,6 +50,7 @@ func testStateTopic(t *testing.T, dir string) {
 	claims.NewJournal(view, log)
 	failover.NewInventoryLog(view, log)
 	verify.NewResults(view, log)
+	atrisk.NewLog(view, log)
 	follow(t, view)
 	ctx := t.Context()
 	equal(t, "kinds of records that the view does not read", slices.Sorted(maps.Keys(view.Unknown())), []string{"undo"})
@@ -158,6 +160,19 @@ func testSightings(t *testing.T, dir string) {
 	for p := range int32(2) {
 		equal(t, "last known source end offset", seen.All(link)[model.Lane{Link: link, Topic: orders, Partition: p}].End, 23)
 	}
+}
+
+func testStableOffsets(t *testing.T, dir string) {
+	records := loadJSON[stateRecord](t, filepath.Join(dir, stateFile))
+	view, log := restoredView(t, link, records)
+	stable := atrisk.NewLog(view, log)
+	follow(t, view)
+	topics := stable.Stored().Topics
+	if len(topics) != 2 {
+		t.Fatalf("the last stable offsets are %+v, want those of two topics", topics)
+	}
+	equal(t, "last stable offsets of "+orders, topics[1].Stable, []int64{23, 23})
+	keepsEveryField(t, "last stable offsets", field(t, newest(t, records, "stable/0"), "topics"), topics)
 }
 
 func dial(t *testing.T, fake *kafkatest.Fake) *kafka.Cluster {

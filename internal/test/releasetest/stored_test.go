@@ -52,7 +52,7 @@ func TestStored_OpensWhatTheReleaseWrote(t *testing.T) {
 			"staging slice": testStagingSlice,
 		}},
 		{"d96a53b", checks{"split run": testSplitRun}},
-		{Commit[:7], checks{
+		{Commit040[:7], checks{
 			"sinks":               testSinks,
 			"leader epochs":       testLeaderEpochs,
 			"retired lane":        testRetiredLane,
@@ -63,6 +63,7 @@ func TestStored_OpensWhatTheReleaseWrote(t *testing.T) {
 			"handed-over ACLs":    testHandedOverACLs,
 			"failback":            testFailback,
 		}},
+		{Commit[:7], checks{"stable offsets": testStableOffsets}},
 	} {
 		maps.Copy(all, release.added)
 		for name, test := range all {
