@@ -148,10 +148,12 @@ links:
 `, kafkatest.Address(r.t), r.src.Brokers()[0], from.URL, r.dst.Brokers()[0], to.URL))
 }
 
-func (r *recording) commit(group, topic string, at int64) {
+func (r *recording) commit(group, topic string, at int64) { r.commitOn(r.src, group, topic, at) }
+
+func (r *recording) commitOn(c *kafkatest.Fake, group, topic string, at int64) {
 	var offsets kadm.Offsets
 	offsets.AddOffset(topic, 0, at, -1)
-	check(r.t, kadm.NewClient(r.src.Admin()).CommitAllOffsets(r.t.Context(), group, offsets))
+	check(r.t, kadm.NewClient(c.Admin()).CommitAllOffsets(r.t.Context(), group, offsets))
 }
 
 // respondToProbe has the target respond to the probe of a refresh as Kafka does. Unlike kfake, Kafka rejects it for a compacted
