@@ -35,6 +35,8 @@ type Source struct {
 	Client bool
 	// ClustersOnly is set by commands that need neither links nor archives.
 	ClustersOnly bool
+	// ReadOnly promises that no entry of a link's lists is changed in place. Otherwise each match compares the whole list first.
+	ReadOnly bool
 }
 
 // Load reads the configuration: defaults, then the file, then LOCKSTEP_ variables, then flags; the later one wins
@@ -47,6 +49,11 @@ func Load(s Source) (*Config, error) {
 	}
 	if len(l.faults) > 0 {
 		return nil, newErrors(l.faults)
+	}
+	if !s.ReadOnly {
+		for i := range l.config.Links {
+			l.config.Links[i].compareEntries()
+		}
 	}
 	return l.config, nil
 }

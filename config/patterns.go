@@ -12,7 +12,21 @@ const comparedEntries = 64
 // sameLongList reports whether a list of more than comparedEntries patterns is the very slice that was compiled. To compare its
 // entries for each name would take quadratic time.
 func sameLongList[T any](compiled, list []T, patterns int) bool {
-	return patterns > comparedEntries && len(compiled) == len(list) && &compiled[0] == &list[0]
+	return patterns > comparedEntries && len(list) > 0 && len(compiled) == len(list) && &compiled[0] == &list[0]
+}
+
+// compareEntries makes a link forget which slices it has compiled, so that it notices an entry that is changed in a long one.
+func (l *Link) compareEntries() {
+	l.repartition.texts = nil
+	if s := l.selector; s != nil {
+		s.include.texts = nil
+		s.exclude.texts = nil
+		s.renames = nil
+	}
+	if s := l.ruleSelector; s != nil {
+		s.unmasked.texts = nil
+		s.rules = nil
+	}
 }
 
 // patternList is a compiled list of a link, which may get another list afterwards.

@@ -72,7 +72,7 @@ func (l longList) use(t *testing.T, n int) {
 	for _, host := range []string{"a", "b"} {
 		text = strings.Replace(text, "ITEMS", numbered(n, strings.ReplaceAll(l.item, "@", host), ", "), 1)
 	}
-	c, err := Load(Source{File: "f", Text: []byte(text)})
+	c, err := Load(Source{File: "f", Text: []byte(text), ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}

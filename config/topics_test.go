@@ -100,6 +100,23 @@ func TestLink_SelectsByItsPresentPatterns(t *testing.T) {
 	}
 }
 
+func TestLink_NoticesAChangedEntryOfALongList(t *testing.T) {
+	t.Parallel()
+	names := strings.Repeat("other, ", 2*comparedEntries)
+	c, err := Load(Source{File: "f", Text: []byte(`clusters: {a: {brokers: ["a:1"]}, b: {brokers: ["b:1"]}}
+links: [{name: dr, source: a, target: b, topics: {include: [` + names + `orders]}}]`)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := c.Links[0]
+	l.Topics.Include[len(l.Topics.Include)-1] = "payments"
+	for topic, want := range map[string]bool{"orders": false, "payments": true} {
+		if got, _ := l.Selects(topic); got != want {
+			t.Errorf("%s is selected: %t, want %t", topic, got, want)
+		}
+	}
+}
+
 func TestLink_TargetTopic(t *testing.T) {
 	t.Parallel()
 	for rename, want := range map[string]string{"": "orders", "{topic}": "orders", "staging.{topic}": "staging.orders", "{topic}-copy": "orders-copy"} {

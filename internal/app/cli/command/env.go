@@ -85,7 +85,7 @@ func (e *Env) Source(cmd *cobra.Command) (config.Source, error) {
 		if e.ConfigFile != "" || slices.Contains(e.MM2Files, "") {
 			return config.Source{}, ui.Usage(errors.New("--mm2 takes a file in place of -c: give one of them, and further settings as LOCKSTEP_ variables or flags"))
 		}
-		return config.Source{File: e.MM2Files[0], MM2: true, MoreFiles: e.MM2Files[1:], Env: os.Environ(), Flags: cmd.Flags()}, nil
+		return config.Source{File: e.MM2Files[0], MM2: true, MoreFiles: e.MM2Files[1:], Env: os.Environ(), Flags: cmd.Flags(), ReadOnly: true}, nil
 	}
 	file := e.ConfigFile
 	if file == "" {
@@ -94,7 +94,7 @@ func (e *Env) Source(cmd *cobra.Command) (config.Source, error) {
 	if file == "" && !hasEnvConfig() {
 		return config.Source{}, ui.Usage(fmt.Errorf("no configuration: name a file with -c or --mm2, or create %s with lockstep init", DefaultConfigFile))
 	}
-	return config.Source{File: file, Env: os.Environ(), Flags: cmd.Flags()}, nil
+	return config.Source{File: file, Env: os.Environ(), Flags: cmd.Flags(), ReadOnly: true}, nil
 }
 
 // ConfigFlags returns the flags that name the configuration, each after a space, for a command line that is printed.
