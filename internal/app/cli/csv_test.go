@@ -90,8 +90,11 @@ func TestCSV_SaysWhatTheTableQualifies(t *testing.T) {
 		{api.Link{RPO: api.RPO{Records: records, Seconds: seconds, UnknownLanes: 1}}, "true,true"},
 		{api.Link{RPO: api.RPO{UnknownLanes: 1}}, "false,false"},
 	} {
-		mustContain(t, asCSV(t, statusCSV([]api.Link{c.link})), ",seal,behind_at_least,seconds_at_least\n", ","+c.want+"\n")
+		mustContain(t, asCSV(t, statusCSV([]api.Link{c.link})), ",seal,behind_at_least,seconds_at_least,", ","+c.want+",0,0,0\n")
 	}
+	unhealthy := api.Link{Lanes: api.Counts{Total: 13, ByState: map[string]int{"copying": 10, "stopped": 2, "paused": 1}},
+		Groups: api.Counts{Total: 5, ByState: map[string]int{"synced": 3, "suspect": 2}}}
+	mustContain(t, asCSV(t, statusCSV([]api.Link{unhealthy})), ",lanes_copying,lanes_stopped,groups_synced\n", ",13,5,", ",10,2,3\n")
 
 	a := &app{&command.Env{Terminal: ui.Terminal{Output: "csv"}}}
 	topics := a.topicsTable([]api.Topic{{Partitions: 3, TargetPartitions: 2}, {Partitions: 4}})

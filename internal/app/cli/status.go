@@ -201,28 +201,33 @@ func atLeast(cell string, lowerBound bool) string {
 }
 
 func statusCSV(links []api.Link) *ui.Table {
-	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "SECONDS", "LANES", "GROUPS", "TERM", "SEAL", "BEHIND AT LEAST", "SECONDS AT LEAST"}}
+	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "SECONDS", "LANES", "GROUPS", "TERM", "SEAL", "BEHIND AT LEAST", "SECONDS AT LEAST",
+		"LANES COPYING", "LANES STOPPED", "GROUPS SYNCED"}}
 	for _, l := range links {
 		moreRecords, moreSeconds := lowerBounds(l)
 		t.Add(l.Name, l.Source, l.Target, l.State, ui.Offset(l.RPO.Records), ui.Decimal(l.RPO.Seconds), strconv.Itoa(l.Lanes.Total),
-			strconv.Itoa(l.Groups.Total), strconv.FormatUint(l.Term, 10), l.Seal, ui.AtLeast(l.RPO.Records, moreRecords), ui.AtLeast(l.RPO.Seconds, moreSeconds))
+			strconv.Itoa(l.Groups.Total), strconv.FormatUint(l.Term, 10), l.Seal, ui.AtLeast(l.RPO.Records, moreRecords), ui.AtLeast(l.RPO.Seconds, moreSeconds),
+			strconv.Itoa(countIn(l.Lanes, model.StateCopying)), strconv.Itoa(countIn(l.Lanes, model.StateStopped)), strconv.Itoa(countIn(l.Groups, checkpoint.StateSynced)))
 	}
 	return t
 }
 
 // shareText says how many are in one of the good states: "3 of 5", or "5" if all are.
 func shareText[State ~string](c api.Counts, good ...State) string {
-	n := 0
-	for _, state := range good {
-		n += c.ByState[string(state)]
-	}
-	switch {
+	switch n := countIn(c, good...); {
 	case c.Total == 0:
 		return "none"
 	case n < c.Total:
 		return fmt.Sprintf("%d of %d", n, c.Total)
 	}
 	return strconv.Itoa(c.Total)
+}
+
+func countIn[State ~string](c api.Counts, states ...State) (n int) {
+	for _, state := range states {
+		n += c.ByState[string(state)]
+	}
+	return n
 }
 
 func lanesText(c api.Counts) string { return cmp.Or(strings.Join(lanesParts(c), ", "), "none") }
