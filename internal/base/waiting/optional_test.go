@@ -26,11 +26,11 @@ func TestOptional_Shares(t *testing.T) {
 		timeout, needed time.Duration // needed work comes first
 		limits, want    []time.Duration
 	}{
-		"enough time":            {time.Hour, 0, []time.Duration{30 * s, 15 * s}, []time.Duration{30 * s, 15 * s}},
-		"half for all":           {32 * s, 0, []time.Duration{15 * s, 15 * s, 15 * s, 15 * s}, []time.Duration{8 * s, 4 * s, 2 * s, s}},
-		"unused time is left":    {32 * s, 0, []time.Duration{2 * s, 15 * s}, []time.Duration{2 * s, 7 * s}},
-		"close to the deadline":  {32 * s, 28 * s, []time.Duration{15 * s}, []time.Duration{s}},
-		"the caller has gone on": {32 * s, 33 * s, []time.Duration{15 * s}, []time.Duration{15 * s}},
+		"enough time":             {time.Hour, 0, []time.Duration{30 * s, 15 * s}, []time.Duration{30 * s, 15 * s}},
+		"half for all":            {32 * s, 0, []time.Duration{15 * s, 15 * s, 15 * s, 15 * s}, []time.Duration{8 * s, 4 * s, 2 * s, s}},
+		"unused time is left":     {32 * s, 0, []time.Duration{2 * s, 15 * s}, []time.Duration{2 * s, 7 * s}},
+		"close to the deadline":   {32 * s, 28 * s, []time.Duration{15 * s}, []time.Duration{s}},
+		"the caller has given up": {32 * s, 33 * s, []time.Duration{15 * s}, []time.Duration{15 * s}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -14,7 +14,8 @@ func MaskEmbedded(text []byte, n *mask.Node, m *mask.Masker) (out []byte, _ erro
 	if inside == nil {
 		return nil, nil
 	}
-	for start, end := nextObject(text, 0), 0; start >= 0; start = nextObject(text, end) {
+	var end int
+	for start := nextObject(text, 0); start >= 0; start = nextObject(text, end) {
 		var valid bool
 		end, valid = scanValue(text, start, maxScanDepth-mask.MaxDepth) // the search resumes at an error, so that it stays linear
 		if !valid || m.Depth >= mask.MaxDocuments || !utf8.Valid(text[start:end]) {

@@ -30,7 +30,7 @@ func (s *suite) runPrevious(match string) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(tree)
+	defer func() { _ = os.RemoveAll(tree) }() // it is temporary anyway
 	if err := releasetest.Export(context.Background(), ".", releasetest.Commit, tree); err != nil {
 		return err
 	}
