@@ -84,7 +84,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		p.Problems = append(p.Problems, finding.FailedOver.New(fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID),
 			model.CmdFailbackPlan.With(s.Link.Name).In("", " shows how to reverse it")))
 	} else {
-		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.reserveFindings())
+		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.checkHangingTransactions(ctx), j.reserveFindings())
 	}
 	plan := buildPlan(p, o, j.actions())
 	if !failedOver { // otherwise the run has them

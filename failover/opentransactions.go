@@ -5,8 +5,12 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 )
 
 // findOpenTransactions says of each partition that has responded in ends whether it has an open transaction now. The high watermarks
@@ -35,4 +39,23 @@ func (p *Picture) markOpenTransactions(found map[kafka.Part]bool) {
 			p.Lanes[i].Seen.OpenTransaction = open
 		}
 	}
+}
+
+// checkHangingTransactions warns of a transaction at which a planned failover would stop, after its producers have.
+func (j *job) checkHangingTransactions(ctx context.Context) []model.Finding {
+	stable := make(map[kafka.Part]int64)
+	for i, part := range sourceParts(j.observed.Lanes) {
+		if l := &j.observed.Lanes[i]; l.Seen.OpenTransaction && !l.Moved {
+			stable[part] = l.Readable
+		}
+	}
+	if !j.opts.Planned || j.observed.Source != nil || len(stable) == 0 {
+		return nil
+	}
+	ctx, done := waiting.Optional(ctx, listTimeout)
+	defer done()
+	if open := opentxn.Describe(ctx, j.Src, stable); open.Hangs {
+		return []model.Finding{finding.TransactionHangs.New(open.Detail, open.Advice)}
+	}
+	return nil
 }

@@ -25,13 +25,13 @@ type OpenTransaction struct {
 	Hangs bool
 }
 
-// OpenTransactions returns the open transactions of those partitions whose leaders describe their producers, sorted.
-func OpenTransactions(ctx context.Context, c *Cluster, parts []Part) []OpenTransaction {
+// OpenTransactions returns the partitions' open transactions, sorted, and the partitions whose leaders do not describe their producers.
+func OpenTransactions(ctx context.Context, c *Cluster, parts []Part) (open []OpenTransaction, undescribed map[Part]bool) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	open := c.openOnLeaders(ctx, parts)
+	open, undescribed = c.openOnLeaders(ctx, parts)
 	if len(open) == 0 {
-		return nil
+		return nil, undescribed
 	}
 	known := c.describeTransactions(ctx, open)
 	for i := range open {
@@ -40,20 +40,23 @@ func OpenTransactions(ctx context.Context, c *Cluster, parts []Part) []OpenTrans
 		}
 	}
 	if !slices.ContainsFunc(open, func(t OpenTransaction) bool { return t.Hangs }) {
-		return open
+		return open, undescribed
 	}
 	// A coordinator drops a partition only after its marker. So a transaction that has just ended is missing from a second response.
 	still := make(map[OpenTransaction]bool)
-	for _, t := range c.openOnLeaders(ctx, parts) {
+	again, undescribed := c.openOnLeaders(ctx, parts)
+	for _, t := range again {
 		still[t] = true
 	}
 	return slices.DeleteFunc(open, func(t OpenTransaction) bool {
 		return t.Hangs && !still[OpenTransaction{Part: t.Part, Start: t.Start, PID: t.PID}]
-	})
+	}), undescribed
 }
 
-func (c *Cluster) openOnLeaders(ctx context.Context, parts []Part) (open []OpenTransaction) {
+func (c *Cluster) openOnLeaders(ctx context.Context, parts []Part) (open []OpenTransaction, undescribed map[Part]bool) {
+	undescribed = make(map[Part]bool)
 	for part, producers := range c.DescribeProducers(ctx, parts) {
+		undescribed[part] = producers.Err != nil
 		for _, p := range producers.Active {
 			if p.TxnStart >= 0 {
 				open = append(open, OpenTransaction{Part: part, Start: p.TxnStart, PID: p.PID})
@@ -63,7 +66,7 @@ func (c *Cluster) openOnLeaders(ctx context.Context, parts []Part) (open []OpenT
 	slices.SortFunc(open, func(a, b OpenTransaction) int {
 		return cmp.Or(CompareParts(a.Part, b.Part), cmp.Compare(a.Start, b.Start))
 	})
-	return open
+	return open, undescribed
 }
 
 // describeTransactions returns what the coordinators show of the transactions' producers, by producer id.
@@ -99,6 +102,9 @@ func (t *OpenTransaction) setCoordinatorState(s kmsg.DescribeTransactionsRespons
 	if s.StartTimestamp > 0 {
 		t.Began = time.UnixMilli(s.StartTimestamp)
 	}
+	if s.State == "Ongoing" && len(s.Topics) == 0 { // a service that does not list the partitions
+		return
+	}
 	t.Hangs = !slices.ContainsFunc(s.Topics, func(topic kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
 		return topic.Topic == t.Part.Topic && slices.Contains(topic.Partitions, t.Part.Partition)
 	})
@@ -108,7 +114,8 @@ func (t *OpenTransaction) setCoordinatorState(s kmsg.DescribeTransactionsRespons
 // known: the brokers are older than Kafka 3.0, the user lacks DESCRIBE on the transactional id, or the transaction hangs.
 func (c *Cluster) TransactionStarts(ctx context.Context, firstOffsets map[Part]int64) map[Part]time.Time {
 	out := make(map[Part]time.Time)
-	for _, t := range OpenTransactions(ctx, c, slices.Collect(maps.Keys(firstOffsets))) {
+	open, _ := OpenTransactions(ctx, c, slices.Collect(maps.Keys(firstOffsets)))
+	for _, t := range open {
 		if t.Start == firstOffsets[t.Part] && !t.Began.IsZero() {
 			out[t.Part] = t.Began
 		}

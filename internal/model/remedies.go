@@ -55,7 +55,7 @@ func LaneAdvice(r Reason, l Lane, skipTo int64) Advice {
 	case ReasonStateLost:
 		return Say("restart the service with the flag --adopt, which compares records to find where each lane resumes; nothing is copied twice")
 	case ReasonHangingTxn:
-		return Say("end the transaction on the source: kafka-transactions.sh find-hanging")
+		return Say("wait for the transaction's timeout; if it outlasts that, save its records and abort it, as lockstep runbook 'failback#open-transactions' shows")
 	case ReasonUnreadable:
 		return skip(l, skipTo).In("fix the topic's rule or give it on_error: drop, and the lane resumes; or skip the record: ", "")
 	case ReasonRules:

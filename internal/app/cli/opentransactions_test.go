@@ -42,6 +42,7 @@ func TestHangingTransaction_IsNamedAtOnce(t *testing.T) {
 		s.skipMarker()
 		says := []string{`one/0 from offset 100, of transactional id "shop", hangs`, "CompleteCommit", "--isolation-level read_uncommitted", s.abortCommand()}
 		began := time.Now()
+		s.run(ui.ExitOK, "failover plan dr --planned", says...)
 		s.run(ui.ExitFailed, plannedRun+" --force", says...)
 		s.run(ui.ExitOK, "failover abort dr --yes")
 		s.run(ui.ExitOK, "failover run dr --yes --force")
@@ -66,6 +67,23 @@ func TestOpenTransaction_ThatItsCoordinatorEndsIsAwaited(t *testing.T) {
 		}
 		time.AfterFunc(20*time.Second, func() { end(kgo.TryCommit) })
 		s.run(ui.ExitOK, "failback resume dr --yes --export "+filepath.Join(s.TempDir(), "tail"), "3 records")
+	})
+}
+
+// A busy producer's transaction ends between two requests.
+func TestOpenTransaction_ThatHasEndedGetsNoAbort(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		end := s.transact(3)
+		s.run(ui.ExitOK, "failover run dr --yes --force")
+		s.src.ControlKey(kmsg.DescribeProducers.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			s.src.DropControl()
+			s.src.SleepControl(func() { end(kgo.TryCommit) })
+			return nil, nil, false
+		})
+		if out := s.run(ui.ExitOK, "failback plan dr", "one/0 from offset 100, which has just ended"); strings.Contains(out, "kafka-transactions.sh") {
+			s.Error("the plan advises an abort")
+		}
 	})
 }
 

@@ -280,6 +280,9 @@ var (
 	CutStale = Failover.add(Kind{Name: "cut_stale", Level: warning,
 		Meaning: "The newest cut of whole transactions is [over a minute old](whole-transactions.md#old-cuts). Unsafe if it leaves out more than a minute of pending records.",
 		Action:  "End what holds it back, or choose with `--transactions whole` or `all`."})
+	TransactionHangs = Failover.add(Kind{Name: "transaction_hangs", Level: warning, Runbook: "failback#open-transactions",
+		Meaning: "A transaction hangs on the source, so a planned failover would stop at its `drain` step. Only the plan checks this.",
+		Action:  "[Save its records and abort it](failback.md#open-transactions) before you stop the producers."})
 	TransactionalTopics = Failover.add(Kind{Name: "transactional_topics", Level: note,
 		Meaning: "Topics are written in transactions, and an unplanned failover can leave [part of one](transactions.md) on the target.",
 		Action:  "Use `--planned` if the source is up."})

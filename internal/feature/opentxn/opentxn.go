@@ -34,6 +34,12 @@ type Report struct {
 	Hangs bool
 }
 
+// transaction is one that held back a partition when its offsets were listed.
+type transaction struct {
+	kafka.OpenTransaction
+	ended bool // since then
+}
+
 // Err returns the report as an error.
 func (r Report) Err() error { return r.Advice.Wrap(errors.New(r.Detail)) }
 
@@ -42,11 +48,12 @@ func Describe(ctx context.Context, c *kafka.Cluster, stable map[kafka.Part]int64
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	parts := slices.SortedFunc(maps.Keys(stable), kafka.CompareParts)
-	open := kafka.OpenTransactions(ctx, c, parts)
-	described := xslices.Set(open, func(t kafka.OpenTransaction) kafka.Part { return t.Part })
+	found, undescribed := kafka.OpenTransactions(ctx, c, parts)
+	open := xslices.Map(found, func(t kafka.OpenTransaction) transaction { return transaction{OpenTransaction: t} })
+	stillOpen := xslices.Set(found, func(t kafka.OpenTransaction) kafka.Part { return t.Part })
 	for _, p := range parts {
-		if !described[p] {
-			open = append(open, kafka.OpenTransaction{Part: p, Start: stable[p], PID: -1})
+		if !stillOpen[p] {
+			open = append(open, transaction{kafka.OpenTransaction{Part: p, Start: stable[p], PID: -1}, !undescribed[p]})
 		}
 	}
 	server := "HOST:PORT"
@@ -56,9 +63,9 @@ func Describe(ctx context.Context, c *kafka.Cluster, stable map[kafka.Part]int64
 	return report(c.Name(), server, open)
 }
 
-func report(cluster, server string, open []kafka.OpenTransaction) Report {
-	hanging := xslices.Filter(open, func(t kafka.OpenTransaction) bool { return t.Hangs })
-	named := append(hanging, xslices.Filter(open, func(t kafka.OpenTransaction) bool { return !t.Hangs })...)
+func report(cluster, server string, open []transaction) Report {
+	hanging := xslices.Filter(open, func(t transaction) bool { return t.Hangs })
+	named := append(hanging, xslices.Filter(open, func(t transaction) bool { return !t.Hangs })...)
 	named = named[:min(len(named), maxNamed)]
 	items := xslices.Map(named, describe)
 	if more := len(open) - len(named); more > 0 {
@@ -69,16 +76,18 @@ func report(cluster, server string, open []kafka.OpenTransaction) Report {
 		r.Advice = model.Say("stop its producer, and wait until Kafka has ended the transaction")
 	}
 	for _, t := range named {
-		if t.Hangs || t.ID == "" {
+		if t.Hangs || t.ID == "" && !t.ended {
 			r.Advice = r.Advice.And(abortAdvice(server, t))
 		}
 	}
 	return r
 }
 
-func describe(t kafka.OpenTransaction) string {
+func describe(t transaction) string {
 	text := fmt.Sprintf("%s from offset %d", t.Part, t.Start)
 	switch {
+	case t.ended:
+		return text + ", which has just ended"
 	case t.Hangs:
 		return fmt.Sprintf("%s, of transactional id %q, hangs: its coordinator is at %s, and will write no marker there", text, t.ID, t.State)
 	case t.ID != "" && t.Began.IsZero():
@@ -92,7 +101,7 @@ func describe(t kafka.OpenTransaction) string {
 }
 
 // abortAdvice saves the records first: a coordinator can skip the marker of a commit too, and Kafka has no tool that writes that one.
-func abortAdvice(server string, t kafka.OpenTransaction) model.Advice {
+func abortAdvice(server string, t transaction) model.Advice {
 	server = phrase.ShellWord(server)
 	partition := fmt.Sprintf("--topic %s --partition %d", phrase.ShellWord(t.Part.Topic), t.Part.Partition)
 	save := model.Command{Line: fmt.Sprintf("kafka-console-consumer.sh --bootstrap-server %s %s --offset %d --isolation-level read_uncommitted --timeout-ms 10000", server, partition, t.Start)}
