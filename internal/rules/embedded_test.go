@@ -30,7 +30,7 @@ func TestEmbedded_ObjectsInTextAreMasked(t *testing.T) {
 
 func TestEmbedded_OtherTextKeepsItsBytes(t *testing.T) {
 	deep := topicOf(t, config.Rule{Mask: masks("hash", "value.**.email")}, false)
-	for _, text := range []string{"Dear {name}, {} or {{email}}", `the set {"a", "b"}`, "so {'tis} }{", `if (x) { y = "z" }`, `see {"n": 1.10}`, "x {"} {
+	for _, text := range []string{"Dear {name}, {} or {{email}}", `the set {"a", "b"}`, "so {'tis} }{", `if (x) { y = "z" }`, `see {"n": 1.10}`, "x {", `{name} said "no": why?`} {
 		wantNotes(t, deep, inField(text), inField(text))
 	}
 	wantNotes(t, deep, `{"a":"see \u007b\"n\":1}"}`, `{"a":"see \u007b\"n\":1}"}`)
@@ -49,7 +49,9 @@ func TestEmbedded_WhatCannotBeReadIsReported(t *testing.T) {
 	for range 5 {
 		tooDeep = "see " + inField(tooDeep)
 	}
-	for _, text := range []string{"cut: " + adaObject[:20], "got {'email': 'ada'}", "got " + strconv.Quote(adaObject), "x {\"email\": \"ada\" // c\n}", tooDeep} {
+	for _, text := range []string{"cut: " + adaObject[:20], "got {'email': 'ada'}", "got " + strconv.Quote(adaObject), "x {\"email\": \"ada\" // c\n}", tooDeep,
+		"```jsonc\n{\n  // the user\n  \"email\": \"ada\"\n}\n```", "{\n // c\n \"email\":\"ada\"}", `x {/* c */"email":"ada"}`, `x {\n  \"email\": \"ada\"\n}`,
+		"> {\n> \"email\":\"ada\"\n> }", `x {..., "email":"ada"}`, `x {/* c */ {"n": 1}, "email" : "ada"}`} {
 		wantNotes(t, deep, inField(text), inField(text), "value.**.email unread")
 	}
 	for _, text := range []string{"% // the customer", "%\n%\n", `x {"cut": ] %`} {

@@ -11,11 +11,13 @@ import (
 // log line. It returns nil if they change nothing. Lists are not sought, since ** finds the objects in them anyway.
 func MaskEmbedded(text []byte, n *mask.Node, m *mask.Masker) (out []byte, _ error) {
 	inside, copied := n.Embedded(), 0
-	if inside == nil {
+	if inside == nil || bytes.IndexByte(text, '{') < 0 {
 		return nil, nil
 	}
 	var end int
+	var broken brokenObjects
 	for start := nextObject(text, 0); start >= 0; start = nextObject(text, end) {
+		broken.scan(text[end:start])
 		var valid bool
 		end, valid = scanValue(text, start, maxScanDepth-mask.MaxDepth) // the search resumes at an error, so that it stays linear
 		if !valid || m.Depth >= mask.MaxDocuments || !utf8.Valid(text[start:end]) {
@@ -30,6 +32,10 @@ func MaskEmbedded(text []byte, n *mask.Node, m *mask.Masker) (out []byte, _ erro
 			out = append(append(out, text[copied:start]...), masked...)
 			copied = end
 		}
+	}
+	broken.scan(text[end:])
+	if broken.found {
+		m.NoteUnread(n)
 	}
 	if out == nil {
 		return nil, nil
@@ -46,24 +52,32 @@ func nextObject(text []byte, from int) int {
 			return -1
 		}
 		from += i + 1
-		if end, ok := scanQuoted(text, skipSpace(text, from)); ok && byteAt(text, skipSpace(text, end)) == ':' {
+		if end, ok := scanString(text, skipSpace(text, from)); ok && byteAt(text, skipSpace(text, end)) == ':' {
 			return from - 1
 		}
 	}
 }
 
-// scanQuoted is scanString, and also passes a name in single or in escaped quotes.
-func scanQuoted(text []byte, i int) (int, bool) {
-	if byteAt(text, i) == '"' {
-		return scanString(text, i)
+// brokenObjects finds objects in the text around those that were read: a quote and a colon inside braces, as after a comment, in
+// single or escaped quotes, or in a quoted mail.
+type brokenObjects struct {
+	depth  int
+	quoted bool // the last byte that is no space was a quote
+	found  bool
+}
+
+func (b *brokenObjects) scan(text []byte) {
+	for _, c := range text {
+		switch c {
+		case ' ', '\t':
+			continue
+		case '{':
+			b.depth++
+		case '}':
+			b.depth = max(b.depth-1, 0)
+		case ':':
+			b.found = b.found || b.quoted && b.depth > 0
+		}
+		b.quoted = c == '"' || c == '\''
 	}
-	for byteAt(text, i) == '\\' {
-		i++
-	}
-	quote := byteAt(text, i)
-	if quote != '"' && quote != '\'' {
-		return i, false
-	}
-	length := bytes.IndexByte(text[i+1:], quote)
-	return i + length + 2, length >= 0
 }
