@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -136,3 +137,14 @@ func (p Pause) Advice(link string) Advice {
 
 // Remedy is the sentence of Advice.
 func (p Pause) Remedy(link string) string { return p.Advice(link).String() }
+
+// RefreshInstead returns a lane's advice for a staging link, where a rebuild would copy what lies before the start of a slice.
+func RefreshInstead(a Advice, l Lane) Advice {
+	a = slices.Clone(a)
+	for i, c := range a {
+		if c.Orders(OrderRebuild) {
+			a[i] = Clause{c.Before, CmdRefreshTopic.With(l.Link, l.Topic), " empties the mirror and copies the topic again"}
+		}
+	}
+	return a
+}

@@ -127,7 +127,7 @@ func (l *link) logMismatches(before []verify.Mismatch) {
 	open := func(m verify.Mismatch) bool { return m.Ack == nil }
 	now := l.Verified.Mismatches()
 	if i := slices.IndexFunc(now, open); i >= 0 && !slices.ContainsFunc(before, open) {
-		l.log.Error("the target differs from the source", "detail", now[i].String(), "remedy", now[i].Remedy(nil))
+		l.log.Error("the target differs from the source", "detail", now[i].String(), "remedy", apiview.MismatchAdvice(l.cfg, now[i]).String())
 	}
 }
 
@@ -164,5 +164,5 @@ func (l *link) apiVerification() *api.Verification {
 	if !ok {
 		return nil
 	}
-	return new(apiview.Verification(s, shownMismatches))
+	return new(apiview.Verification(l.cfg, s, shownMismatches))
 }

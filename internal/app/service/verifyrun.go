@@ -129,7 +129,7 @@ func (b *nodeBackend) Verification(ctx context.Context, name string) (v api.Veri
 	}
 	err = b.withState(ctx, r, func(s *standby.State) error {
 		cfg, _ := b.n.links.config().Link(name)
-		v = apiview.Verification(s.VerifySummary(cfg), math.MaxInt)
+		v = apiview.Verification(cfg, s.VerifySummary(cfg), math.MaxInt)
 		return nil
 	})
 	return v, run, err

@@ -14,6 +14,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/apiview"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
@@ -64,7 +65,7 @@ func (a *app) acknowledge(cmd *cobra.Command, cfg *config.Config, given *flags) 
 }
 
 // store stores a run's outcome, and returns lines on what follows for the failover verdict. A failure is only a warning.
-func store(ctx context.Context, results *verify.Results, recorder *verify.Recorder, r verify.Report, hasVerdict bool) (lines string) {
+func store(ctx context.Context, results *verify.Results, recorder *verify.Recorder, r verify.Report, link config.Link) (lines string) {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	if err := recorder.Store(ctx, r); err != nil {
@@ -81,10 +82,10 @@ func store(ctx context.Context, results *verify.Results, recorder *verify.Record
 			what += " that this run did not compare, such as " + s.Mismatches[i].String()
 		}
 		effect := "the failover verdict is no because of"
-		if !hasVerdict {
+		if !link.Allows().Failover {
 			effect = "lockstep status shows"
 		}
-		lines += fmt.Sprintf("%s %s\n  what to do: %s\n", effect, what, s.Mismatches[i].Remedy(nil))
+		lines += fmt.Sprintf("%s %s\n  what to do: %s\n", effect, what, apiview.MismatchAdvice(link, s.Mismatches[i]))
 	}
 	return lines
 }

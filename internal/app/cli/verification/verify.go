@@ -182,7 +182,7 @@ func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o ver
 	if err != nil {
 		return err
 	}
-	stored := store(ctx, state.Verified, recorder, r, off.LinkConfig(link).Allows().Failover) // first, since a closed pipe ends the process
+	stored := store(ctx, state.Verified, recorder, r, off.LinkConfig(link)) // first, since a closed pipe ends the process
 	if a.Output == "json" {
 		err = a.Print(answer{api.Schema, r}, nil)
 	} else {
