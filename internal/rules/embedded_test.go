@@ -71,3 +71,10 @@ func TestEmbedded_IsRevisedAndListedAsItArrives(t *testing.T) {
 		t.Errorf("the fields are %+v", fields)
 	}
 }
+
+// The record can neither pass in clear nor become invalid.
+func TestEmbedded_AResultThatBreaksTheSchemaIsUnreadable(t *testing.T) {
+	in := framing + `{"f":"see {\"email\":\"ada@x\"}"}`
+	topic := registered(config.Rule{Mask: masks("hash", "value.**.email")}, withField(`{"type":"string","maxLength":25}`))
+	wantStop(t, must(topic.For("t", false)), record("-", in), "maxLength")
+}
