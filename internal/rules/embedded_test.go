@@ -51,7 +51,7 @@ func TestEmbedded_WhatCannotBeReadIsReported(t *testing.T) {
 	}
 	for _, text := range []string{"cut: " + adaObject[:20], "got {'email': 'ada'}", "got " + strconv.Quote(adaObject), "x {\"email\": \"ada\" // c\n}", tooDeep,
 		"```jsonc\n{\n  // the user\n  \"email\": \"ada\"\n}\n```", "{\n // c\n \"email\":\"ada\"}", `x {/* c */"email":"ada"}`, `x {\n  \"email\": \"ada\"\n}`,
-		"> {\n> \"email\":\"ada\"\n> }", `x {..., "email":"ada"}`, `x {/* c */ {"n": 1}, "email" : "ada"}`} {
+		"> {\n> \"email\":\"ada\"\n> }", `x {..., "email":"ada"}`, "got {'email'\r\n: 'ada'}", `x {/* c */ {"n": 1}, "email" : "ada"}`} {
 		wantNotes(t, deep, inField(text), inField(text), "value.**.email unread")
 	}
 	for _, text := range []string{"% // the customer", "%\n%\n", `x {"cut": ] %`} {

@@ -69,7 +69,7 @@ type brokenObjects struct {
 func (b *brokenObjects) scan(text []byte) {
 	for _, c := range text {
 		switch c {
-		case ' ', '\t':
+		case ' ', '\t', '\r', '\n':
 			continue
 		case '{':
 			b.depth++
