@@ -23,7 +23,7 @@ func TestSourceDown_WarnsOfAFailoverBetweenActiveClusters(t *testing.T) {
 				p.Await("dr:orders/0 copying at 5")
 				p.Src.Close()
 				kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-					out := commandOf(t, p, ui.ExitOK, "status")
+					out := lockstep(t).For(p).Want(ui.ExitOK, "status").Text()
 					return strings.Contains(out, "does not respond") && strings.Contains(out, "active/active") == warns, out
 				})
 			})

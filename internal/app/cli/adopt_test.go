@@ -45,7 +45,7 @@ func TestAdopt_WaitsForMatchesAndAdoptsThoseShown(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		b := &matchBackend{}
 		srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
-		out, errs, code := lockstep(t, "topics", "adopt", "dr:orders", "--match", "--yes", "--server", srv.URL)
+		out, errs, code := lockstep(t).Run("topics", "adopt", "dr:orders", "--match", "--yes", "--server", srv.URL)
 		if code != ui.ExitPartial || !strings.Contains(out, "adopted 29 of 30") || !strings.Contains(out, "dr:orders/1 is not adopted: no match") ||
 			strings.Count(errs, "3 records duplicated") != 29 || !strings.Contains(errs, "1 partition to go") {
 			t.Errorf("exit code %d:\n%s%s", code, out, errs)

@@ -49,34 +49,27 @@ func TestCare_PauseAndResumeARunningLink(t *testing.T) {
 		}
 		awaitLink(t, c, api.LinkStateCopying, atOffset(10))
 
-		command := func(want int, args ...string) string {
-			t.Helper()
-			out, errs, code := lockstep(t, append(args, "--server", "http://"+c.Listen)...)
-			if code != want {
-				t.Fatalf("%v: exit code %d, want %d: %s%s%s", args, code, want, out, errs, c.Log())
-			}
-			return out + errs
-		}
-		if plan := command(ui.ExitOK, "links", "pause", "dr", "--dry-run"); !strings.Contains(plan, "dr") {
+		remote := lockstep(t).Through(c)
+		if plan := remote.Want(ui.ExitOK, "links", "pause", "dr", "--dry-run").Text(); !strings.Contains(plan, "dr") {
 			t.Errorf("plan:\n%s", plan)
 		}
-		command(ui.ExitOK, "links", "pause", "dr", "--yes", "--reason", "ticket 7")
+		remote.Want(ui.ExitOK, "links", "pause", "dr", "--yes", "--reason", "ticket 7")
 		awaitLink(t, c, api.LinkStatePaused, atOffset(10))
 		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(5, 2))
 		for _, args := range [][]string{{"status"}, {"links", "show", "dr"}} {
-			if shown := command(ui.ExitOK, args...); !strings.Contains(shown, "ticket 7") || !strings.Contains(shown, "lockstep links resume dr") {
+			if shown := remote.Want(ui.ExitOK, args...).Text(); !strings.Contains(shown, "ticket 7") || !strings.Contains(shown, "lockstep links resume dr") {
 				t.Errorf("%v does not tell why and what to do:\n%s", args, shown)
 			}
 		}
-		command(ui.ExitOK, "links", "resume", "dr", "--yes")
+		remote.Want(ui.ExitOK, "links", "resume", "dr", "--yes")
 		awaitLink(t, c, api.LinkStateCopying, atOffset(15))
 		kafkatest.MustEqual(t, src, dst, []kafkatest.Pair{{Src: topic, Dst: topic}})
 
 		for _, args := range [][]string{{"lanes", "retry", "dr:" + topic + "/0"}, {"links", "accept", "dr"}, {"lanes", "skip", "dr:" + topic + "/0", "--to", "17"}} {
-			if said := command(ui.ExitRefused, append(args, "--yes")...); !strings.Contains(said, "refused") {
+			if said := remote.Want(ui.ExitRefused, append(args, "--yes")...).Text(); !strings.Contains(said, "refused") {
 				t.Errorf("%v: %s", args, said)
 			}
 		}
-		command(ui.ExitOK, "lanes", "retry", "--link", "dr", "--all", "--yes")
+		remote.Want(ui.ExitOK, "lanes", "retry", "--link", "dr", "--all", "--yes")
 	})
 }

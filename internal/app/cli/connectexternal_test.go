@@ -56,7 +56,7 @@ func TestExternalSinks_IcebergThereAndBack(t *testing.T) {
 		g.warnsOfSink(true, "dr --planned --topics control")
 		g.warnsOfSink(true, "dr --planned --topics orders")
 		g.warnsOfSink(false, "dr --planned --topics ours")
-		if out, _, _ := lockstep(t, "validate", "-c", g.file); !strings.Contains(out, "safe: yes") || strings.Contains(out, "outside Kafka") {
+		if out, _, _ := lockstep(t).Run("validate", "-c", g.file); !strings.Contains(out, "safe: yes") || strings.Contains(out, "outside Kafka") {
 			t.Errorf("validate of a healthy link:\n%s", out)
 		}
 		g.run(ui.ExitOK, plannedRun)

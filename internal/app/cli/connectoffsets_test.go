@@ -35,7 +35,7 @@ func TestConnectOffsets_PlanWarnsIfTheyMayBeAhead(t *testing.T) {
 	g.warnsOfOffsets(false, "--planned --topics orders,ours,progress")
 	g.warnsOfOffsets(true, "--planned --topics orders")
 	g.warnsOfOffsets(true, "--planned --topics progress")
-	if out, _, _ := lockstep(t, "validate", "-c", g.file); !strings.Contains(out, "safe: yes") || strings.Contains(out, "runbook connect") {
+	if out, _, _ := lockstep(t).Run("validate", "-c", g.file); !strings.Contains(out, "safe: yes") || strings.Contains(out, "runbook connect") {
 		t.Errorf("validate of a healthy link:\n%s", out)
 	}
 	g.src.Close()

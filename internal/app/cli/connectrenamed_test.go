@@ -62,7 +62,7 @@ func TestConnectSinks_StoredOnesOfARenamedConfigTopic(t *testing.T) {
 		t.Parallel()
 		g := newConnectLink(t, prefixed, "connect_sinks: true")
 		g.startOwnSink()
-		lockstep(t, "run", "--once", "-c", g.file)
+		lockstep(t).Run("run", "--once", "-c", g.file)
 		g.run(ui.ExitRefused, "failover run dr --yes", "without a committed offset on the target", "groups.connect_sinks: false")
 		g.src.Close()
 		g.edit("connect_sinks: true", "")

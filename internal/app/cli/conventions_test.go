@@ -63,7 +63,7 @@ func TestLink_ArgumentFlagAndDefaultAreTheSame(t *testing.T) {
 			if c, _, _ := newRoot(&command.Env{}).Find(args); c.Flags().Lookup("yes") != nil {
 				args = append(args, "-y")
 			}
-			out, errs, code := lockstep(t, args...)
+			out, errs, code := lockstep(t).Run(args...)
 			got := fmt.Sprintf("%s%+v", withoutAges(strings.ReplaceAll(out, url, "URL")), b.done())
 			if i == 0 {
 				first = got
@@ -92,11 +92,11 @@ func TestCommandLine_MistakesNameTheRemedy(t *testing.T) {
 		"status us":                        `no link "us"`,
 		"failover plan dr --quiet forever": "such as 10s",
 	} {
-		if _, errs, code := lockstep(t, append(strings.Fields(line), "--server", url)...); code != ui.ExitUsage || !strings.Contains(errs, want) {
+		if _, errs, code := lockstep(t).With("--server", url).Run(strings.Fields(line)...); code != ui.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d, %q; want %q", line, code, errs, want)
 		}
 	}
-	if out, _, code := lockstep(t, "--version"); code != ui.ExitOK || !strings.HasPrefix(out, "lockstep version ") {
+	if out, _, code := lockstep(t).Run("--version"); code != ui.ExitOK || !strings.HasPrefix(out, "lockstep version ") {
 		t.Errorf("--version: exit code %d, %q", code, out)
 	}
 }
@@ -124,23 +124,23 @@ func TestNames_StayTextInEveryFormat(t *testing.T) {
 	t.Parallel()
 	url := serveBackend(t, awkwardGroups{&orderBackend{}})
 	for _, line := range []string{"status", "groups list", "groups list -o csv", "groups list -o json", "lag --groups", "lag --groups -o csv"} {
-		out, errs, code := lockstep(t, append(strings.Fields(line), "--server", url)...)
+		out, errs, code := lockstep(t).With("--server", url).Run(strings.Fields(line)...)
 		if code != ui.ExitOK || strings.ContainsAny(out, "\x1b\u009b") {
 			t.Errorf("%s: exit code %d: %q %s", line, code, out, errs)
 		}
 	}
-	out, _, _ := lockstep(t, "groups", "list", "-o", "csv", "--server", url)
+	out, _, _ := lockstep(t).Run("groups", "list", "-o", "csv", "--server", url)
 	rows, err := csv.NewReader(strings.NewReader(out)).ReadAll()
 	for _, want := range []string{"'=1+2", "'@sum", "'-dash", "."} {
 		if !slices.ContainsFunc(rows, func(row []string) bool { return row[1] == want && row[5] == "-" }) {
 			t.Errorf("no row of %q (%v):\n%s", want, err, out)
 		}
 	}
-	if out, _, _ := lockstep(t, "groups", "list", "--server", url); strings.Count(out, "\n") != 1+len(awkwardNames) {
+	if out, _, _ := lockstep(t).Run("groups", "list", "--server", url); strings.Count(out, "\n") != 1+len(awkwardNames) {
 		t.Errorf("in a pipe each group has one line:\n%s", out)
 	}
 	for _, name := range awkwardNames {
-		out, errs, _ := lockstep(t, "groups", "show", "--group="+name, "-o", "json", "--server", url)
+		out, errs, _ := lockstep(t).Run("groups", "show", "--group="+name, "-o", "json", "--server", url)
 		var got api.GroupAnswer
 		if err := json.Unmarshal([]byte(out), &got); err != nil || got.Group.Group.Group != name {
 			t.Errorf("group %q: %v: %s%s", name, err, out, errs)
@@ -157,7 +157,7 @@ func TestGroupRemedy_RunsInAShellAsPrinted(t *testing.T) {
 	for _, name := range awkwardNames {
 		b := awkwardGroups{&orderBackend{steps: []model.OrderStep{skipStep(isDone)}}}
 		url := serveBackend(t, b)
-		out, _, _ := lockstep(t, "groups", "show", "--group="+name, "--width", "80", "--server", url)
+		out, _, _ := lockstep(t).Run("groups", "show", "--group="+name, "--width", "80", "--server", url)
 		_, remedy, _ := strings.Cut(out, "lockstep ")
 		remedy, _, _ = strings.Cut(remedy, "--link dr")
 		shell := exec.CommandContext(t.Context(), "bash", "-c", `"$0" `+remedy+`--link dr --yes --server "$1"`, self, url)
@@ -218,12 +218,12 @@ func TestFailover_TakesPatternsAndDurationsAndRecordsTheOperator(t *testing.T) {
 			kafkatest.Produce(t, p.Src, topic, 0, records)
 			holds(t, p.Dst, topic, names...)
 		}
-		commandOf(t, p, ui.ExitUsage, "failover", "plan", "--topics", "none.*")
+		lockstep(t).For(p).Want(ui.ExitUsage, "failover", "plan", "--topics", "none.*")
 		args := []string{"failover", "run", "--topics", `orders,shop\.[a-z]{1,2}`, "--planned", "--quiet", "500ms", "--force", "-o", "json", "-c", p.File}
-		if _, errs, code := typed(t, strings.NewReader("n\n"), args...); code != ui.ExitFailed || !strings.Contains(errs, "not confirmed") {
+		if _, errs, code := lockstep(t).Typing("n\n").Run(args...); code != ui.ExitFailed || !strings.Contains(errs, "not confirmed") {
 			t.Fatalf("exit code %d: %s", code, errs)
 		}
-		out, errs, code := typed(t, strings.NewReader("y\n"), args...)
+		out, errs, code := lockstep(t).Typing("y\n").Run(args...)
 		var got api.FailoverRunAnswer
 		if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || !strings.Contains(errs, "failover of link dr: done, ") {
 			t.Fatalf("exit code %d, %v: %s%s", code, err, out, errs)
@@ -251,10 +251,10 @@ func TestFailback_PrintedLinkLoads(t *testing.T) {
 				records, _ := numbered("order", 20)
 				kafkatest.Produce(t, p.Src, "orders", 0, records)
 				p.Await("dr:orders/0 copying")
-				commandOf(t, p, ui.ExitOK, "failover", "run", "-y", "--force")
-				said := commandOf(t, p, ui.ExitFailed, "failback", "plan", "--width", "80")
+				lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "-y", "--force")
+				said := lockstep(t).For(p).Want(ui.ExitFailed, "failback", "plan", "--width", "80").Text()
 				p.Reload(link + said[strings.Index(said, "  - {"):])
-				if plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr"); !strings.Contains(plan, "safe: yes") {
+				if plan := lockstep(t).For(p).Want(ui.ExitOK, "failback", "plan", "dr").Text(); !strings.Contains(plan, "safe: yes") {
 					t.Error(plan)
 				}
 			})
@@ -272,7 +272,7 @@ func TestValidate_IdleReverseLinkIsNoWarning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, errs, code := lockstep(t, "validate", "-c", file)
+	out, errs, code := lockstep(t).Run("validate", "-c", file)
 	warns := func(line string) bool { // that of socket buffers follows from the measured round trip, which a busy machine stretches
 		return strings.HasPrefix(line, "warning") && !strings.Contains(line, " socket buffers: ")
 	}
@@ -293,10 +293,10 @@ func (unsealedLink) Links(context.Context) ([]api.Link, error) {
 func TestStatus_HealthyLinksRaiseNoDoubt(t *testing.T) {
 	t.Parallel()
 	url := serveBackend(t, unsealedLink{})
-	if out, errs, code := lockstep(t, "status", "--server", url); code != ui.ExitOK || strings.Contains(out, "unknown") || strings.Contains(out, "fail over: no") {
+	if out, errs, code := lockstep(t).Run("status", "--server", url); code != ui.ExitOK || strings.Contains(out, "unknown") || strings.Contains(out, "fail over: no") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
-	if out, _, _ := lockstep(t, "status", "-o", "json", "--server", url); !strings.Contains(out, `"seal": "unknown"`) {
+	if out, _, _ := lockstep(t).Run("status", "-o", "json", "--server", url); !strings.Contains(out, `"seal": "unknown"`) {
 		t.Errorf("JSON keeps its value: %s", out)
 	}
 }

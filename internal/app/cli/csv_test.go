@@ -35,7 +35,7 @@ func TestCSV_HoldsPlainNumbersAndTimes(t *testing.T) {
 		p := startPair(t)
 		check := func(flag, value string, lines ...string) {
 			for _, line := range lines {
-				out, errs, _ := lockstep(t, append(strings.Fields(line), "-o", "csv", flag, value)...)
+				out, errs, _ := lockstep(t).With("-o", "csv", flag, value).Run(strings.Fields(line)...)
 				rows, err := csv.NewReader(strings.NewReader(out)).ReadAll()
 				if err != nil || len(rows) < 2 {
 					t.Errorf("%s: %v: %s%s", line, err, out, errs)
@@ -49,8 +49,8 @@ func TestCSV_HoldsPlainNumbersAndTimes(t *testing.T) {
 		commitOne(t, p.Src, "billing", "orders", 1500)
 		awaitAt(t, p.Dst, "billing", "orders", 1500)
 		check("-c", p.File, "lag --group billing", "topics list dr", "topics diff dr", "validate")
-		commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--force", "-y")
-		commandOf(t, p, ui.ExitOK, "offsets", "reset", "dr", "--side", "target", "--group", "billing", "--all-topics", "--to-earliest", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--force", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "offsets", "reset", "dr", "--side", "target", "--group", "billing", "--all-topics", "--to-earliest", "-y")
 		check("-c", p.File, "failover list dr", "offsets list dr --group billing", "offsets undo dr --list", "snapshot create", "snapshot list", "snapshot diff a b")
 		const archive = "../../feature/archive/testdata/v1/"
 		check("--key", archive+"key.txt", "archive list "+archive+"archive")
@@ -76,7 +76,7 @@ func TestCSV_SaysWhatTheTableQualifies(t *testing.T) {
 		"lag --group billing": {",seconds,seconds_at_least\n", ",3,7,true\n", ",0,0,false\n"},
 		"groups list":         {",age_seconds,lag_seconds_at_least\n", ",3,7,-,-,true\n", ",2,1,-,-,false\n"},
 	} {
-		out, _, _ := lockstep(t, append(strings.Fields(line), "-o", "csv", "--server", url)...)
+		out, _, _ := lockstep(t).With("-o", "csv", "--server", url).Run(strings.Fields(line)...)
 		mustContain(t, out, want...)
 	}
 
@@ -116,14 +116,14 @@ func TestCSV_WarnsOfAFormulaInKafkasFormat(t *testing.T) {
 		p := startPair(t)
 		commitOne(t, p.Src, "=1+1", "orders", 1)
 		awaitAt(t, p.Dst, "=1+1", "orders", 1)
-		snapshot := regexp.MustCompile(`\d{8}-\S+`).FindString(commandOf(t, p, ui.ExitOK, "snapshot", "create", "--cluster", "a"))
+		snapshot := regexp.MustCompile(`\d{8}-\S+`).FindString(lockstep(t).For(p).Want(ui.ExitOK, "snapshot", "create", "--cluster", "a").Text())
 		for line, named := range map[string]bool{
 			"offsets export dr --side source --all-groups": true,
 			"offsets export dr --side source --group =1+1": false,
 			"translate dr --all-groups":                    true,
 			"snapshot show " + snapshot:                    true,
 		} {
-			out, errs, code := lockstep(t, append(strings.Fields(line), "-o", "csv", "-c", p.File)...)
+			out, errs, code := lockstep(t).With("-o", "csv", "-c", p.File).Run(strings.Fields(line)...)
 			if code != ui.ExitOK || strings.Contains(out, `"=1+1",orders,0,1`) != named || strings.Contains(errs, "formula") != named {
 				t.Errorf("%s: exit code %d: %s%s", line, code, out, errs)
 			}

@@ -34,30 +34,22 @@ func TestDrill_OfARunningLink(t *testing.T) {
 		}
 		c := runningService(t, src, dst)
 		awaitLink(t, c, api.LinkStateCopying, func(lanes []api.Lane) bool { return len(lanes) == 2 && lanes[0].SourceOffset == 100 })
-		file := c.File
-		command := func(want int, args ...string) string {
-			t.Helper()
-			out, errs, code := lockstep(t, append(args, "-c", file)...)
-			if code != want {
-				t.Fatalf("%q: exit code %d, want %d\n%s\n%s%s", args, code, want, out, errs, c.Log())
-			}
-			return out + errs
-		}
-		mustContain(t, command(ui.ExitUsage, "drill", "show", "dr"), "had no drill yet")
-		mustContain(t, command(ui.ExitOK, "drill", "run", "dr"), "a to b: ok", "3 committed offsets of 3 groups: 3 exact", "copies of 3 of 3 groups", "a failover would take")
+		local := lockstep(t).For(c)
+		mustContain(t, local.Want(ui.ExitUsage, "drill", "show", "dr").Text(), "had no drill yet")
+		mustContain(t, local.Want(ui.ExitOK, "drill", "run", "dr").Text(), "a to b: ok", "3 committed offsets of 3 groups: 3 exact", "copies of 3 of 3 groups", "a failover would take")
 		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-			out := command(ui.ExitOK, "status", "--verbose")
+			out := local.Want(ui.ExitOK, "status", "--verbose").Text()
 			return strings.Contains(out, "the last good drill was "), out
 		})
 
 		kafkatest.Produce(t, dst, topic, 0, []*kgo.Record{{Key: []byte("stranger")}})
-		out := command(ui.ExitFailed, "drill", "run", "dr", "--positions", "7")
+		out := local.Want(ui.ExitFailed, "drill", "run", "dr", "--positions", "7").Text()
 		mustContain(t, out, "group done", topic+"/0", "is no copy: another producer wrote it")
 		if strings.Contains(out, "group middle") || strings.Contains(out, "group begins") {
 			t.Errorf("groups that are far from it are named:\n%s", out)
 		}
 		var shown api.DrillAnswer
-		if err := json.Unmarshal([]byte(command(ui.ExitOK, "drill", "show", "dr", "-o", "json")), &shown); err != nil {
+		if err := json.Unmarshal([]byte(local.Want(ui.ExitOK, "drill", "show", "dr", "-o", "json").Text()), &shown); err != nil {
 			t.Fatal(err)
 		}
 		if !slices.EqualFunc(shown.Drill.Checks, drill.Descriptions(), func(c api.DrillCheck, d model.Description) bool { return c.Check == d.Kinds[0] }) {
@@ -69,14 +61,14 @@ func TestDrill_OfARunningLink(t *testing.T) {
 				Result drill.Result
 			}
 		}
-		text, _, _ := lockstep(t, "drill", "list", "-c", file, "-o", "json")
+		text, _, _ := local.Run("drill", "list", "-o", "json")
 		if err := json.Unmarshal([]byte(text), &list); err != nil || len(list.Drills) != 2 || list.Drills[0].Result != drill.Failed || list.Drills[1].Result != drill.OK {
 			t.Fatalf("%v\n%s", err, text)
 		}
-		mustContain(t, command(ui.ExitOK, "drill", "show", "dr", list.Drills[1].ID), "to b: ok")
-		mustContain(t, command(ui.ExitOK, "drill", "show", "dr"), "to b: failed")
+		mustContain(t, local.Want(ui.ExitOK, "drill", "show", "dr", list.Drills[1].ID).Text(), "to b: ok")
+		mustContain(t, local.Want(ui.ExitOK, "drill", "show", "dr").Text(), "to b: failed")
 		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-			out := command(ui.ExitOK, "status", "--verbose")
+			out := local.Want(ui.ExitOK, "status", "--verbose").Text()
 			return strings.Contains(out, "result of the latest drill: failed") && strings.Contains(out, "lockstep drill show dr "+list.Drills[0].ID), out
 		})
 	})
@@ -95,17 +87,10 @@ func TestDrill_AfterAFailover(t *testing.T) {
 		awaitLink(t, c, api.LinkStateCopying, func(lanes []api.Lane) bool {
 			return len(lanes) == 2 && lanes[0].SourceOffset+lanes[1].SourceOffset == 40
 		})
-		command := func(want int, args ...string) string {
-			t.Helper()
-			out, errs, code := lockstep(t, append(args, "-c", c.File)...)
-			if code != want {
-				t.Fatalf("%q: exit code %d, want %d\n%s\n%s%s", args, code, want, out, errs, c.Log())
-			}
-			return out + errs
-		}
-		command(ui.ExitOK, "failover", "run", "dr", "--topics", gone, "--yes")
-		mustContain(t, command(ui.ExitPartial, "drill", "run", "dr"), "nothing was missing on the target, in 1 partition")
-		command(ui.ExitOK, "failover", "run", "dr", "--yes")
-		mustContain(t, command(ui.ExitRefused, "drill", "run", "dr"), "there is no failover left to test")
+		local := lockstep(t).For(c)
+		local.Want(ui.ExitOK, "failover", "run", "dr", "--topics", gone, "--yes")
+		mustContain(t, local.Want(ui.ExitPartial, "drill", "run", "dr").Text(), "nothing was missing on the target, in 1 partition")
+		local.Want(ui.ExitOK, "failover", "run", "dr", "--yes")
+		mustContain(t, local.Want(ui.ExitRefused, "drill", "run", "dr").Text(), "there is no failover left to test")
 	})
 }

@@ -18,16 +18,6 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// commandOf runs a command line with the node's configuration.
-func commandOf(t *testing.T, p *servicetest.Node, want int, args ...string) string {
-	t.Helper()
-	out, errs, code := lockstep(t, append(args, "-c", p.File)...)
-	if code != want {
-		t.Fatalf("%v: exit code %d, want %d:\n%s%s", args, code, want, out, errs)
-	}
-	return out + errs
-}
-
 // values are what a topic's first partition holds, in order.
 func values(t *testing.T, c kafkatest.Target, topic string) (out []string) {
 	t.Helper()
@@ -99,12 +89,12 @@ func TestFailback_MakesLostTopicsAnew(t *testing.T) {
 		fresh, names := numbered("fresh", 3)
 		kafkatest.Produce(t, p.Src, "payments", 0, fresh)
 
-		plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr", "--topics", "orders|pay.*|stays")
+		plan := lockstep(t).For(p).Want(ui.ExitOK, "failback", "plan", "dr", "--topics", "orders|pay.*|stays").Text()
 		if !strings.Contains(plan, "makes 2 topics") || !strings.Contains(plan, "recreated 1 topic since") {
 			t.Error(plan)
 		}
 		t.Log(plan)
-		t.Log(commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--topics", "orders|pay.*", "--yes"))
+		t.Log(lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--topics", "orders|pay.*", "--yes").Text())
 
 		holds(t, p.Src, "orders", want["orders"]...)
 		holds(t, p.Src, "payments", slices.Concat(names, want["payments"])...)
@@ -176,20 +166,20 @@ func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
 	p.Await("dr:orders/0 copying")
 	commitOne(t, p.Src, "g", "orders", 10)
 	awaitAt(t, p.Dst, prefix+"g", mirror, 10)
-	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes")
+	lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--yes")
 	put(p.Src, "orders", "tail", 3)
 	firstNew := kafkatest.End(t, p.Dst, mirror, 0) // after a seal, if the node did not stop in time
 	put(p.Dst, mirror, "new", 5)
-	if told := commandOf(t, p, ui.ExitRefused, "failback", "run", "dr-back", "--yes"); !strings.Contains(told, "was not failed over") {
+	if told := lockstep(t).For(p).Want(ui.ExitRefused, "failback", "run", "dr-back", "--yes").Text(); !strings.Contains(told, "was not failed over") {
 		t.Errorf("to turn the other link round is refused with: %s", told)
 	}
 
 	export := filepath.Join(t.TempDir(), "tail-%s")
 	args := []string{"dr", "--quiet", "0.5", "--tail", tail, "--export", export}
-	if plan := commandOf(t, p, ui.ExitOK, append([]string{"failback", "plan"}, args...)...); !strings.Contains(plan, "; 3 records never reached") {
+	if plan := lockstep(t).For(p).Want(ui.ExitOK, append([]string{"failback", "plan"}, args...)...).Text(); !strings.Contains(plan, "; 3 records never reached") {
 		t.Error(plan)
 	}
-	commandOf(t, p, ui.ExitOK, append([]string{"failback", "run", "--yes"}, args...)...)
+	lockstep(t).For(p).Want(ui.ExitOK, append([]string{"failback", "run", "--yes"}, args...)...)
 	holds(t, p.Src, "orders", all(src...)...)
 	holds(t, p.Dst, mirror, all(dst...)...)
 	begins := map[string]int64{"rebuild": 24}[tail] // emptied, a log goes on behind where it ended, and behind the marker of a new term
@@ -206,13 +196,13 @@ func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
 		t.Errorf("exported %q, want one file; %v", found, err)
 	}
 
-	commandOf(t, p, ui.ExitOK, "failover", "run", "dr-back", "--planned", "--quiet", "0.5", "--yes")
+	lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr-back", "--planned", "--quiet", "0.5", "--yes")
 	awaitAt(t, p.Src, "late", "orders", late)
-	if told := commandOf(t, p, ui.ExitRefused, "failback", "run", "dr", "--yes"); !strings.Contains(told, "lockstep failback run dr-back") {
+	if told := lockstep(t).For(p).Want(ui.ExitRefused, "failback", "run", "dr", "--yes").Text(); !strings.Contains(told, "lockstep failback run dr-back") {
 		t.Errorf("to make the live cluster a standby is refused with: %s", told)
 	}
 	put(p.Src, "orders", "home", 4)
-	commandOf(t, p, ui.ExitOK, "failback", "run", "dr-back", "--quiet", "0.5", "--yes", "--export", export)
+	lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr-back", "--quiet", "0.5", "--yes", "--export", export)
 	holds(t, p.Dst, mirror, all(append(dst, "home")...)...)
 }
 
@@ -225,12 +215,12 @@ func TestFailback_PlanChecksNames(t *testing.T) {
 	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
 	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.KeyedRecords(20, 5, 1))
 	p.Await("dr:orders/0 copying")
-	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes", "--force")
+	lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--yes", "--force")
 	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.KeyedRecords(5, 5, 2))
 	kafkatest.Topic(t, p.Dst, kafkatest.TopicOptions{Name: "returns"})
 	says := func(want string, args ...string) {
 		t.Helper()
-		out, errs, _ := lockstep(t, append([]string{"failback", "plan", "dr", "-c", p.File}, args...)...)
+		out, errs, _ := lockstep(t).Run(append([]string{"failback", "plan", "dr", "-c", p.File}, args...)...)
 		if !strings.Contains(strings.Join(strings.Fields(out+errs), " "), want) {
 			t.Errorf("the plan does not say %q:\n%s%s", want, out, errs)
 		}
@@ -245,11 +235,11 @@ func TestNoState_DependsOnTheTargetsTopics(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewFake(t, kfake.ClusterID("a")), kafkatest.NewFake(t, kfake.ClusterID("b"))
 	file := configFor(t, src, dst)
-	if _, errs, code := lockstep(t, "failover", "plan", "dr", "-c", file); code == ui.ExitOK || !strings.Contains(errs, "never copied") {
+	if _, errs, code := lockstep(t).Run("failover", "plan", "dr", "-c", file); code == ui.ExitOK || !strings.Contains(errs, "never copied") {
 		t.Errorf("an empty target: exit code %d: %s", code, errs)
 	}
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "orders"})
-	_, errs, code := lockstep(t, "failover", "plan", "dr", "-c", file)
+	_, errs, code := lockstep(t).Run("failover", "plan", "dr", "-c", file)
 	if code == ui.ExitOK || strings.Contains(errs, "never copied") || !strings.Contains(errs, "lockstep.dr.state is missing") || !strings.Contains(errs, standby.StateLostAdvice("dr").String()) {
 		t.Errorf("a target with a mirror: exit code %d: %s", code, errs)
 	}

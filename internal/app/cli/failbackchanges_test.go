@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/kafka"
@@ -129,26 +130,22 @@ func startTrip(t *testing.T, prefix, backKeys string, lines ...string) trip {
 func (r trip) failOver(link string, args ...string) {
 	r.t.Helper()
 	kafkatest.Eventually(r.t, 20*time.Second, func() (bool, string) {
-		out, errs, code := lockstep(r.t, "failover", "plan", link, "--planned", "-c", r.File)
+		out, errs, code := lockstep(r.t).Run("failover", "plan", link, "--planned", "-c", r.File)
 		return code == ui.ExitOK && !strings.Contains(out, "no comparison"), out + errs
 	})
-	commandOf(r.t, r.Node, ui.ExitOK, append([]string{"failover", "run", link, "--planned", "--quiet", "0.1", "--yes"}, args...)...)
+	lockstep(r.t).For(r.Node).Want(ui.ExitOK, append([]string{"failover", "run", link, "--planned", "--quiet", "0.1", "--yes"}, args...)...)
 }
 
 func (r trip) failBack(link string) {
 	r.t.Helper()
-	commandOf(r.t, r.Node, ui.ExitOK, "failback", "run", link, "--quiet", "0.1", "--yes", "--export", filepath.Join(r.t.TempDir(), "%s"))
+	lockstep(r.t).For(r.Node).Want(ui.ExitOK, "failback", "run", link, "--quiet", "0.1", "--yes", "--export", filepath.Join(r.t.TempDir(), "%s"))
 }
 
 // plans compares the items of a failback plan's causes, by kind, and checks that its text has them.
 func (r trip) plans(link string, want map[string][]string) {
 	r.t.Helper()
-	out, errs, _ := lockstep(r.t, "failback", "plan", link, "-o", "json", "-c", r.File)
-	var plan api.FailoverPlan
-	if err := json.Unmarshal([]byte(out), &plan); err != nil {
-		r.t.Fatal(err, errs)
-	}
-	text, _, _ := lockstep(r.t, "failback", "plan", link, "-c", r.File)
+	plan := clitest.JSON[api.FailoverPlan](lockstep(r.t).For(r.Node), "failback", "plan", link)
+	text, _, _ := lockstep(r.t).Run("failback", "plan", link, "-c", r.File)
 	got := make(map[string][]string)
 	for _, c := range plan.Plan.Causes {
 		for _, item := range c.Items {
@@ -183,7 +180,7 @@ func TestFailback_ChangesComeHome(t *testing.T) {
 		r.home.has("READ bob", "READ eve", "WRITE di", "quota ann 2000", "config retention.ms 80000000")
 
 		r.standby.change("-READ bob", "-WRITE di", "config retention.ms 95000000")
-		commandOf(t, r.Node, ui.ExitOK, "topics", "sync", "dr-back", "--kinds", "partitions", "--yes") // starts an ordinary pass
+		lockstep(t).For(r.Node).Want(ui.ExitOK, "topics", "sync", "dr-back", "--kinds", "partitions", "--yes").Text() // starts an ordinary pass
 		r.home.has("READ eve", "quota ann 2000", "config retention.ms 95000000")
 		r.failOver("dr-back")
 
@@ -264,7 +261,7 @@ func TestFailback_TopicDeletedOnTheStandby(t *testing.T) {
 				remove(r.Dst, "a.retired")
 				kafkatest.Topic(t, r.Dst, kafkatest.TopicOptions{Name: "a.retired", Partitions: 1})
 				r.plans("dr", map[string][]string{"topics_recreated": {"retired"}})
-				commandOf(t, r.Node, ui.ExitRefused, "failback", "run", "dr", "--yes")
+				lockstep(t).For(r.Node).Want(ui.ExitRefused, "failback", "run", "dr", "--yes")
 				holds(t, r.Src, "retired", want...)
 				remove(r.Src, "retired")
 				r.failBack("dr")

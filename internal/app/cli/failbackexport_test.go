@@ -19,7 +19,7 @@ func failedOverWithTail(t *testing.T) *servicetest.Node {
 	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
 	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(20, 1))
 	p.Await("dr:orders/0 copying")
-	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes", "--force")
+	lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--yes", "--force")
 	tail, _ := numbered("tail", 3)
 	kafkatest.Produce(t, p.Src, "orders", 0, tail)
 	return p
@@ -36,7 +36,7 @@ func exportedIn(t *testing.T, p *servicetest.Node, dir string, flags ...string) 
 	if err != nil || strings.Count(string(want), `"value":"tail-`) != 3 {
 		t.Fatalf("the export is %q, %v", want, err)
 	}
-	if out, errs, code := lockstep(t, append([]string{"failback", "export", "dr", "-c", p.File}, flags...)...); code != ui.ExitOK || out != string(want) {
+	if out, errs, code := lockstep(t).Run(append([]string{"failback", "export", "dr", "-c", p.File}, flags...)...); code != ui.ExitOK || out != string(want) {
 		t.Errorf("failback export: exit code %d, printed %q%s, want %q", code, out, errs, want)
 	}
 }
@@ -49,10 +49,10 @@ func TestFailbackExport_UsesTheDataDirectoryIfTheCurrentIsNotWritable(t *testing
 		t.Fatal(err)
 	}
 	data := filepath.Dir(p.File)
-	if plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr", "-o", "json"); !strings.Contains(plan, filepath.Join(data, "lockstep-tail-RUN.jsonl")) {
+	if plan := lockstep(t).For(p).Want(ui.ExitOK, "failback", "plan", "dr", "-o", "json").Text(); !strings.Contains(plan, filepath.Join(data, "lockstep-tail-RUN.jsonl")) {
 		t.Errorf("the plan does not name the file in %s:\n%s", data, plan)
 	}
-	commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes")
+	lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes")
 	exportedIn(t, p, data)
 }
 
@@ -62,13 +62,13 @@ func TestFailbackExport_ToANamedPlace(t *testing.T) {
 		p, dir := failedOverWithTail(t), t.TempDir()
 		rejects := func(want string, args ...string) {
 			t.Helper()
-			if told := commandOf(t, p, ui.ExitRefused, append([]string{"failback"}, args...)...); !strings.Contains(strings.Join(strings.Fields(told), " "), want) {
+			if told := lockstep(t).For(p).Want(ui.ExitRefused, append([]string{"failback"}, args...)...).Text(); !strings.Contains(strings.Join(strings.Fields(told), " "), want) {
 				t.Errorf("%v does not say %q:\n%s", args, want, told)
 			}
 		}
 		rejects("no such file or directory; name another place with --export", "run", "dr", "--yes", "--export", filepath.Join(dir, "missing", "tail"))
 		rejects("no failback of link dr has exported records", "export", "dr")
-		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes", "--export", dir)
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes", "--export", dir)
 		rejects("in topic lockstep.dr.tail", "export", "dr")
 		exportedIn(t, p, dir, "--dir", dir)
 	})

@@ -68,18 +68,18 @@ func TestFailover_EachNextStepWorks(t *testing.T) {
 		p := startPair(t)
 		follow := func(output string, more ...string) (stdout, stderr string) {
 			t.Helper()
-			out, errs, code := typed(t, strings.NewReader("y\n"), append(append(lastCommand(output), "--width", "80", "--quiet", "0.5"), more...)...)
+			out, errs, code := lockstep(t).Typing("y\n").Run(append(append(lastCommand(output), "--width", "80", "--quiet", "0.5"), more...)...)
 			if code != ui.ExitOK {
 				t.Fatalf("exit code %d: %s%s", code, errs, out)
 			}
 			return out, errs
 		}
-		saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan", "dr", "--topics", "ord.*"), "lockstep failover run dr --topics 'ord.*' --planned -c")
-		plan, _, _ := lockstep(t, "failover", "plan", "dr", "-c", p.File)
+		saysOnce(t, lockstep(t).For(p).Want(ui.ExitOK, "failover", "plan", "dr", "--topics", "ord.*").Text(), "lockstep failover run dr --topics 'ord.*' --planned -c")
+		plan, _, _ := lockstep(t).Run("failover", "plan", "dr", "-c", p.File)
 		out, errs := follow(plan)
 		saysOnce(t, errs+out, "freeze", "settle", "promote", "clients: stop", "is safe; it first waits until all records are copied it cannot be undone")
 		saysOnce(t, out, "with no standby; it lacks 0 records", "bootstrap.servers="+p.Dst.Brokers()[0])
-		for _, again := range []string{commandOf(t, p, ui.ExitOK, "failover", "plan", "dr"), commandOf(t, p, ui.ExitRefused, "failover", "run", "dr", "-y")} {
+		for _, again := range []string{lockstep(t).For(p).Want(ui.ExitOK, "failover", "plan", "dr").Text(), lockstep(t).For(p).Want(ui.ExitRefused, "failover", "run", "dr", "-y").Text()} {
 			if strings.Contains(again, "failover run") || strings.Contains(again, "--force") {
 				t.Errorf("a second failover is suggested:\n%s", again)
 			}
@@ -106,34 +106,34 @@ func TestActiveLink_OnlyForCommandsThatRead(t *testing.T) {
 		check := func(want string, source *kafkatest.Fake) {
 			t.Helper()
 			for _, where := range [][]string{{"-c", p.File}, {"-c", withAddresses(t, p, silent, source)}} {
-				_, errs, code := lockstep(t, append([]string{"failover", "list"}, where...)...)
+				_, errs, code := lockstep(t).Run(append([]string{"failover", "list"}, where...)...)
 				if saysOnce(t, errs, "using link "+want+","); code != ui.ExitOK {
 					t.Fatalf("%v: exit code %d: %s", where, code, errs)
 				}
 			}
 			kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-				_, errs, _ := lockstep(t, "links", "show", "--server", "http://"+p.Listen)
+				_, errs, _ := lockstep(t).Run("links", "show", "--server", "http://"+p.Listen)
 				return strings.Contains(errs, "using link "+want+","), errs
 			})
 			for _, line := range []string{"failover run -y", "failback run -y", "topics pause orders -y", "verify --acknowledge --reason r -y"} {
-				saysOnce(t, commandOf(t, p, ui.ExitUsage, strings.Fields(line)...), "lockstep "+line+" -c "+p.File+" --link dr-back")
+				saysOnce(t, lockstep(t).For(p).Want(ui.ExitUsage, strings.Fields(line)...).Text(), "lockstep "+line+" -c "+p.File+" --link dr-back")
 			}
 		}
 		check("dr", p.Src)
 		kafkatest.Eventually(t, time.Minute, func() (bool, string) { // until the cursors are stored
-			_, errs, _ := lockstep(t, "verify", "-c", p.File)
+			_, errs, _ := lockstep(t).Run("verify", "-c", p.File)
 			return strings.Contains(errs, "result: link dr: no difference"), errs
 		})
-		commandOf(t, p, ui.ExitOK, "failover", "run", "-y", "--link", "dr")
+		lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "-y", "--link", "dr")
 		check("dr", p.Src)
-		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "-y", "--quiet", "0.5")
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "-y", "--quiet", "0.5")
 		check("dr-back", p.Dst)
-		commandOf(t, p, ui.ExitRefused, "failover", "run", "dr", "-y")
-		saysOnce(t, commandOf(t, p, ui.ExitRefused, "failover", "status"), "link dr-back was never failed over")
+		lockstep(t).For(p).Want(ui.ExitRefused, "failover", "run", "dr", "-y")
+		saysOnce(t, lockstep(t).For(p).Want(ui.ExitRefused, "failover", "status").Text(), "link dr-back was never failed over")
 
 		cutOff := &servicetest.Node{File: withAddresses(t, p, silent, p.Src)}
 		cutOff.File = withAddresses(t, cutOff, silentServer(t), p.Dst)
-		saysOnce(t, commandOf(t, cutOff, ui.ExitUsage, "failover", "plan"), "cannot tell which link is active", "--link dr-back")
+		saysOnce(t, lockstep(t).For(cutOff).Want(ui.ExitUsage, "failover", "plan").Text(), "cannot tell which link is active", "--link dr-back")
 	})
 }
 
@@ -143,13 +143,13 @@ func TestFailback_SaysThatTheOldSourceMustBeBack(t *testing.T) {
 		pair, down := startPair(t), kafkatest.NewFake(t)
 		p := &servicetest.Node{File: withAddresses(t, pair, down.Brokers()[0], pair.Src)}
 		down.Close()
-		saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan"), "down for its applications too:", "lockstep failover run dr -c")
-		commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "-y", "--force")
+		saysOnce(t, lockstep(t).For(p).Want(ui.ExitOK, "failover", "plan").Text(), "down for its applications too:", "lockstep failover run dr -c")
+		lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "-y", "--force")
 		for _, line := range []string{"failback plan", "failback run dr -y", "failback run dr -y --topics orders"} {
-			saysOnce(t, commandOf(t, p, ui.ExitFailed, strings.Fields(line)...), "cluster a must be back before a failback")
+			saysOnce(t, lockstep(t).For(p).Want(ui.ExitFailed, strings.Fields(line)...).Text(), "cluster a must be back before a failback")
 		}
 		pair.Src.Close()
-		saysOnce(t, commandOf(t, pair, ui.ExitRefused, "failback", "plan", "dr", "--server", "http://"+pair.Listen), "cluster a must be back before a failback")
+		saysOnce(t, lockstep(t).For(pair).Want(ui.ExitRefused, "failback", "plan", "dr", "--server", "http://"+pair.Listen).Text(), "cluster a must be back before a failback")
 	})
 }
 
@@ -157,14 +157,14 @@ func TestFailover_PlanHasTheLagOfTheService(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		p := startPair(t)
-		saysOnce(t, commandOf(t, p, ui.ExitOK, "topics", "pause", "dr:orders", "-y"), "result: 1 step done", "next: lockstep status")
+		saysOnce(t, lockstep(t).For(p).Want(ui.ExitOK, "topics", "pause", "dr:orders", "-y").Text(), "result: 1 step done", "next: lockstep status")
 		records, _ := numbered("old", 1)
 		began := time.Now()
 		records[0].Timestamp = began.Add(-34 * time.Hour)
 		kafkatest.Produce(t, p.Src, "orders", 0, records)
 		var lag float64
 		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-			out, errs, _ := lockstep(t, "failover", "plan", "dr", "-o", "json", "-c", p.File)
+			out, errs, _ := lockstep(t).Run("failover", "plan", "dr", "-o", "json", "-c", p.File)
 			var got api.FailoverPlan
 			if json.Unmarshal([]byte(out), &got) == nil && got.Plan.RPO[0].Seconds != nil {
 				lag = *got.Plan.RPO[0].Seconds
@@ -179,9 +179,9 @@ func TestValidate_HealthyPairFitsOneScreen(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		p := startPair(t)
 		kafkatest.Eventually(t, time.Minute, func() (bool, string) { // a busy machine can add a warning about distance
-			out, _, _ := lockstep(t, "validate", "--width", "80", "-c", p.File)
+			out, _, _ := lockstep(t).Run("validate", "--width", "80", "-c", p.File)
 			return strings.Count(out, "\n") < 24 && strings.Contains(out, "\nresult: all ") && lastCommand(out)[0] == "status", out
 		})
-		saysOnce(t, commandOf(t, p, ui.ExitOK, "validate", "--verbose"), "idle until a failback of the other direction")
+		saysOnce(t, lockstep(t).For(p).Want(ui.ExitOK, "validate", "--verbose").Text(), "idle until a failback of the other direction")
 	})
 }

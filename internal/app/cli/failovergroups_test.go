@@ -55,18 +55,7 @@ links:
 // run runs a command line, and returns its output as one line.
 func (g sharedGroup) run(want int, line string, says ...string) string {
 	g.Helper()
-	out, errs, code := lockstep(g.T, append(strings.Fields(line), "-c", g.file)...)
-	g.Logf("$ lockstep %s\n%s%s", line, errs, out)
-	if code != want {
-		g.Fatalf("%s: exit code %d, want %d", line, code, want)
-	}
-	text := strings.Join(strings.Fields(out+errs), " ")
-	for _, s := range says {
-		if !strings.Contains(text, s) {
-			g.Errorf("%s does not say %q", line, s)
-		}
-	}
-	return text
+	return ui.OneLine(lockstep(g.T).With("-c", g.file).Line(want, line, says...).Text())
 }
 
 // join adds a member to group app, and waits for its assignment.

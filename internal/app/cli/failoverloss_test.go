@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -30,16 +29,13 @@ func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			g := newSharedGroup(t)
-			var out bytes.Buffer
-			env := command.NewEnv(&out, beforeSeal(sync.OnceFunc(func() {
+			write := beforeSeal(sync.OnceFunc(func() {
 				kafkatest.Produce(t, g.src, "one", 0, kafkatest.Records(7, 2))
 				if sourceFails {
 					g.src.Close()
 				}
-			})))
-			if code := Run(env, []string{"failover", "run", "dr", "--yes", "-c", g.file}); code != ui.ExitOK || !strings.Contains(out.String(), want) {
-				t.Errorf("exit code %d, want 0 and %q:\n%s", code, want, &out)
-			}
+			}))
+			mustContain(t, lockstep(t).WithStderr(write).Want(ui.ExitOK, "failover", "run", "dr", "--yes", "-c", g.file).Stdout, want)
 		})
 	}
 }

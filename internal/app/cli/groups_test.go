@@ -15,7 +15,7 @@ import (
 func TestGroups_ListFits80Columns(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
-	out, errs, code := lockstep(t, "groups", "list", "--width", "80", "--server", url)
+	out, errs, code := lockstep(t).Run("groups", "list", "--width", "80", "--server", url)
 	if code != ui.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
@@ -47,7 +47,7 @@ func TestGroups_ListChoosesAndSorts(t *testing.T) {
 		"--link dr":                             "a-service-with-a-long-name.and-a-suffix billing",
 		"--all --sort state --state not_copied": "",
 	} {
-		out, errs, code := lockstep(t, append([]string{"groups", "list", "-o", "csv", "--server", url}, strings.Fields(args)...)...)
+		out, errs, code := lockstep(t).Run(append([]string{"groups", "list", "-o", "csv", "--server", url}, strings.Fields(args)...)...)
 		if want == "" {
 			if code != ui.ExitUsage || !strings.Contains(errs, "not_yet_copied") {
 				t.Errorf("%s: exit code %d, %s", args, code, errs)
@@ -67,7 +67,7 @@ func TestGroups_ListChoosesAndSorts(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"--sort size", "--state nope", "--link other"} {
-		if _, errs, code := lockstep(t, append([]string{"groups", "list", "--server", url}, strings.Fields(bad)...)...); code != ui.ExitUsage || errs == "" {
+		if _, errs, code := lockstep(t).Run(append([]string{"groups", "list", "--server", url}, strings.Fields(bad)...)...); code != ui.ExitUsage || errs == "" {
 			t.Errorf("%s: exit code %d, %q", bad, code, errs)
 		}
 	}
@@ -75,7 +75,7 @@ func TestGroups_ListChoosesAndSorts(t *testing.T) {
 
 func TestGroups_NoneIsExplained(t *testing.T) {
 	t.Parallel()
-	out, errs, code := lockstep(t, "groups", "list", "--state", "lane_held", "--server", cannedService(t))
+	out, errs, code := lockstep(t).Run("groups", "list", "--state", "lane_held", "--server", cannedService(t))
 	if code != ui.ExitOK || strings.Count(out, "\n") != 1 || !strings.Contains(errs, "1 excluded, 1 moved_on_target, 1 synced") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
@@ -84,22 +84,22 @@ func TestGroups_NoneIsExplained(t *testing.T) {
 func TestGroups_ShowAndHistory(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
-	out, errs, code := lockstep(t, "groups", "show", "billing", "--server", url)
+	out, errs, code := lockstep(t).Run("groups", "show", "billing", "--server", url)
 	for _, want := range []string{"dr:billing", "synced", "12345", "12339", "orders"} {
 		if code != ui.ExitOK || !strings.Contains(out, want) {
 			t.Errorf("exit code %d, lacks %q: %s%s", code, want, out, errs)
 		}
 	}
-	out, errs, code = lockstep(t, "groups", "history", "billing", "--server", url)
+	out, errs, code = lockstep(t).Run("groups", "history", "billing", "--server", url)
 	if code != ui.ExitOK || !strings.Contains(out, "2023-11-14T22:13:20Z") || !strings.Contains(out, "12345") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 	for _, command := range []string{"show", "history"} {
-		if _, errs, code := lockstep(t, "groups", command, "nobody", "--server", url); code != ui.ExitUsage || !strings.Contains(errs, "groups list --all") {
+		if _, errs, code := lockstep(t).Run("groups", command, "nobody", "--server", url); code != ui.ExitUsage || !strings.Contains(errs, "groups list --all") {
 			t.Errorf("%s of no group: exit code %d, %s", command, code, errs)
 		}
 	}
-	if _, errs, code := lockstep(t, "groups", "accept", "billing", "--yes", "--server", serveBackend(t, twoLinks{})); code != ui.ExitUsage || !strings.Contains(errs, "--link") {
+	if _, errs, code := lockstep(t).Run("groups", "accept", "billing", "--yes", "--server", serveBackend(t, twoLinks{})); code != ui.ExitUsage || !strings.Contains(errs, "--link") {
 		t.Errorf("accept without a link: exit code %d, %s", code, errs)
 	}
 }
@@ -145,7 +145,7 @@ func TestTables_NamesCannotSteerTheTerminal(t *testing.T) {
 	if want := "GROUP                      LAG\n\"a\\tb\\nc\\x1b[2J\\u009b31m\"  1\n"; out.String() != want {
 		t.Errorf("table %q; want %q", out.String(), want)
 	}
-	_, errs, _ := lockstep(t, "lag", "--group", name, "--server", cannedService(t))
+	_, errs, _ := lockstep(t).Run("lag", "--group", name, "--server", cannedService(t))
 	for _, text := range []string{errs, ui.Harmless(name), checkpoint.Remedy(checkpoint.StateMovedOnTarget, "dr", name)} {
 		if strings.ContainsAny(text, "\x1b\u009b") {
 			t.Errorf("%q holds what a terminal acts upon", text)

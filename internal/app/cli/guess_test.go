@@ -91,7 +91,7 @@ func TestGuess_WorksOrNamesTheCommand(t *testing.T) {
 			"lag --topic orders --groups":  "",
 			"lanes skip orders/0 orders/1": "",
 		} {
-			_, errs, code := lockstep(t, append(arguments(typed), "-c", p.File)...)
+			_, errs, code := lockstep(t).For(p).Run(arguments(typed)...)
 			var lines []string
 			for line := range strings.SplitSeq(errs, "\n") {
 				if line, ok := strings.CutPrefix(line, ui.CommandIndent+"lockstep "); ok {
@@ -107,7 +107,7 @@ func TestGuess_WorksOrNamesTheCommand(t *testing.T) {
 
 func TestGuess_HidesThePasswordOfTheServer(t *testing.T) {
 	t.Parallel()
-	_, errs, _ := lockstep(t, "failover", "dr", "--planned", "--server=http://ada:hunter2@node.invalid")
+	_, errs, _ := lockstep(t).Run("failover", "dr", "--planned", "--server=http://ada:hunter2@node.invalid")
 	mustContain(t, errs, "lockstep failover plan dr --planned --server=http://node.invalid\n")
 }
 

@@ -32,7 +32,7 @@ func TestHelp_EveryCommandFitsAndHasExamplesThatParse(t *testing.T) {
 	t.Parallel()
 	for _, c := range allCommands(newRoot(&command.Env{})) {
 		path := c.CommandPath()
-		out, errs, code := lockstep(t, append(strings.Fields(path)[1:], "--help")...)
+		out, errs, code := lockstep(t).Run(append(strings.Fields(path)[1:], "--help")...)
 		if code != ui.ExitOK || !strings.Contains(out, "\nExamples:\n") || !strings.Contains(c.Example, path) {
 			t.Errorf("%s: exit code %d, or no example of its own: %s%s", path, code, out, errs)
 		}
@@ -48,7 +48,7 @@ func TestHelp_EveryCommandFitsAndHasExamplesThatParse(t *testing.T) {
 
 func TestHelp_GroupsTheCommands(t *testing.T) {
 	t.Parallel()
-	out, _, _ := lockstep(t, "--help")
+	out, _, _ := lockstep(t).Run("--help")
 	if !strings.Contains(out, "status\n\nEvery day:\n") || !strings.Contains(out, "Disaster recovery:\n  drill") || strings.Contains(out, "Additional Commands") {
 		t.Error(out)
 	}

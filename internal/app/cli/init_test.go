@@ -19,11 +19,11 @@ func TestInit_PromptsAndOverwritesNothing(t *testing.T) {
 	file, topics := filepath.Join(t.TempDir(), "new.yaml"), `a\.b"#: $DATA_DIR`
 	properties := tempFile(t, `a "b" #c.properties`, "bootstrap.servers="+dst.Brokers()[0])
 	answers := "\n\n PLAINTEXT://" + src.Brokers()[0] + ",\r\n\n\n" + properties + "\n" // the source is skipped at first
-	out, errs, code := typed(t, strings.NewReader(answers), "init", "-c", file, "--topics", topics)
+	out, errs, code := lockstep(t).Typing(answers).Run("init", "-c", file, "--topics", topics)
 	if code != ui.ExitOK || !strings.HasSuffix(out, "lockstep run -c "+file+"\n") {
 		t.Fatalf("exit code %d: %s%s", code, out, errs)
 	}
-	if _, errs, code = lockstep(t, "init", "-c", file, "--source", "a:1", "--target", "b:1", "--no-check"); code != ui.ExitRefused {
+	if _, errs, code = lockstep(t).Run("init", "-c", file, "--source", "a:1", "--target", "b:1", "--no-check"); code != ui.ExitRefused {
 		t.Errorf("again: exit code %d: %s", code, errs)
 	}
 	cfg, err := config.Load(config.Source{File: file})
@@ -48,7 +48,7 @@ func TestInit_OffersToPreserveOffsets(t *testing.T) {
 		"preserve":    {flags: []string{"--offsets", "preserve"}, want: true},
 	} {
 		file := filepath.Join(t.TempDir(), "new.yaml")
-		_, errs, _ := lockstep(t, append([]string{"init", "-c", file, "--no-check", "--source", kafkatest.Address(t), "--target", kafkatest.Address(t)}, c.flags...)...)
+		_, errs, _ := lockstep(t).Run(append([]string{"init", "-c", file, "--no-check", "--source", kafkatest.Address(t), "--target", kafkatest.Address(t)}, c.flags...)...)
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatalf("%s: %v: %s", name, err, errs)
@@ -67,7 +67,7 @@ func TestInit_WritesNoSecret(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "new.yaml")
 	login := tempFile(t, "client.properties", "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=hunter2")
-	out, errs, _ := lockstep(t, "init", "-c", file, "--no-check", "--source", kafkatest.Address(t), "--source-properties", login, "--target", kafkatest.Address(t))
+	out, errs, _ := lockstep(t).Run("init", "-c", file, "--no-check", "--source", kafkatest.Address(t), "--source-properties", login, "--target", kafkatest.Address(t))
 	if text, err := os.ReadFile(file); err != nil || strings.Contains(string(text)+out+errs, "hunter2") {
 		t.Errorf("%v\n%s%s%s", err, text, out, errs)
 	}
@@ -88,7 +88,7 @@ func TestInit_WritesNothingAfterAnError(t *testing.T) {
 		"--topics: ":  {"--target", kafkatest.Address(t), "--topics", "*"},
 	} {
 		file := filepath.Join(t.TempDir(), "new.yaml")
-		_, errs, code := typed(t, strings.NewReader(""), append([]string{"init", "-c", file, "--source", one}, args...)...)
+		_, errs, code := lockstep(t).Typing("").Run(append([]string{"init", "-c", file, "--source", one}, args...)...)
 		if code == ui.ExitOK || input.Exists(file) || strings.Count(errs, want) != 1 || strings.Contains(errs, "hunter2") {
 			t.Errorf("%v: exit code %d, want %q once in: %s", args, code, want, errs)
 		}
@@ -98,7 +98,7 @@ func TestInit_WritesNothingAfterAnError(t *testing.T) {
 func TestInit_NamesPrefixedKeys(t *testing.T) {
 	t.Parallel()
 	properties := tempFile(t, "client.properties", "bootstrap.servers=a:1\nconsumer.security.protocol=SASL_SSL\nconsumer.sasl.password=hunter2")
-	_, errs, code := lockstep(t, "init", "-c", filepath.Join(t.TempDir(), "new.yaml"), "--no-check", "--source-properties", properties, "--target", "b:1")
+	_, errs, code := lockstep(t).Run("init", "-c", filepath.Join(t.TempDir(), "new.yaml"), "--no-check", "--source-properties", properties, "--target", "b:1")
 	if code != ui.ExitOK || !strings.Contains(errs, "consumer.security.protocol, consumer.sasl.password") || strings.Contains(errs, "hunter2") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}

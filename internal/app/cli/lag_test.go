@@ -89,18 +89,18 @@ dr    billing  orders  1          synced  20000    >1m15s
 dr    billing  orders  0          synced  0        0.0s
 `},
 	} {
-		out, errs, code := lockstep(t, append(strings.Fields(c.args), "--server", url)...)
+		out, errs, code := lockstep(t).With("--server", url).Run(strings.Fields(c.args)...)
 		if code != ui.ExitOK || out != c.want {
 			t.Errorf("%s: exit code %d: %s\n%s\nwant\n%s", c.args, code, errs, out, c.want)
 		}
 	}
-	out, _, _ := lockstep(t, "lag", "--groups", "-o", "json", "--server", url)
+	out, _, _ := lockstep(t).Run("lag", "--groups", "-o", "json", "--server", url)
 	var answer api.LagAnswer
 	if err := json.Unmarshal([]byte(out), &answer); err != nil || len(answer.Groups) != 3 || answer.Groups[0].Records != nil ||
 		!answer.Groups[1].AtLeast || answer.Groups[1].Alarms[0].Kind != "lag" || answer.Schema != api.Schema {
 		t.Errorf("%v: %s", err, out)
 	}
-	if _, errs, code := lockstep(t, "lag", "--group", "nobody", "--server", url); code != ui.ExitUsage || !strings.Contains(errs, `no group "nobody"`) {
+	if _, errs, code := lockstep(t).Run("lag", "--group", "nobody", "--server", url); code != ui.ExitUsage || !strings.Contains(errs, `no group "nobody"`) {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
@@ -183,7 +183,7 @@ func TestLagCheck_LineAndExitCode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			args := append(append([]string{"lag"}, strings.Fields(c.args)...), "--server", c.b.serve(t))
-			out, errs, code := lockstep(t, args...)
+			out, errs, code := lockstep(t).Run(args...)
 			if code != c.code || c.want != "" && out != c.want {
 				t.Errorf("exit code %d, want %d: %s\n%q\nwant\n%q", code, c.code, errs, out, c.want)
 			}
@@ -196,7 +196,7 @@ func TestLagCheck_LineAndExitCode(t *testing.T) {
 
 func TestLagCheck_NobodyAnswers(t *testing.T) {
 	t.Parallel()
-	out, errs, code := lockstep(t, "lag", "--warn", "10", "--server", "http://127.0.0.1:1")
+	out, errs, code := lockstep(t).Run("lag", "--warn", "10", "--server", "http://127.0.0.1:1")
 	if code != pluginUnknown || !strings.HasPrefix(out, "LAG UNKNOWN - no service answers") {
 		t.Errorf("exit code %d: %q, %s", code, out, errs)
 	}
@@ -205,7 +205,7 @@ func TestLagCheck_NobodyAnswers(t *testing.T) {
 func TestLagCheck_AsJSONAndCSV(t *testing.T) {
 	t.Parallel()
 	url := lagBackend{link: api.Link{Name: "dr"}, lanes: []api.Lane{laneBehind("orders", 3, 0.25)}, groups: []api.Group{groupBehind("audit", 120, 2)}}.serve(t)
-	out, _, code := lockstep(t, "lag", "--warn", "10", "--crit", "1m", "-o", "json", "--server", url)
+	out, _, code := lockstep(t).Run("lag", "--warn", "10", "--crit", "1m", "-o", "json", "--server", url)
 	var answer api.LagAnswer
 	if err := json.Unmarshal([]byte(out), &answer); err != nil || code != pluginWarning || answer.Check == nil {
 		t.Fatalf("exit code %d, %v: %s", code, err, out)
@@ -213,7 +213,7 @@ func TestLagCheck_AsJSONAndCSV(t *testing.T) {
 	if c := answer.Check; c.Status != "WARNING" || c.Code != code || c.Warn != "10 records" || c.Crit != "1m" || len(c.Findings) != 1 || c.Findings[0].Subject != "group dr:audit" {
 		t.Errorf("check %+v", *c)
 	}
-	out, _, code = lockstep(t, "lag", "--warn", "10", "-o", "csv", "--server", url)
+	out, _, code = lockstep(t).Run("lag", "--warn", "10", "-o", "csv", "--server", url)
 	if want := "status,subject,detail\nWARNING,group dr:audit,\"120 records behind, for 2.0s, warning above 10 records\"\n"; out != want || code != pluginWarning {
 		t.Errorf("exit code %d: %q", code, out)
 	}
@@ -228,7 +228,7 @@ func TestStatus_ShowsTheWorstAlarms(t *testing.T) {
 		g.Alarms = []api.Alarm{{Kind: "stalled", Severity: severity, Detail: "stands still", Since: at.Add(-time.Duration(i) * time.Minute)}}
 		groups = append(groups, g)
 	}
-	out, errs, code := lockstep(t, "status", "--verbose", "--server", lagBackend{link: api.Link{Name: "dr"}, groups: groups}.serve(t))
+	out, errs, code := lockstep(t).Run("status", "--verbose", "--server", lagBackend{link: api.Link{Name: "dr"}, groups: groups}.serve(t))
 	critical, warning := strings.Index(out, "2 groups: stalled critical (group-e, group-b)"), strings.Index(out, "3 groups: stalled warning (group-d, group-c, group-a)")
 	if code != ui.ExitOK || critical < 0 || warning < critical || !strings.Contains(out, "lockstep lag --groups --link dr") {
 		t.Errorf("exit code %d: %s\n%s", code, errs, out)
@@ -246,7 +246,7 @@ func TestLagCheck_LanesAlone(t *testing.T) {
 		args, url string
 		code      int
 	}{{"", caughtUp, pluginCritical}, {"--lanes", caughtUp, pluginOK}, {"--lanes", b.serve(t), pluginWarning}, {"--lanes --groups", caughtUp, pluginUnknown}} {
-		out, errs, code := lockstep(t, append(strings.Fields("lag --warn 30s --crit 5m "+c.args), "--server", c.url)...)
+		out, errs, code := lockstep(t).With("--server", c.url).Run(strings.Fields("lag --warn 30s --crit 5m " + c.args)...)
 		if code != c.code || c.args == "--lanes" && strings.Contains(out, "group") {
 			t.Errorf("%q: exit code %d, want %d: %s%s", c.args, code, c.code, out, errs)
 		}

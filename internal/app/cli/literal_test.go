@@ -37,12 +37,7 @@ api: {listen: "127.0.0.1:0"}
 
 func (r *literalRig) run(line string, want int, texts ...string) string {
 	r.Helper()
-	out, errs, code := lockstep(r.T, append(strings.Fields(line), "-c", r.file)...)
-	if code != want {
-		r.Errorf("%s: exit code %d, want %d\n%s%s", line, code, want, out, errs)
-	}
-	mustContain(r.T, strings.Join(strings.Fields(out+errs), " "), texts...)
-	return out + errs
+	return lockstep(r.T).With("-c", r.file).Line(want, line, texts...).Text()
 }
 
 func TestMisreadName_NothingIsCreated(t *testing.T) {

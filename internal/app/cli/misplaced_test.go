@@ -43,7 +43,7 @@ func TestAdopt_NamesRecordsInOtherPartitions(t *testing.T) {
 				}
 				p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
 				awaitOutput(t, p, "lanes list", `(?s)not_empty.*not_empty`)
-				out, errs, _ := lockstep(t, "topics", "adopt", "dr:orders", "--match", "--dry-run", "-c", p.File)
+				out, errs, _ := lockstep(t).Run("topics", "adopt", "dr:orders", "--match", "--dry-run", "-c", p.File)
 				out = strings.Join(strings.Fields(out+errs), " ")
 				if !strings.Contains(out, "orders/0") || !strings.Contains(out, c.want) || strings.Contains(out, cause) != (c.want != "") {
 					t.Errorf("want %q in: %s", c.want, out)

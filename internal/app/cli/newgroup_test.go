@@ -44,7 +44,7 @@ func TestFailover_CommitsAGroupWhoseTargetCoordinatorWasLoading(t *testing.T) {
 		p.Src.Close()
 		<-time.After(grace.Period) // a pass that has read the source fails too
 		loaded.Store(true)
-		mustContain(t, commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes"), "commits the offsets of 1 group")
+		lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--yes").Contains("commits the offsets of 1 group")
 		awaitAt(t, p.Dst, "billing", "orders", 3)
 	})
 }
@@ -65,24 +65,24 @@ func TestFailover_CommitsAGroupThatBeganDuringAPause(t *testing.T) {
 				p.Await("dr:orders/0 copying at 5")
 				commitOne(t, p.Src, "audit", "orders", 1)
 				awaitAt(t, p.Dst, "audit", "orders", 1)
-				commandOf(t, p, ui.ExitOK, "links", "pause", "dr", "--yes")
+				lockstep(t).For(p).Want(ui.ExitOK, "links", "pause", "dr", "--yes")
 				p.Await("dr:orders/0 paused at 5")
 				kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
 				commitOne(t, p.Src, "billing", "orders", c.committed)
 				kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-					plan, _, _ := lockstep(t, "failover", "plan", "dr", "-c", p.File)
-					status, _, _ := lockstep(t, "status", "-c", p.File)
+					plan, _, _ := lockstep(t).Run("failover", "plan", "dr", "-c", p.File)
+					status, _, _ := lockstep(t).Run("status", "-c", p.File)
 					return strings.Contains(plan, "commits the offsets of 2 groups") && strings.Contains(status, "safe to fail over: yes"), plan + status
 				})
 				p.Src.Close()
 				kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-					groups, _, _ := lockstep(t, "groups", "list", "-c", p.File)
+					groups, _, _ := lockstep(t).Run("groups", "list", "-c", p.File)
 					return strings.Contains(groups, "source_unreadable"), groups
 				})
 				<-time.After(2 * grace.Period) // the outage lasts until the verdict counts it
-				status, _, _ := lockstep(t, "status", "-c", p.File)
+				status, _, _ := lockstep(t).Run("status", "-c", p.File)
 				mustContain(t, status, "safe to fail over: yes")
-				mustContain(t, commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes"), "commits the offsets of 2 groups")
+				lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--yes").Contains("commits the offsets of 2 groups")
 				awaitAt(t, p.Dst, "billing", "orders", c.resumes)
 			})
 		})

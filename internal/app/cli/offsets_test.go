@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,12 +18,10 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
-	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/linktest"
-	"lockstep/internal/test/simnet"
 )
 
 // offsetsWorld is a link "dr" from one cluster to another, with a topic "orders" of three partitions on both.
@@ -119,13 +116,8 @@ func (w *offsetsWorld) lockstep(code int, args ...string) (stdout, stderr string
 	if slices.Contains(args, "--yes") && !slices.Contains(args, "--watch") {
 		args = append(slices.Clone(args), "--watch", "0")
 	}
-	var out, errs bytes.Buffer
-	a := &command.Env{Terminal: ui.Terminal{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs}}
-	simnet.Tick()
-	if got := Run(a, append([]string{"offsets", "-c", w.file}, args...)); got != code {
-		w.t.Fatalf("lockstep offsets %q: exit code %d, want %d\n%s%s", args, got, code, out.String(), errs.String())
-	}
-	return out.String(), withoutWaits(errs.String())
+	out := lockstep(w.t).Want(code, append([]string{"offsets", "-c", w.file}, args...)...)
+	return out.Stdout, withoutWaits(out.Stderr)
 }
 
 func (w *offsetsWorld) wantPositions(c kafkatest.Target, group, want string) {
@@ -285,11 +277,7 @@ func TestOffsetsReset_Refusals(t *testing.T) {
 
 func TestOffsets_NeedAConfiguration(t *testing.T) {
 	t.Chdir(t.TempDir())
-	var errs bytes.Buffer
-	a := &command.Env{Terminal: ui.Terminal{Stdin: strings.NewReader(""), Stdout: &bytes.Buffer{}, Stderr: &errs}}
-	if code := Run(a, []string{"offsets", "list", "--link", "dr"}); code != ui.ExitUsage || !strings.Contains(errs.String(), "-c") {
-		t.Errorf("exit code %d, %s", code, errs.String())
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitUsage, "offsets", "list", "--link", "dr").Stderr, "-c")
 }
 
 func TestOffsetsUndo_BringsBackAndIsUndone(t *testing.T) {

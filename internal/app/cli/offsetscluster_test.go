@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
-	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 )
 
@@ -61,11 +59,9 @@ func TestTranslate_EmptyInputIsAUsageError(t *testing.T) {
 	w := fakeOffsetsWorld(t)
 	for _, output := range []string{"table", "json", "csv", "flink", "flink-sql", "spark"} {
 		for _, input := range []string{"", "\n\n", "\xef\xbb\xbf", "topic,partition,offset\n"} {
-			var out, errs bytes.Buffer
-			a := &command.Env{Terminal: ui.Terminal{Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs}}
-			code := Run(a, []string{"translate", "-c", w.file, "--link", "dr", "--stdin", "-o", output})
-			if code != ui.ExitUsage || out.Len() > 0 || !strings.Contains(errs.String(), "no offsets") {
-				t.Errorf("-o %s of %q: exit code %d\n%s%s", output, input, code, &out, &errs)
+			out, errs, code := lockstep(t).Piping(input).Run("translate", "-c", w.file, "--link", "dr", "--stdin", "-o", output)
+			if code != ui.ExitUsage || out != "" || !strings.Contains(errs, "no offsets") {
+				t.Errorf("-o %s of %q: exit code %d\n%s%s", output, input, code, out, errs)
 			}
 		}
 	}

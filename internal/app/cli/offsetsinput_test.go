@@ -16,7 +16,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/test/kafkatest"
@@ -124,11 +123,7 @@ func TestTranslate_RejectsAnExportOfTheOtherCluster(t *testing.T) {
 	w := fakeOffsetsWorld(t)
 	w.commit(w.dst, "g", "orders", 5)
 	export, _ := w.lockstep(0, "export", "--link", "dr", "--group", "g", "-o", "json")
-	var out, errs bytes.Buffer
-	env := &command.Env{Terminal: ui.Terminal{Stdin: strings.NewReader(export), Stdout: &out, Stderr: &errs}}
-	if code := Run(env, []string{"translate", "-c", w.file, "--link", "dr", "--stdin"}); code != ui.ExitRefused || !strings.Contains(errs.String(), "add --reverse") {
-		t.Errorf("exit code %d\n%s%s", code, &out, &errs)
-	}
+	mustContain(t, lockstep(t).Piping(export).Want(ui.ExitRefused, "translate", "-c", w.file, "--link", "dr", "--stdin").Stderr, "add --reverse")
 }
 
 func TestSignal_EndsACommandThatWaitsForInput(t *testing.T) {

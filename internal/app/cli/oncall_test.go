@@ -79,10 +79,11 @@ func (i *incident) awaitHealthy(active string) {
 func (i *incident) command(args ...string) (string, error) {
 	var out bytes.Buffer
 	both := ui.Synchronized(&out)
-	env := command.NewEnv(both, both)
-	env.ConfigDir = filepath.Dir(i.File)
-	simnet.Tick()
-	if code := Run(env, append(args, "--width", "80")); code != ui.ExitOK {
+	inDirectory := lockstep(i.t).With("--width", "80").WithEnv(func(e *command.Env) {
+		e.Stdout, e.Stderr = both, both
+		e.ConfigDir = filepath.Dir(i.File)
+	})
+	if _, _, code := inDirectory.Run(args...); code != ui.ExitOK {
 		return out.String(), fmt.Errorf("exit status %d", code)
 	}
 	return out.String(), nil
@@ -146,7 +147,7 @@ func (i *incident) golden(name string, args ...string) (out string) {
 			i.t.Errorf("%s has a line that is too wide: %s", name, line)
 		}
 		if _, page, ok := strings.Cut(strings.TrimSpace(line), "runbook: lockstep runbook "); ok {
-			commandOf(i.t, i.Node, ui.ExitOK, "runbook", strings.Trim(page, "'"))
+			lockstep(i.t).For(i.Node).Want(ui.ExitOK, "runbook", strings.Trim(page, "'"))
 		}
 	}
 	return out
@@ -192,7 +193,7 @@ func TestOnCall_HealthyThenFailedOver(t *testing.T) {
 		i := fakeIncident(t)
 		_, plan := i.shows("healthy")
 		i.run("lockstep failover run", plan)
-		if out := commandOf(t, i.Node, ui.ExitOK, "failover", "plan", "dr"); !strings.Contains(out, "lockstep failback run dr -c "+i.File+"\n") {
+		if out := lockstep(t).For(i.Node).Want(ui.ExitOK, "failover", "plan", "dr").Text(); !strings.Contains(out, "lockstep failback run dr -c "+i.File+"\n") {
 			t.Errorf("the command is for another configuration:\n%s", out)
 		}
 		i.failsBack(i.shows("failed-over"))
@@ -204,10 +205,10 @@ func TestOnCall_SplitBrain(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		i := fakeIncident(t)
-		commandOf(t, i.Node, ui.ExitOK, "failover", "run", "dr", "--yes")
+		lockstep(t).For(i.Node).Want(ui.ExitOK, "failover", "run", "dr", "--yes")
 		i.writeOrders(i.src, "late")
 		status, plan := i.shows("split-brain")
-		if out := commandOf(t, i.Node, ui.ExitOK, i.printed("lockstep failback plan", status, plan)...); !regexp.MustCompile(`orders +3 `).MatchString(out) {
+		if out := lockstep(t).For(i.Node).Want(ui.ExitOK, i.printed("lockstep failback plan", status, plan)...).Text(); !regexp.MustCompile(`orders +3 `).MatchString(out) {
 			t.Errorf("the late records are not counted:\n%s", out)
 		}
 		i.failsBack(status, plan)
@@ -219,7 +220,7 @@ func TestOnCall_PausedTopic(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		i := fakeIncident(t)
-		commandOf(t, i.Node, ui.ExitOK, "topics", "pause", "dr:orders", "--yes", "--reason", "a test")
+		lockstep(t).For(i.Node).Want(ui.ExitOK, "topics", "pause", "dr:orders", "--yes", "--reason", "a test")
 		i.writeOrders(i.src, "paused")
 		status, plan := i.shows("paused-topic")
 		i.run("lockstep topics resume", status, plan)

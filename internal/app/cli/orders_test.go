@@ -23,7 +23,6 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
-	"lockstep/internal/test/simnet"
 )
 
 // orderBackend answers orders with the steps it holds, and remembers them.
@@ -70,16 +69,6 @@ func (b *orderBackend) serve(t *testing.T) string {
 	return srv.URL
 }
 
-// typed runs one command line with somebody at the terminal who types text.
-func typed(t *testing.T, text io.Reader, args ...string) (stdout, stderr string, code int) {
-	t.Helper()
-	var out, errs bytes.Buffer
-	a := &command.Env{Terminal: ui.Terminal{Stdin: text, Interactive: true, Stdout: &out, Stderr: &errs}}
-	simnet.Tick()
-	code = Run(a, args)
-	return out.String(), errs.String(), code
-}
-
 // A file with faults keeps nobody from asking the service, which goes on with the configuration from before them.
 func TestService_IsAskedDespiteFaults(t *testing.T) {
 	t.Parallel()
@@ -89,7 +78,7 @@ func TestService_IsAskedDespiteFaults(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, errs, code := lockstep(t, "status", "-c", file)
+	out, errs, code := lockstep(t).Run("status", "-c", file)
 	if code != ui.ExitOK || !strings.Contains(out, "too_large") || !strings.Contains(errs, addr) || !strings.Contains(errs, "lockstep validate") {
 		t.Fatalf("exit code %d\n%s\n%s", code, out, errs)
 	}
@@ -133,7 +122,7 @@ func TestChange_PlanAndResult(t *testing.T) {
 		Deletes: 1_234_567, Done: true}
 	url := (&orderBackend{steps: []model.OrderStep{skipStep(isDone), rebuild, skipStep(isRefused)}}).serve(t)
 	args := []string{"lanes", "rebuild", "--link", "dr", "--all", "--width", "80", "--server", url}
-	plan, _, code := lockstep(t, append(args, "--dry-run")...)
+	plan, _, code := lockstep(t).Run(append(args, "--dry-run")...)
 	if code != ui.ExitOK {
 		t.Errorf("dry run: exit code %d", code)
 	}
@@ -143,7 +132,7 @@ func TestChange_PlanAndResult(t *testing.T) {
 			t.Errorf("line of %d characters: %s", len(line), line)
 		}
 	}
-	result, shown, code := lockstep(t, append(args, "--yes")...)
+	result, shown, code := lockstep(t).Run(append(args, "--yes")...)
 	before, _, found := strings.Cut(shown, plan)
 	if code != ui.ExitPartial || !found || before != "" && !waitReport.MatchString(before) { // --width wraps a report of a wait
 		t.Errorf("exit code %d, the plan is not shown first:\n%s", code, shown)
@@ -182,7 +171,7 @@ func TestChange_ExitCodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := &orderBackend{steps: c.steps, err: c.err}
-			_, errs, code := lockstep(t, "lanes", "retry", "dr:orders/1", "--yes", "--server", b.serve(t))
+			_, errs, code := lockstep(t).Run("lanes", "retry", "dr:orders/1", "--yes", "--server", b.serve(t))
 			if code != c.code || !strings.Contains(errs, c.says) || len(b.done()) != c.sent {
 				t.Errorf("exit code %d, want %d; %d orders, want %d; said %q", code, c.code, len(b.done()), c.sent, errs)
 			}
@@ -194,7 +183,7 @@ func TestChange_AsksAndTakesOnlyAYes(t *testing.T) {
 	t.Parallel()
 	for answer, want := range map[string]int{"y\n": ui.ExitOK, "YES\n": ui.ExitOK, "yes": ui.ExitOK, "n\n": ui.ExitFailed, "\n": ui.ExitFailed, "": ui.ExitFailed, "yess\n": ui.ExitFailed} {
 		b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}}
-		out, errs, code := typed(t, strings.NewReader(answer), "lanes", "skip", "dr:orders/1", "--to", "10", "--server", b.serve(t))
+		out, errs, code := lockstep(t).Typing(answer).Run("lanes", "skip", "dr:orders/1", "--to", "10", "--server", b.serve(t))
 		if code != want || !strings.Contains(errs, "Go ahead?") || (len(b.done()) == 1) != (want == ui.ExitOK) {
 			t.Errorf("answer %q: exit code %d, want %d, %d orders\n%s%s", answer, code, want, len(b.done()), out, errs)
 		}
@@ -256,7 +245,7 @@ func TestOrders_AsTheyAreSent(t *testing.T) {
 	} {
 		b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}}
 		args := append(strings.Fields(line), "--yes", "--reason", "ticket 7", "--server", b.serve(t))
-		if out, errs, code := lockstep(t, args...); code != ui.ExitOK {
+		if out, errs, code := lockstep(t).Run(args...); code != ui.ExitOK {
 			t.Errorf("%s: exit code %d: %s%s", line, code, out, errs)
 			continue
 		}
@@ -277,7 +266,7 @@ func TestOrders_AsTheyAreSent(t *testing.T) {
 func TestOrders_SecondLinkFails(t *testing.T) {
 	t.Parallel()
 	b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}, err: errors.New("no owner"), later: true}
-	out, _, code := lockstep(t, "lanes", "retry", "dr:a/0", "up:a/0", "--yes", "-o", "json", "--server", b.serve(t))
+	out, _, code := lockstep(t).Run("lanes", "retry", "dr:a/0", "up:a/0", "--yes", "-o", "json", "--server", b.serve(t))
 	var got api.OrderAnswer
 	if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitPartial || len(got.Steps) != 2 || !strings.Contains(got.Steps[1].Error, "no owner") {
 		t.Errorf("exit code %d, %v: %s", code, err, out)
@@ -294,7 +283,7 @@ func TestChange_JSON(t *testing.T) {
 		"plan": {[]model.OrderStep{skipStep(isDone)}, "--dry-run", false}, "done": {[]model.OrderStep{skipStep(isDone)}, "--yes", true},
 		"refused": {[]model.OrderStep{skipStep(isRefused)}, "--yes", false}, "nothing": {nil, "--yes", false},
 	} {
-		out, errs, _ := lockstep(t, "links", "pause", "dr", c.flag, "-o", "json", "--server", (&orderBackend{steps: c.steps}).serve(t))
+		out, errs, _ := lockstep(t).Run("links", "pause", "dr", c.flag, "-o", "json", "--server", (&orderBackend{steps: c.steps}).serve(t))
 		var got struct {
 			Schema int
 			Steps  []model.OrderStep
@@ -334,18 +323,18 @@ func (b troubledBackend) Links(ctx context.Context) ([]api.Link, error) {
 func TestStatus_ManyLanesOfOneReasonAreToldOnce(t *testing.T) {
 	t.Parallel()
 	srv := kafkatest.ServeHTTP(t, api.Handler(troubledBackend{}, nil, nil))
-	out, errs, code := lockstep(t, "status", "--server", srv.URL)
+	out, errs, code := lockstep(t).Run("status", "--server", srv.URL)
 	if code != ui.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
 	goldenText(t, "status_troubled.txt", withoutAges(strings.ReplaceAll(out, " --server "+srv.URL, "")))
-	shown, _, _ := lockstep(t, "links", "show", "dr", "--server", srv.URL)
+	shown, _, _ := lockstep(t).Run("links", "show", "dr", "--server", srv.URL)
 	for _, want := range []string{"primary, cluster id A", "backup, cluster id T", "c1f0", "topic orders, by ann@ops", "ticket 7", "1999 target_lost", "lockstep links accept dr"} {
 		if !strings.Contains(shown, want) {
 			t.Errorf("links show lacks %q:\n%s", want, shown)
 		}
 	}
-	list, _, _ := lockstep(t, "links", "list", "--server", srv.URL)
+	list, _, _ := lockstep(t).Run("links", "list", "--server", srv.URL)
 	if want := "NAME  FROM     TO      STATE    REASON\ndr    primary  backup  stopped  source_replaced\n"; list != want {
 		t.Errorf("links list:\n%s", list)
 	}
@@ -360,13 +349,13 @@ func TestCompletion_NamesOfARunningService(t *testing.T) {
 	} {
 		for _, request := range []string{"__complete", "__completeNoDesc"} {
 			args := append([]string{request, "--server", url}, strings.Split(line, " ")...)
-			out, _, code := lockstep(t, args...)
+			out, _, code := lockstep(t).Run(args...)
 			if got, _, _ := strings.Cut(out, ":4\n"); code != ui.ExitOK || got != want {
 				t.Errorf("%s %q gives %q, exit code %d", request, line, got, code)
 			}
 		}
 	}
-	if out, _, code := lockstep(t, "__complete", "--server", "http://127.0.0.1:1", "links", "pause", ""); code != ui.ExitOK || out != ":4\n" {
+	if out, _, code := lockstep(t).Run("__complete", "--server", "http://127.0.0.1:1", "links", "pause", ""); code != ui.ExitOK || out != ":4\n" {
 		t.Errorf("without a service: %q, exit code %d", out, code)
 	}
 }

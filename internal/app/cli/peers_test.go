@@ -22,7 +22,7 @@ func TestUnsecuredCluster_StatusAndValidateWarn(t *testing.T) {
 		return err == nil, fmt.Sprint(err)
 	})
 	for _, line := range []string{"status", "status -o json", "validate", "validate -o json"} {
-		if out := commandOf(t, p, ui.ExitOK, strings.Fields(line)...); !strings.Contains(out, config.UnsecuredWarning) {
+		if out := lockstep(t).For(p).Want(ui.ExitOK, strings.Fields(line)...).Text(); !strings.Contains(out, config.UnsecuredWarning) {
 			t.Errorf("%s does not warn:\n%s", line, out)
 		}
 	}
@@ -33,10 +33,10 @@ func TestUnsecuredCluster_StatusAndValidateWarn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out := commandOf(t, p, ui.ExitOK, "validate"); strings.Contains(out, config.UnsecuredWarning) {
+	if out := lockstep(t).For(p).Want(ui.ExitOK, "validate").Text(); strings.Contains(out, config.UnsecuredWarning) {
 		t.Errorf("validate warns about a file with a secret:\n%s", out)
 	}
-	if out := commandOf(t, p, ui.ExitOK, "status"); !strings.Contains(out, config.UnsecuredWarning) {
+	if out := lockstep(t).For(p).Want(ui.ExitOK, "status").Text(); !strings.Contains(out, config.UnsecuredWarning) {
 		t.Errorf("status must warn until the restart:\n%s", out)
 	}
 }

@@ -40,7 +40,7 @@ func TestReady_SaysWhatIsWaitedFor(t *testing.T) {
 			}
 			for listener, srv := range listeners {
 				t.Cleanup(srv.Close)
-				out, errs, code := lockstep(t, "ready", "--server", srv.URL)
+				out, errs, code := lockstep(t).Run("ready", "--server", srv.URL)
 				if code != c.code || !strings.Contains(out, c.out) || !strings.Contains(errs, c.errs) {
 					t.Errorf("%s: exit code %d, want %d; printed %q and %q, want %q and %q", listener, code, c.code, out, errs, c.out, c.errs)
 				}

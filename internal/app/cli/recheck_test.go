@@ -38,7 +38,7 @@ func confirmedWhileItChanges(t *testing.T, line string, shown, then []model.Orde
 	t.Helper()
 	b := &changingBackend{orderBackend: orderBackend{steps: shown}, then: then}
 	srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
-	_, stderr, code = typed(t, strings.NewReader("y\n"), append(strings.Fields(line), "--server", srv.URL)...)
+	_, stderr, code = lockstep(t).Typing("y\n").With("--server", srv.URL).Run(strings.Fields(line)...)
 	return b.done(), stderr, code
 }
 

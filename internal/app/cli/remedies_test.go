@@ -92,7 +92,7 @@ func TestButtons_SendTheOrderOfTheirCommand(t *testing.T) {
 		if c.Action.Order.Match {
 			b.steps[0].Match = new(model.Match)
 		}
-		out, errs, code := lockstep(t, append(strings.Fields(c.Line)[1:], "--yes", "--server", b.serve(t))...)
+		out, errs, code := lockstep(t).With("--yes", "--server", b.serve(t)).Run(strings.Fields(c.Line)[1:]...)
 		if code != ui.ExitOK || len(b.done()) != 1 {
 			t.Fatalf("%s: exit code %d, %d orders: %s%s", c.Line, code, len(b.done()), out, errs)
 		}

@@ -82,7 +82,7 @@ func TestRemove_DeletesOnlyTheStateTopic(t *testing.T) {
 	s := newStoredLink(t, true)
 	mirror := kafkatest.Topic(t, s.fake)
 	args := []string{"links", "remove", "dr", "-c", s.file, "--target", "backup"}
-	plan, errs, code := lockstep(t, append(args, "--dry-run")...)
+	plan, errs, code := lockstep(t).Run(append(args, "--dry-run")...)
 	if code != ui.ExitOK || !s.exists(t) {
 		t.Fatalf("dry run: exit code %d: %s", code, errs)
 	}
@@ -91,17 +91,17 @@ func TestRemove_DeletesOnlyTheStateTopic(t *testing.T) {
 			t.Errorf("the plan lacks %q:\n%s", want, plan)
 		}
 	}
-	if _, errs, code := typed(t, strings.NewReader("no\n"), args...); code != ui.ExitFailed || !s.exists(t) {
+	if _, errs, code := lockstep(t).Typing("no\n").Run(args...); code != ui.ExitFailed || !s.exists(t) {
 		t.Fatalf("after a no: exit code %d: %s", code, errs)
 	}
-	out, errs, code := lockstep(t, append(args, "--yes")...)
+	out, errs, code := lockstep(t).Run(append(args, "--yes")...)
 	if code != ui.ExitOK || s.exists(t) || !strings.Contains(out, "done") {
 		t.Fatalf("exit code %d, topic exists %v: %s%s", code, s.exists(t), out, errs)
 	}
 	if meta, err := s.dst.Metadata(t.Context(), mirror); err != nil || meta.Topics[mirror].Err != nil {
 		t.Errorf("the mirror topic is gone: %v %v", err, meta.Topics[mirror].Err)
 	}
-	if _, errs, code := lockstep(t, append(args, "--yes")...); code != ui.ExitRefused || !strings.Contains(errs, "has no topic lockstep.dr.state") {
+	if _, errs, code := lockstep(t).Run(append(args, "--yes")...); code != ui.ExitRefused || !strings.Contains(errs, "has no topic lockstep.dr.state") {
 		t.Errorf("once more: exit code %d: %s", code, errs)
 	}
 }
@@ -110,7 +110,7 @@ func TestRemove_LastLink(t *testing.T) {
 	t.Parallel()
 	s := newStoredLink(t, true)
 	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf("clusters: {backup: {brokers: [%q]}}\nlinks:\n", s.fake.Brokers()[0]))
-	if _, errs, code := lockstep(t, "links", "remove", "dr", "-c", file, "--target", "backup", "--yes"); code != ui.ExitOK || s.exists(t) {
+	if _, errs, code := lockstep(t).Run("links", "remove", "dr", "-c", file, "--target", "backup", "--yes"); code != ui.ExitOK || s.exists(t) {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
@@ -126,7 +126,7 @@ func TestRemove_Refusals(t *testing.T) {
 		"unknown cluster":   {"dr", "nowhere", `no cluster "nowhere"`, ui.ExitUsage},
 		"nothing is stored": {"dr", "primary", "has no topic lockstep.dr.state", ui.ExitRefused},
 	} {
-		_, errs, code := lockstep(t, "links", "remove", c.link, "-c", s.file, "--target", c.target, "--yes")
+		_, errs, code := lockstep(t).Run("links", "remove", c.link, "-c", s.file, "--target", c.target, "--yes")
 		if code != c.code || !strings.Contains(errs, c.says) {
 			t.Errorf("%s: exit code %d, want %d: %s", name, code, c.code, errs)
 		}

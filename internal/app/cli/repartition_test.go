@@ -57,7 +57,7 @@ func TestRepartition_MergesPartitionsThatAreOfferedLater(t *testing.T) {
 			first.CompareAndSwap(nil, req)
 			return written.Hits() == 0 && (first.Load() == req || len(req.Topics[0].Partitions) == 1)
 		}})
-	if _, log, code := lockstep(t, "run", "--once", "-c", file); code != ui.ExitOK {
+	if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
 		t.Fatalf("exit code %d: %s", code, log)
 	}
 	wantUsersInOrder(t, dst)
@@ -71,11 +71,11 @@ func TestRepartition_LosesNothingThatTheTargetRejects(t *testing.T) {
 			file, dst := repartitionedLink(t)
 			dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "users", Err: rejection})
 			if stops {
-				if _, log, code := lockstep(t, "run", "--once", "-c", file); code != ui.ExitPartial || !strings.Contains(log, "lanes retry dr:users/0") {
+				if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitPartial || !strings.Contains(log, "lanes retry dr:users/0") {
 					t.Fatalf("exit code %d: %s", code, log)
 				}
 			}
-			if _, log, code := lockstep(t, "run", "--once", "-c", file); code != ui.ExitOK {
+			if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
 				t.Fatalf("exit code %d: %s", code, log)
 			}
 			wantUsersInOrder(t, dst)

@@ -39,7 +39,7 @@ func TestLag_OfRecordsThatArrivedBeforeARestart(t *testing.T) {
 		awaitOutput(t, p, "failover plan dr", "too_large")
 
 		waited := time.Since(written).Seconds()
-		out, errs, _ := lockstep(t, "failover", "plan", "dr", "-o", "json", "-c", p.File)
+		out, errs, _ := lockstep(t).Run("failover", "plan", "dr", "-o", "json", "-c", p.File)
 		var answer api.FailoverPlan
 		if err := json.Unmarshal([]byte(out), &answer); err != nil {
 			t.Fatalf("%v: %s%s", err, out, errs)
@@ -50,7 +50,7 @@ func TestLag_OfRecordsThatArrivedBeforeARestart(t *testing.T) {
 		for line, want := range map[string]string{"status": ` 1 +>=[\d.]+s `, "lag": ` 1 +>[\d.]+s`, "lanes show dr:orders/0": `1 record, >`, "links show dr": `1 record, >`} {
 			awaitOutput(t, p, line, want)
 		}
-		commandOf(t, p, ui.ExitOK, "lag", "--lanes", "--warn", "1h") // every start with a backlog has such a lower bound
-		commandOf(t, p, ui.ExitOK, "lag", "--lanes", "--warn", "100")
+		lockstep(t).For(p).Want(ui.ExitOK, "lag", "--lanes", "--warn", "1h").Text() // every start with a backlog has such a lower bound
+		lockstep(t).For(p).Want(ui.ExitOK, "lag", "--lanes", "--warn", "100")
 	})
 }

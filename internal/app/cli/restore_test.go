@@ -42,11 +42,11 @@ func TestRestore_IntoARecreatedCompactedTopic(t *testing.T) {
 		p, want := lostOrders(t)
 		newer, _ := numbered("old", 1)
 		kafkatest.Produce(t, p.Src, "orders", 0, newer)
-		if out := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr", "--topics", "orders"); !strings.Contains(out, "UNSAFE: topic orders is compacted") {
+		if out := lockstep(t).For(p).Want(ui.ExitOK, "failback", "plan", "dr", "--topics", "orders").Text(); !strings.Contains(out, "UNSAFE: topic orders is compacted") {
 			t.Errorf("with a new record:\n%s", out)
 		}
 		recreateOrders(t, p)
-		t.Log(commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--topics", "orders", "--yes"))
+		t.Log(lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--topics", "orders", "--yes").Text())
 		holds(t, p.Src, "orders", want...)
 	})
 }
@@ -66,13 +66,13 @@ func TestRestore_MirrorLosesRecordsMeanwhile(t *testing.T) {
 			return nil, nil, false
 		})
 		for _, args := range [][]string{{"run", "--topics", "orders"}, {"resume"}} {
-			out, errs, code := lockstep(t, append(append([]string{"failback"}, args...), "dr", "--yes", "-c", p.File)...)
+			out, errs, code := lockstep(t).Run(append(append([]string{"failback"}, args...), "dr", "--yes", "-c", p.File)...)
 			if code == ui.ExitOK || !strings.Contains(strings.Join(strings.Fields(out+errs), " "), "delete topic orders on cluster a") {
 				t.Fatalf("%v: exit code %d:\n%s%s", args, code, out, errs)
 			}
 		}
 		recreateOrders(t, p)
-		commandOf(t, p, ui.ExitOK, "failback", "resume", "dr", "--yes")
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "resume", "dr", "--yes")
 		holds(t, p.Src, "orders", want[5:]...)
 	})
 }

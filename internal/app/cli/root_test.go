@@ -16,12 +16,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
-	"lockstep/internal/test/simnet"
 )
 
 // TestMain lets this test binary be the lockstep program too: the demonstration runs its own executable as a service and for
@@ -34,14 +34,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// lockstep runs one command line and returns its output and exit code.
-func lockstep(t *testing.T, args ...string) (stdout, stderr string, code int) {
-	t.Helper()
-	var out, errs bytes.Buffer
-	simnet.Tick()
-	code = Run(command.NewEnv(&out, &errs), args)
-	return out.String(), errs.String(), code
-}
+// lockstep returns the runner of this package's tests.
+func lockstep(t *testing.T) clitest.Runner { return clitest.New(t, Run) }
 
 // The tests run thousands of commands in one process, and each builds a tree of all commands.
 func TestRun_KeepsNothingInMemory(t *testing.T) {
@@ -108,7 +102,7 @@ func TestExitCodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, errs, code := lockstep(t, c.args...)
+			_, errs, code := lockstep(t).Run(c.args...)
 			if code != c.code || !strings.Contains(errs, c.says) {
 				t.Fatalf("exit code %d, want %d; said %q, want %q in it", code, c.code, errs, c.says)
 			}
@@ -206,7 +200,7 @@ func TestTables_FitATerminalAndNameWhatToDo(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
 	for _, args := range [][]string{{"status"}, {"lag"}, {"gaps"}, {"lanes", "list"}, {"links", "list"}, {"links", "show", "dr"}} {
-		out, errs, code := lockstep(t, append(args, "--width", "80", "--server", url)...)
+		out, errs, code := lockstep(t).With("--width", "80", "--server", url).Run(args...)
 		if code != ui.ExitOK {
 			t.Fatalf("%v: exit code %d: %s", args, code, errs)
 		}
@@ -219,7 +213,7 @@ func TestTables_FitATerminalAndNameWhatToDo(t *testing.T) {
 			t.Errorf("%v: colours although the output is no terminal", args)
 		}
 	}
-	out, _, _ := lockstep(t, "status", "--server", url)
+	out, _, _ := lockstep(t).Run("status", "--server", url)
 	for _, want := range []string{"too_large", "raise max.message.bytes", "record at source offset 9", "1 of 2", "stopped: too_large"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("status lacks %q:\n%s", want, out)
@@ -232,7 +226,7 @@ func TestJSON_CarriesItsSchema(t *testing.T) {
 	url := cannedService(t)
 	for _, args := range [][]string{{"status"}, {"lag"}, {"gaps"}, {"lanes", "list"}, {"links", "list"}, {"links", "show", "dr"}, {"version"}, {"ready"},
 		{"translate", "--link", "dr", "--topic", "orders", "--partition", "0", "--offset", "12345"}} {
-		out, errs, code := lockstep(t, append(args, "-o", "json", "--server", url)...)
+		out, errs, code := lockstep(t).With("-o", "json", "--server", url).Run(args...)
 		var v struct{ Schema int }
 		if err := json.Unmarshal([]byte(out), &v); err != nil || v.Schema != 1 || code != ui.ExitOK {
 			t.Errorf("%v: exit code %d, %v, schema %d\n%s%s", args, code, err, v.Schema, out, errs)
@@ -242,7 +236,7 @@ func TestJSON_CarriesItsSchema(t *testing.T) {
 
 func TestCSV_HasAHeadAndOneLineEach(t *testing.T) {
 	t.Parallel()
-	out, _, code := lockstep(t, "translate", "--link", "dr", "--topic", "orders", "--partition", "0", "--offset", "12345", "-o", "csv", "--server", cannedService(t))
+	out, _, code := lockstep(t).Run("translate", "--link", "dr", "--topic", "orders", "--partition", "0", "--offset", "12345", "-o", "csv", "--server", cannedService(t))
 	want := "link,topic,partition,source_offset,target_topic,target_offset,state\ndr,orders,0,12345,orders,12339,exact\n"
 	if code != ui.ExitOK || out != want {
 		t.Fatalf("exit code %d, %q", code, out)
@@ -251,7 +245,7 @@ func TestCSV_HasAHeadAndOneLineEach(t *testing.T) {
 
 func TestTranslate_WithoutAnswerIsSeen(t *testing.T) {
 	t.Parallel()
-	_, errs, code := lockstep(t, "translate", "--link", "dr", "--topic", "none", "--partition", "0", "--offset", "1", "--server", cannedService(t))
+	_, errs, code := lockstep(t).Run("translate", "--link", "dr", "--topic", "none", "--partition", "0", "--offset", "1", "--server", cannedService(t))
 	if code != ui.ExitFailed || !strings.Contains(errs, "no translation") {
 		t.Fatalf("exit code %d, %q", code, errs)
 	}
@@ -287,7 +281,7 @@ func TestStatus_TellsAConfigurationThatIsNotInForce(t *testing.T) {
 func TestDemo_OnceHoldsEveryCheck(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
-	out, errs, code := lockstep(t, "demo", "--once")
+	out, errs, code := lockstep(t).Run("demo", "--once")
 	if code != ui.ExitOK || !strings.Contains(out, "safe: yes") || !strings.Contains(out, "Every check held") {
 		cause, log, _ := strings.Cut(errs, "the service's log:")
 		t.Fatalf("%s\n%s\nexit code %d: %s", out, log, code, cause) // the cause last, where a shortened report keeps it

@@ -67,7 +67,7 @@ func TestRulesTest_ShowsOnlyWhatWouldArrive(t *testing.T) {
         keep: value.country == "DE"
         mask: [{field: value.email, with: constant, value: x}, {field: value.emial, with: remove, optional: true}, {field: headers.ip, with: remove}]
       - {topics: [broken], on_error: drop, allow: [value.id]}`)
-	out, errs, code := lockstep(t, "rules", "test", "staging", "--records", "2", "-c", file)
+	out, errs, code := lockstep(t).Run("rules", "test", "staging", "--records", "2", "-c", file)
 	for _, want := range []string{
 		"users → s.users: rules[0], 2 records read: 1 kept, 1 filtered", "partition 1, source offset 0",
 		`value  {"country":"DE","email":"x","n":123456789012345678901234567890,"c":"\x9b"}`, `header "t\x1b": "\\xff\\x1b"`,
@@ -78,7 +78,7 @@ func TestRulesTest_ShowsOnlyWhatWouldArrive(t *testing.T) {
 			t.Errorf("the output lacks %s", want)
 		}
 	}
-	asJSON, _, _ := lockstep(t, "rules", "test", "--topic", "users", "-o", "json", "-c", file)
+	asJSON, _, _ := lockstep(t).Run("rules", "test", "--topic", "users", "-o", "json", "-c", file)
 	if all := out + errs + asJSON; t.Failed() || code != ui.ExitOK || strings.Contains(all, "secret") || strings.ContainsAny(all, "\x1b\u009b") || strings.Contains(out, "mask value.email ") {
 		t.Fatalf("exit code %d:\n%s", code, all)
 	}
@@ -112,7 +112,7 @@ func TestRulesTest_ShowsAvroAndProtobufDecoded(t *testing.T) {
 	file := stagingFile(t, src, ", schema_registry: {url: "+registry.URL+"}", `
       - {topics: [avro], format: avro, mask: [{field: value.email, with: last, n: 2}]}
       - {topics: [protobuf], format: protobuf, mask: [{field: value.email, with: last, n: 2}]}`)
-	out, errs, code := lockstep(t, "rules", "test", "-c", file)
+	out, errs, code := lockstep(t).Run("rules", "test", "-c", file)
 	if code != ui.ExitOK || strings.Count(out, `value  {"email":"****et","score":"NaN"}`) != 2 || strings.Contains(out, "warning") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
@@ -137,7 +137,7 @@ func TestStagingLink_CommandsThatFail(t *testing.T) {
 		"drill run":                    {ui.ExitRefused, "purpose: staging"},
 	} {
 		args := append(strings.Fields(line), "-c", file)
-		if out, errs, code := lockstep(t, args...); code != want.code || !strings.Contains(out+errs, want.text) || strings.Contains(out+errs, "secret") {
+		if out, errs, code := lockstep(t).Run(args...); code != want.code || !strings.Contains(out+errs, want.text) || strings.Contains(out+errs, "secret") {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", line, code, want.code, want.text, out, errs)
 		}
 	}
@@ -158,7 +158,7 @@ func TestFailoverPlan_MaskedMirrorsAreNotSafe(t *testing.T) {
 			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			out, errs, code := lockstep(t, append(args, "-c", file)...)
+			out, errs, code := lockstep(t).With("-c", file).Run(args...)
 			if args[0] == "run" && code != ui.ExitOK {
 				t.Fatalf("exit code %d: %s", code, errs)
 			}
@@ -177,7 +177,7 @@ func TestFailoverPlan_MaskedMirrorsAreNotSafe(t *testing.T) {
 
 func TestDemoStaging_HoldsEveryCheck(t *testing.T) {
 	t.Parallel()
-	out, errs, code := lockstep(t, "demo", "staging", "--once")
+	out, errs, code := lockstep(t).Run("demo", "staging", "--once")
 	if code != ui.ExitOK || !strings.Contains(out, "2 kept, 1 filtered") || !strings.Contains(out, "Every check held") {
 		t.Fatalf("%s\nexit code %d: %s", out, code, errs)
 	}

@@ -69,11 +69,8 @@ func (p production) run(code int, keys, line string) (string, string) {
 	text := fmt.Sprintf("node: {data_dir: %q}\napi: {listen: %q}\n", p.dataDir, p.listen) +
 		fmt.Sprintf("clusters: {a: {brokers: [%q], schema_registry: {url: %q}}, b: {brokers: [%q]}}\nlinks:\n- ", p.src.Brokers()[0], p.registry.URL, p.dst.Brokers()[0]) +
 		strings.ReplaceAll("name: staging\nsource: a\ntarget: b\ntopics: {include: ['.*'], exclude: [excluded]}\n"+keys, "\n", "\n  ")
-	out, errs, got := lockstep(p.t, append(strings.Fields(line), "-c", p.file(text))...)
-	if got != code {
-		p.t.Fatalf("%s: exit code %d, want %d:\n%s%s\n%s", line, got, code, out, errs, keys)
-	}
-	return out, errs
+	out := lockstep(p.t).With("-c", p.file(text)).Want(code, strings.Fields(line)...)
+	return out.Stdout, out.Stderr
 }
 
 // says checks that text has each phrase, or lacks it if it starts with "!". Runs of white space count as one space.

@@ -26,11 +26,9 @@ archives: [{name: vault, source: primary, url: %q, key: %q, topics: {include: [o
 node: {data_dir: %q}
 api: {listen: "127.0.0.1:0"}
 `, src.Brokers()[0], dir, key, t.TempDir()))
-		out, errs, code := lockstep(t, append(strings.Fields(line), "-c", file)...)
-		if code != want || strings.Contains(out+errs, planted) {
-			t.Errorf("%s: exit code %d, want %d and no key\n%s%s", line, code, want, out, errs)
+		if out := lockstep(t).With("-c", file).Line(want, line, texts...).Text(); strings.Contains(out, planted) {
+			t.Errorf("%s prints the key:\n%s", line, out)
 		}
-		mustContain(t, strings.Join(strings.Fields(out+errs), " "), texts...)
 	}
 	run(key, "validate", ui.ExitOK, "archive vault topics: selected: 1 topic with 2 partitions", `"refnds" matches no topic`)
 	if _, err := os.Stat(dir); err == nil {

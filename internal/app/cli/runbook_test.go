@@ -14,7 +14,7 @@ func TestRunbook_WrapsAllButCode(t *testing.T) {
 	t.Parallel()
 	oneSpan := regexp.MustCompile("^[- ]*\\S*`[^`]+`\\S*$")
 	for _, name := range append(manual.Names(), "") {
-		out, errs, code := typed(t, nil, "runbook", name, "--width", "80")
+		out, errs, code := lockstep(t).Typing("").Run("runbook", name, "--width", "80")
 		source, err := manual.Text(name)
 		if code != ui.ExitOK || err != nil {
 			t.Fatalf("%s: exit %d, %v: %s", name, code, err, errs)
@@ -39,13 +39,13 @@ func TestRunbook_WrapsAllButCode(t *testing.T) {
 
 func TestRunbook_Names(t *testing.T) {
 	t.Parallel()
-	out, _, _ := typed(t, nil, "runbook")
+	out, _, _ := lockstep(t).Typing("").Run("runbook")
 	mustContain(t, out, "`lockstep runbook source-down`", "`lockstep runbook verify#after-a-mismatch`")
-	if out, _, _ = typed(t, nil, "runbook", "source-down#check"); !strings.HasPrefix(out, "Check\n-----\n") || strings.Contains(out, "What is lost") {
+	if out, _, _ = lockstep(t).Typing("").Run("runbook", "source-down#check"); !strings.HasPrefix(out, "Check\n-----\n") || strings.Contains(out, "What is lost") {
 		t.Errorf("want one section, got:\n%s", out)
 	}
 	for name, offered := range map[string]string{"sourcedown": "mean source-down?", "docs/archive.md": "mean archive?", "source-down#lost": "what-is-lost", "../README": "source-down"} {
-		if _, errs, code := typed(t, nil, "runbook", name); code != ui.ExitUsage || !strings.Contains(errs, offered) {
+		if _, errs, code := lockstep(t).Typing("").Run("runbook", name); code != ui.ExitUsage || !strings.Contains(errs, offered) {
 			t.Errorf("%s: exit %d: %s", name, code, errs)
 		}
 	}

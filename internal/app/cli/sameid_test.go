@@ -30,7 +30,7 @@ func TestCommands_TellOneClusterFromTwoWithOneID(t *testing.T) {
 			{"run", "--adopt", "--dry-run", "-c", file},
 			{"init", "-c", filepath.Join(t.TempDir(), "new.yaml"), "--source", source, "--target", target},
 		} {
-			out, errs, code := lockstep(t, args...)
+			out, errs, code := lockstep(t).Run(args...)
 			if said := strings.Join(strings.Fields(out+errs), " "); code == ui.ExitOK || !strings.Contains(said, c.says) || strings.Contains(said, c.omits) {
 				t.Errorf("%v: exit code %d, want %q and not %q in: %s", args, code, c.says, c.omits, said)
 			}

@@ -94,7 +94,7 @@ api: {tokens: [{name: ann, role: viewer, token: `+token+`}], `+keys+"}")
 		{"validate" + configured("mixed.yaml", secured(address, own.CertFile, other.KeyFile)), ui.ExitUsage, "api.tls: "},
 		{"config show" + good, ui.ExitOK, "[redacted]"},
 	} {
-		out, errs, code := lockstep(t, strings.Fields(c.line)...)
+		out, errs, code := lockstep(t).Run(strings.Fields(c.line)...)
 		all := out + errs
 		if code != c.code || !strings.Contains(all, c.says) || strings.Contains(all, "planted") || strings.Contains(all, "no service answers") {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s", c.line, code, c.code, c.says, all)
@@ -117,10 +117,10 @@ api: {tls: {cert_file: none, key_file: none}, tokens: [{name: ann, role: admin, 
 		t.Fatal(err)
 	}
 	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-		out, errs, _ := lockstep(t, "failover", "plan", "dr", "-c", file)
+		out, errs, _ := lockstep(t).Run("failover", "plan", "dr", "-c", file)
 		return strings.Contains(out, "failover of link dr"), out + errs
 	})
-	_, errs, code := lockstep(t, "validate", "-c", file)
+	_, errs, code := lockstep(t).Run("validate", "-c", file)
 	for _, key := range []string{"api.tls.key_file", "api.tokens[0].token", "cluster.secret"} {
 		if code != ui.ExitUsage || !strings.Contains(errs, key) {
 			t.Errorf("validate exits with %d, and must name %s:\n%s", code, key, errs)
@@ -133,13 +133,13 @@ func TestCommands_TakeTheTokenFileFromTheEnvironment(t *testing.T) {
 	srv := kafkatest.ServeHTTP(t, api.NewHandler(cannedBackend{}, api.Options{Tokens: func() api.Tokens { return tokens }}))
 	file := filepath.Join(t.TempDir(), "token")
 	t.Setenv("LOCKSTEP_TOKEN_FILE", file)
-	if _, errs, code := lockstep(t, "gaps", "--server", srv.URL); code != ui.ExitUsage || !strings.Contains(errs, "LOCKSTEP_TOKEN_FILE: ") {
+	if _, errs, code := lockstep(t).Run("gaps", "--server", srv.URL); code != ui.ExitUsage || !strings.Contains(errs, "LOCKSTEP_TOKEN_FILE: ") {
 		t.Errorf("without the file: exit code %d: %s", code, errs)
 	}
 	if err := os.WriteFile(file, []byte("the-token-of-ann\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, errs, code := lockstep(t, "gaps", "--server", srv.URL); code != ui.ExitOK {
+	if _, errs, code := lockstep(t).Run("gaps", "--server", srv.URL); code != ui.ExitOK {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }

@@ -22,7 +22,7 @@ func tempFile(t *testing.T, name, text string) string {
 
 func TestConfigShow_HidesArgumentsOfHooks(t *testing.T) {
 	t.Parallel()
-	out, _, _ := lockstep(t, "config", "show", "-c", tempFile(t, "lockstep.yaml", `
+	out, _, _ := lockstep(t).Run("config", "show", "-c", tempFile(t, "lockstep.yaml", `
 hooks: {before_failover: [page, hunter2], after_failover: [curl, -u, hunter2]}
 clusters: {a: {brokers: ["a:1"]}, b: {brokers: ["b:1"]}}
 links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`))
@@ -33,7 +33,7 @@ links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`))
 
 func TestImport_OffersTheReverseLink(t *testing.T) {
 	t.Parallel()
-	out, errs, _ := lockstep(t, "import", "mm2", tempFile(t, "mm2.properties", "clusters=a,b\na.bootstrap.servers=a:1\nb.bootstrap.servers=b:1\na->b.enabled=true"))
+	out, errs, _ := lockstep(t).Run("import", "mm2", tempFile(t, "mm2.properties", "clusters=a,b\na.bootstrap.servers=a:1\nb.bootstrap.servers=b:1\na->b.enabled=true"))
 	mustContain(t, errs, "reverse link")
 	links := strings.Index(out, "\nlinks:")
 	cfg, err := config.Load(config.Source{Text: []byte(out[:links] + strings.ReplaceAll(out[links:], "\n#  ", "\n  "))})
@@ -48,7 +48,7 @@ func TestRunOnce_NamesTheConsoleAndWhatWasNotCopied(t *testing.T) {
 	for _, c := range []kafkatest.Target{src, dst} {
 		kafkatest.Produce(t, c, kafkatest.Topic(t, c, kafkatest.TopicOptions{Name: "orders"}), 0, kafkatest.Records(3, 1))
 	}
-	_, errs, code := lockstep(t, "run", "--once", "-c", configFor(t, src, dst))
+	_, errs, code := lockstep(t).Run("run", "--once", "-c", configFor(t, src, dst))
 	log, result, _ := strings.Cut(errs, "\nlockstep: ")
 	if code != ui.ExitPartial {
 		t.Errorf("exit code %d", code)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,23 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/app/cli/command"
-	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
-	"lockstep/internal/test/simnet"
 	"lockstep/snapshot"
 )
 
 // snapshot runs a command of snapshot and returns what it printed. It expects the exit code.
 func (w *offsetsWorld) snapshot(code int, args ...string) (stdout, stderr string) {
 	w.t.Helper()
-	var out, errs bytes.Buffer
-	a := &command.Env{Terminal: ui.Terminal{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs}}
-	simnet.Tick()
-	if got := Run(a, append([]string{"snapshot", "-c", w.file}, args...)); got != code {
-		w.t.Fatalf("lockstep snapshot %q: exit code %d, want %d\n%s%s", args, got, code, out.String(), errs.String())
-	}
-	return out.String(), withoutWaits(errs.String())
+	out := lockstep(w.t).Want(code, append([]string{"snapshot", "-c", w.file}, args...)...)
+	return out.Stdout, withoutWaits(out.Stderr)
 }
 
 // snapshotWorld is a world that keeps snapshots.

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/simnet"
@@ -23,13 +23,9 @@ func (s *lossScene) failOver(flags string) string {
 	return regexp.MustCompile(`\(run\s([0-9a-f]{8})`).FindStringSubmatch(s.run(ui.ExitOK, "failover run dr --yes --force "+flags))[1]
 }
 
-func (s *lossScene) statusJSON(args string) (answer api.FailoverRunAnswer) {
+func (s *lossScene) statusJSON(args string) api.FailoverRunAnswer {
 	s.Helper()
-	out, errs, _ := lockstep(s.T, append(strings.Fields("failover status dr -o json "+args), "-c", s.file)...)
-	if err := json.Unmarshal([]byte(out), &answer); err != nil {
-		s.Fatal(err, errs)
-	}
-	return answer
+	return clitest.JSON[api.FailoverRunAnswer](lockstep(s.T).With("-c", s.file), strings.Fields("failover status dr "+args)...)
 }
 
 // truncateSource makes the source's partitions end at offset 100 again, as a power failure may.

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"io"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -15,11 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
-	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
-	"lockstep/internal/test/simnet"
 )
 
 const lossLinks = `  - {name: dr, source: a, target: b, topics: {include: [one, two, three]}}
@@ -69,12 +67,9 @@ func (s *lossScene) transact(n int) (end func(kgo.TransactionEndTry)) {
 	}
 }
 
-func awaitService(t *testing.T, p *servicetest.Node, line, want string) (out string) {
+func awaitService(t *testing.T, p *servicetest.Node, line, want string) string {
 	t.Helper()
-	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-		out, _, _ = lockstep(t, append(strings.Fields(line), "--server", "http://"+p.Listen)...)
-		return strings.Contains(out, want), out
-	})
+	out := lockstep(t).Through(p).Await(30*time.Second, line, func(o clitest.Output) bool { return strings.Contains(o.Stdout, want) }).Stdout
 	t.Logf("$ lockstep %s\n%s", line, out)
 	return out
 }
@@ -103,7 +98,7 @@ func TestLoss_IsToldOnceItIsKnown(t *testing.T) {
 
 		s.sourceDown.Store(false)
 		file := filepath.Join(s.TempDir(), "tail")
-		out, errs, _ := typed(s.T, strings.NewReader("y\n"), "failback", "run", "dr", "--export", file, "-c", s.file)
+		out, errs, _ := lockstep(s.T).Typing("y\n").Run("failback", "run", "dr", "--export", file, "-c", s.file)
 		s.Log(errs, out)
 		prompt, _, _ := strings.Cut(errs, "cannot be undone")
 		saysOnce(s.T, prompt, "; 3 records never reached", file, "--tail keep", "--tail forward", "--tail rebuild")
@@ -123,13 +118,12 @@ func TestLoss_InAResumedFailback(t *testing.T) {
 				s.transact(3)(kgo.TryCommit)
 				s.run(ui.ExitOK, "failover run dr --yes")
 				file := filepath.Join(s.TempDir(), "tail")
-				simnet.Tick() // runs are ordered by time
-				env := command.NewEnv(io.Discard, failsAtTurn{s})
-				if Run(env, []string{"failback", "run", "dr", "--yes", "--timeout", "30s", "--tail", choice, "--export", file, "-c", s.file}) == ui.ExitOK {
+				interrupted := lockstep(s.T).WithStderr(failsAtTurn{s})
+				if _, _, code := interrupted.Run("failback", "run", "dr", "--yes", "--timeout", "30s", "--tail", choice, "--export", file, "-c", s.file); code == ui.ExitOK {
 					s.Fatal("the failback was not interrupted")
 				}
 				s.sourceDown.Store(false)
-				out, errs, _ := typed(s.T, strings.NewReader("y\n"), "failback", "resume", "dr", "-c", s.file)
+				out, errs, _ := lockstep(s.T).Typing("y\n").Run("failback", "resume", "dr", "-c", s.file)
 				saysOnce(s.T, errs, "export: 3 records, in "+file, "--tail "+choice)
 				saysOnce(s.T, out, "export: 3 records, in "+file, "--tail "+choice)
 			})
@@ -288,7 +282,7 @@ func TestStatus_LeavesGroupAlarmsToTheGroups(t *testing.T) {
 	link := api.Link{Name: "dr", Causes: []api.Cause{{Kind: "group_alarm", Severity: "warning", Summary: "group idle: lag critical"}}}
 	url := lagBackend{link: link, groups: []api.Group{idle}}.serve(t)
 	for line, want := range map[string]bool{"status": false, "status --verbose": true, "status -o json": true, "groups list": true, "lag --groups": true} {
-		out, errs, code := lockstep(t, append(strings.Fields(line), "--server", url)...)
+		out, errs, code := lockstep(t).With("--server", url).Run(strings.Fields(line)...)
 		if code != ui.ExitOK || strings.Contains(out+errs, "lag critical") != want {
 			t.Errorf("%s: exit code %d, want 0 and the alarm shown: %t\n%s%s", line, code, want, out, errs)
 		}

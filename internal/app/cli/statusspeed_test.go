@@ -60,7 +60,7 @@ func (limitedBackend) Groups(context.Context, string) ([]api.Group, error) { ret
 
 func TestStatus_RoundTripsAndBottlenecks(t *testing.T) {
 	t.Parallel()
-	out, errs, code := lockstep(t, "status", "--server", serveLimited(t))
+	out, errs, code := lockstep(t).Run("status", "--server", serveLimited(t))
 	if code != ui.ExitOK {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
@@ -81,7 +81,7 @@ func TestBottlenecks_InOtherCommands(t *testing.T) {
 		"lanes show dr:orders/0":         {lacks: []string{"bottleneck", "what to do"}},
 		"lanes show dr:orders/0 -o json": {lacks: []string{"bottleneck"}},
 	} {
-		out, errs, code := lockstep(t, append(strings.Fields(command), "--server", url)...)
+		out, errs, code := lockstep(t).With("--server", url).Run(strings.Fields(command)...)
 		t.Logf("lockstep %s\n%s", command, out)
 		if code != ui.ExitOK {
 			t.Errorf("%s: exit code %d: %s", command, code, errs)

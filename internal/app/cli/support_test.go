@@ -30,7 +30,7 @@ const planted = "hunter2"
 // supportBundle runs the command and unpacks its bundle.
 func supportBundle(t *testing.T, args ...string) map[string]string {
 	t.Helper()
-	out, errs, code := lockstep(t, append([]string{"support-bundle", "--to", "-", "--cpu-seconds", "0"}, args...)...)
+	out, errs, code := lockstep(t).Run(append([]string{"support-bundle", "--to", "-", "--cpu-seconds", "0"}, args...)...)
 	if code != 0 || !strings.Contains(errs, "names of topics, groups, hosts") {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
@@ -201,12 +201,12 @@ func TestSupportBundle_WritesOnlyANewPrivateFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "bundle.tar.gz")
 	args := []string{"support-bundle", "--server", "http://" + kafkatest.Address(t), "--to", file}
-	_, errs, code := lockstep(t, args...)
+	_, errs, code := lockstep(t).Run(args...)
 	first, _ := os.ReadFile(file)
 	if info, err := os.Stat(file); code != 0 || err != nil || info.Mode().Perm() != 0o600 || !strings.Contains(errs, "not collected: status.json: no service answers") {
 		t.Fatalf("exit code %d, %v, %v: %s", code, info, err, errs)
 	}
-	_, errs, code = lockstep(t, args...)
+	_, errs, code = lockstep(t).Run(args...)
 	if second, _ := os.ReadFile(file); code != 1 || !bytes.Equal(first, second) || !strings.Contains(errs, "--to -") {
 		t.Errorf("again: exit code %d: %s", code, errs)
 	}
@@ -218,8 +218,6 @@ func TestSupportBundle_WritesOnlyANewPrivateFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer terminal.Close()
-	var said bytes.Buffer
-	if code := Run(command.NewEnv(terminal, &said), append(args, "--to", "-")); code != 2 || !strings.Contains(said.String(), "is a terminal") {
-		t.Errorf("to a terminal: exit code %d: %s", code, &said)
-	}
+	onTerminal := lockstep(t).WithEnv(func(e *command.Env) { e.Stdout = terminal })
+	mustContain(t, onTerminal.With("--to", "-").Want(2, args...).Stderr, "is a terminal")
 }

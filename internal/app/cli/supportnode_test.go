@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/test/kafkatest"
 )
@@ -121,9 +122,8 @@ func startFullNode(t *testing.T) *fullNode {
 // await repeats a command until its output has all the texts.
 func (n *fullNode) await(t *testing.T, line string, texts ...string) {
 	t.Helper()
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-		out, errs, _ := lockstep(t, append(strings.Fields(line), n.admin...)...)
-		return !slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(out+errs, s) }), line + ": " + out + errs
+	lockstep(t).With(n.admin...).Await(time.Minute, line, func(o clitest.Output) bool {
+		return !slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(o.Text(), s) })
 	})
 }
 

@@ -69,7 +69,7 @@ func TestTopics_ListDiffAndStatus(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			out, errs, code := lockstep(t, append(c.args, "--server", srv.URL)...)
+			out, errs, code := lockstep(t).With("--server", srv.URL).Run(c.args...)
 			said := strings.Join(strings.Fields(out+errs), " ")
 			if code != c.code {
 				t.Errorf("exit code %d, want %d", code, c.code)

@@ -42,7 +42,7 @@ func TestStateTopic_HasTheMinISROfTheSourcesTopics(t *testing.T) {
 	if _, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: key, Value: new("2")}}, state); err != nil {
 		t.Fatal(err)
 	}
-	if told := commandOf(t, p, ui.ExitOK, "topics", "repair", "dr", "--yes"); !strings.Contains(told, key+" to 3") {
+	if told := lockstep(t).For(p).Want(ui.ExitOK, "topics", "repair", "dr", "--yes").Text(); !strings.Contains(told, key+" to 3") {
 		t.Errorf("the repair says:\n%s", told)
 	}
 	wantThree("after a repair")

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
@@ -44,10 +44,9 @@ func (s *lossScene) transfer(id string, topics ...string) (end func(kgo.Transact
 
 func (s *lossScene) transactionsIn(command string) model.Transactions {
 	s.Helper()
-	out, errs, _ := lockstep(s.T, command, "plan", "dr", "-o", "json", "-c", s.file)
-	var got api.FailoverPlan
-	if err := json.Unmarshal([]byte(out), &got); err != nil || got.Plan.Transactions == nil {
-		s.Fatalf("%v: %s%s", err, out, errs)
+	got := clitest.JSON[api.FailoverPlan](lockstep(s.T).With("-c", s.file), command, "plan", "dr")
+	if got.Plan.Transactions == nil {
+		s.Fatalf("the plan has no transactions: %+v", got.Plan)
 	}
 	return *got.Plan.Transactions
 }

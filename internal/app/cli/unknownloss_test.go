@@ -70,7 +70,7 @@ func (s *lossScene) checkLossAfterTidying(rest string, lost int, deselect bool) 
 	if deselect {
 		s.editFile("one, two, three", "one, three")
 	}
-	lockstep(s.T, "run", "--once", "-c", s.file)
+	lockstep(s.T).Run("run", "--once", "-c", s.file)
 	s.run(ui.ExitOK, rest, table)
 	out := s.run(ui.ExitOK, "failover status dr", loss)
 	if strings.Contains(out, "nothing was lost") != (lost == 0) || strings.Contains(out, "0001-") {

@@ -27,7 +27,7 @@ type validation struct {
 
 func validateJSON(t *testing.T, file string, wantCode int) (v validation, text string) {
 	t.Helper()
-	text, errs, code := lockstep(t, "validate", "-o", "json", "-c", file)
+	text, errs, code := lockstep(t).Run("validate", "-o", "json", "-c", file)
 	if err := json.Unmarshal([]byte(text), &v); err != nil || code != wantCode {
 		t.Fatalf("exit code %d, want %d; %v: %s%s", code, wantCode, err, text, errs)
 	}
@@ -99,9 +99,9 @@ func TestValidate_GuaranteesInEveryFormat(t *testing.T) {
 	src, dst := kafkatest.FakePair(t, kfake.SeedTopics(1, "orders"))
 	file := configFor(t, src, dst)
 	got, _ := validateJSON(t, file, ui.ExitOK)
-	table, _, _ := lockstep(t, "validate", "--verbose", "-c", file)
+	table, _, _ := lockstep(t).Run("validate", "--verbose", "-c", file)
 	t.Log("\n" + table)
-	text, _, _ := lockstep(t, "validate", "-o", "csv", "-c", file)
+	text, _, _ := lockstep(t).Run("validate", "-o", "csv", "-c", file)
 	rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	if err != nil || len(got.Guarantees) != 5 {
 		t.Fatalf("%v: %+v", err, got.Guarantees)
@@ -167,7 +167,7 @@ func TestValidate_TriesTheRealConfigs(t *testing.T) {
 			if got, text := validateJSON(t, file, c.code); got.results() != c.want || !strings.Contains(text, c.says) {
 				t.Errorf("got %q, want %q and %q: %s", got.results(), c.want, c.says, text)
 			}
-			if _, log, code := lockstep(t, "run", "--once", "-c", file); (code == ui.ExitOK) != (c.code == ui.ExitOK) {
+			if _, log, code := lockstep(t).Run("run", "--once", "-c", file); (code == ui.ExitOK) != (c.code == ui.ExitOK) {
 				t.Errorf("run exits with %d, validate with %d: %s", code, c.code, log)
 			}
 		})
@@ -233,7 +233,7 @@ func TestValidate_OnlyTheProbeWrites(t *testing.T) {
 			mu.Lock()
 			written, validated = nil, nil
 			mu.Unlock()
-			if out, errs, code := lockstep(t, append(args, "-c", file)...); code != ui.ExitOK {
+			if out, errs, code := lockstep(t).With("-c", file).Run(args...); code != ui.ExitOK {
 				t.Fatalf("%v: exit code %d: %s%s", args, code, out, errs)
 			}
 			mu.Lock()
@@ -267,7 +267,7 @@ func TestValidate_TopicRecreatedWithoutIDs(t *testing.T) {
 			}
 			fill(src, 5)
 			file := configFor(t, src, dst)
-			if _, log, code := lockstep(t, "run", "--once", "-c", file); code != ui.ExitOK {
+			if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
 				t.Fatal(log)
 			}
 			validateJSON(t, file, ui.ExitOK)
@@ -289,7 +289,7 @@ func TestValidate_StateOfANewerRelease(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t, kfake.SeedTopics(1, "orders"))
 	file := configFor(t, src, dst)
-	if _, log, code := lockstep(t, "run", "--once", "-c", file); code != ui.ExitOK {
+	if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
 		t.Fatal(log)
 	}
 	const state = "lockstep.dr.state"

@@ -57,8 +57,8 @@ func TestPreflight_TooOldBroker(t *testing.T) {
 			src := kafkatest.NewFake(t, append(c.src, kfake.ClusterID("a"), kfake.SeedTopics(1, "orders"))...)
 			dst := kafkatest.NewFake(t, append(c.dst, kfake.ClusterID("b"))...)
 			file := configFor(t, src, dst)
-			out, errs, code := lockstep(t, "validate", "-c", file)
-			_, log, ran := lockstep(t, "run", "--once", "-c", file)
+			out, errs, code := lockstep(t).Run("validate", "-c", file)
+			_, log, ran := lockstep(t).Run("run", "--once", "-c", file)
 			if code != ui.ExitFailed || ran != ui.ExitRefused {
 				t.Errorf("validate: exit code %d, run: %d\n%s%s", code, ran, errs, log)
 			}
@@ -78,7 +78,7 @@ func TestValidate_ProbeOfATarget(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t, kfake.SeedTopics(1, "orders"))
 	file := configFor(t, src, dst)
-	out, errs, code := lockstep(t, "validate", "--probe", "--width", "120", "-c", file)
+	out, errs, code := lockstep(t).Run("validate", "--probe", "--width", "120", "-c", file)
 	if code != ui.ExitOK {
 		t.Fatalf("exit code %d: %s%s", code, errs, out)
 	}
@@ -96,7 +96,7 @@ func TestValidate_ProbeOfATarget(t *testing.T) {
 			t.Errorf("line of %d characters: %s", len(line), line)
 		}
 	}
-	out, _, code = lockstep(t, "validate", "--probe", "-o", "json", "-c", file)
+	out, _, code = lockstep(t).Run("validate", "--probe", "-o", "json", "-c", file)
 	var got struct {
 		Schema int
 		Probes []probe.Report
@@ -104,7 +104,7 @@ func TestValidate_ProbeOfATarget(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || got.Schema != 1 || len(got.Probes) != 1 || len(got.Probes[0].Promises) == 0 {
 		t.Errorf("exit code %d, %v: %s", code, err, out)
 	}
-	if _, errs, code := lockstep(t, "validate", "--probe", "-o", "csv", "-c", file); code != ui.ExitUsage {
+	if _, errs, code := lockstep(t).Run("validate", "--probe", "-o", "csv", "-c", file); code != ui.ExitUsage {
 		t.Errorf("as CSV: exit code %d: %s", code, errs)
 	}
 }
@@ -150,14 +150,14 @@ func TestValidate_FarClusters(t *testing.T) {
 			t.Parallel()
 			kafkatest.Simulate(t, func(t *testing.T) {
 				file := configFor(t, farFake(t, "a", c.src), farFake(t, "b", c.dst))
-				text, errs, code := lockstep(t, "validate", "-c", file)
+				text, errs, code := lockstep(t).Run("validate", "-c", file)
 				t.Log("\n" + text)
 				words := strings.Join(strings.Fields(text), " ")
 				if code != ui.ExitOK || strings.Count(words, "visible; round trip ") != 2 || len(regexp.MustCompile(`warning cluster \w+ socket buffers:`).FindAllString(words, -1)) != len(c.warnings) {
 					t.Errorf("exit code %d: %s", code, errs)
 				}
 
-				out, errs, code := lockstep(t, "validate", "-o", "json", "-c", file)
+				out, errs, code := lockstep(t).Run("validate", "-o", "json", "-c", file)
 				type check struct {
 					What, Result, Detail string
 					RoundTripSeconds     float64 `json:"round_trip_seconds"`
@@ -187,7 +187,7 @@ func TestValidate_FarClusters(t *testing.T) {
 func TestValidate_PermissionsOfFakes(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	out, errs, code := lockstep(t, "validate", "--verbose", "-c", configFor(t, src, dst))
+	out, errs, code := lockstep(t).Run("validate", "--verbose", "-c", configFor(t, src, dst))
 	if code != ui.ExitOK || !strings.Contains(out, "permissions on cluster primary") || !strings.Contains(out, "permissions on cluster backup") {
 		t.Errorf("exit code %d: %s\n%s", code, errs, out)
 	}

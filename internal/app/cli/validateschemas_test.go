@@ -39,7 +39,7 @@ links:
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if out, errs, code := lockstep(t, "validate", "-c", file); code != want || !strings.Contains(out, "not checked") {
+		if out, errs, code := lockstep(t).Run("validate", "-c", file); code != want || !strings.Contains(out, "not checked") {
 			t.Errorf("sync %t: exit code %d, want %d:\n%s%s", sync, code, want, out, errs)
 		}
 	}
@@ -54,7 +54,7 @@ func TestValidate_ProxyAlwaysWithoutAProxy(t *testing.T) {
   backup: {brokers: [%q]}
 links: [{name: dr, source: primary, target: backup, topics: {include: [orders]}}]
 `, src.Brokers()[0], kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}).URL, dst.Brokers()[0]))
-	if out, errs, code := lockstep(t, "validate", "--width", "200", "-c", file); code != ui.ExitOK || !strings.Contains(out, "names no proxy") {
+	if out, errs, code := lockstep(t).Run("validate", "--width", "200", "-c", file); code != ui.ExitOK || !strings.Contains(out, "names no proxy") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
 }

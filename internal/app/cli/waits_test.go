@@ -156,7 +156,7 @@ func startWaiting(t *testing.T, running *sync.WaitGroup, c *cobra.Command, varia
 	}
 	running.Go(func() {
 		defer started()
-		out, errs, code := lockstep(t, args...)
+		out, errs, code := lockstep(t).Run(args...)
 		if !silentService && code == ui.ExitFailed && strings.Contains(errs, "no service answers at http://"+service) {
 			return // it needs the service, and did not wait
 		}
@@ -196,7 +196,7 @@ func judgeWait(c *cobra.Command, silent []string, out, errs string, code int) (p
 
 func TestLagCheck_TimeoutIsUnknown(t *testing.T) {
 	t.Parallel()
-	out, errs, code := lockstep(t, "lag", "--crit", "5m", "--server", "http://"+silentServer(t), "--timeout", "100ms")
+	out, errs, code := lockstep(t).Run("lag", "--crit", "5m", "--server", "http://"+silentServer(t), "--timeout", "100ms")
 	if code != pluginUnknown || !strings.Contains(out, "UNKNOWN") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"regexp"
@@ -12,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
@@ -21,18 +21,13 @@ import (
 // failOver runs a planned failover of link dr.
 func failOver(t *testing.T, p *servicetest.Node, flags ...string) string {
 	t.Helper()
-	return commandOf(t, p, ui.ExitOK, append([]string{"failover", "run", "dr", "--planned", "--quiet", "0.1", "-y"}, flags...)...)
+	return lockstep(t).For(p).Want(ui.ExitOK, append([]string{"failover", "run", "dr", "--planned", "--quiet", "0.1", "-y"}, flags...)...).Text()
 }
 
 // awaitOutput repeats a command until its output matches, and returns that.
-func awaitOutput(t *testing.T, p *servicetest.Node, line, pattern string) (output string) {
+func awaitOutput(t *testing.T, p *servicetest.Node, line, pattern string) string {
 	t.Helper()
-	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-		out, errs, _ := lockstep(t, append(strings.Fields(line), "-c", p.File)...)
-		output = out + errs
-		return regexp.MustCompile(pattern).MatchString(output), fmt.Sprintf("%s lacks %q:\n%s", line, pattern, output)
-	})
-	return output
+	return lockstep(t).For(p).Await(30*time.Second, line, func(o clitest.Output) bool { return regexp.MustCompile(pattern).MatchString(o.Text()) }).Text()
 }
 
 func scrape(t *testing.T, p *servicetest.Node) string {
@@ -64,7 +59,7 @@ func TestWave_ShowsThatItHasNoStandby(t *testing.T) {
 				t.Errorf("the way back is not named:\n%s", output)
 			}
 		}
-		namesWayBack(commandOf(t, p, ui.ExitOK, "failover", "plan", "dr", "--planned", "--topics", "orders"))
+		namesWayBack(lockstep(t).For(p).Want(ui.ExitOK, "failover", "plan", "dr", "--planned", "--topics", "orders").Text())
 		_, result, _ := strings.Cut(failOver(t, p, "--topics", "orders"), "result:")
 		namesWayBack(result)
 		awaitOutput(t, p, "lanes show dr:orders/0", "failed over at")
@@ -87,15 +82,15 @@ func TestWave_ShowsThatItHasNoStandby(t *testing.T) {
 			{"lanes rebuild dr:orders/0 -y", ui.ExitRefused, ""},
 			{"lanes retry dr:orders/0 -y", ui.ExitRefused, ""},
 		} {
-			out, errs, code := lockstep(t, append(strings.Fields(c.line), "--width", "80", "-c", p.File)...)
+			out, errs, code := lockstep(t).With("--width", "80", "-c", p.File).Run(strings.Fields(c.line)...)
 			if code != c.code || !strings.Contains(strings.Join(strings.Fields(out+errs), " "), c.says) {
 				t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", c.line, code, c.code, c.says, out, errs)
 			}
 			namesWayBack(out + errs)
 		}
-		saysOnce(t, commandOf(t, p, ui.ExitOK, "lag"), "dr orders 0 failed_over", "no standby")
+		saysOnce(t, lockstep(t).For(p).Want(ui.ExitOK, "lag").Text(), "dr orders 0 failed_over", "no standby")
 		saysOnce(t, scrape(t, p), `lockstep_topics_failed_over{link="dr"} 1`)
-		saysOnce(t, commandOf(t, p, pluginWarning, "lag", "--lanes", "--warn", "100"), "LAG WARNING - topic dr:orders: failed over to b, with no standby")
+		saysOnce(t, lockstep(t).For(p).Want(pluginWarning, "lag", "--lanes", "--warn", "100").Text(), "LAG WARNING - topic dr:orders: failed over to b, with no standby")
 
 		shorter := []kadm.AlterConfig{{Name: "retention.ms", Value: new("60000")}}
 		if _, err := kadm.NewClient(p.Dst.Admin()).AlterTopicConfigs(t.Context(), shorter, "orders"); err != nil {
@@ -105,10 +100,10 @@ func TestWave_ShowsThatItHasNoStandby(t *testing.T) {
 			t.Errorf("the config of a topic that has moved is judged:\n%s", out)
 		}
 		awaitOutput(t, p, "lag --lanes --warn 100", "LAG WARNING - link dr: failed over to b, with no standby")
-		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "-y")
 		awaitOutput(t, p, "lag --lanes --warn 100", "LAG OK")
 		saysOnce(t, scrape(t, p), `lockstep_topics_failed_over{link="dr"} 0`)
-		if out := commandOf(t, p, ui.ExitOK, "status") + commandOf(t, p, ui.ExitOK, "topics", "list"); strings.Contains(out, "no standby") {
+		if out := lockstep(t).For(p).Want(ui.ExitOK, "status").Text() + lockstep(t).For(p).Want(ui.ExitOK, "topics", "list").Text(); strings.Contains(out, "no standby") {
 			t.Errorf("after the failback:\n%s", out)
 		}
 	})
@@ -129,7 +124,7 @@ func TestWave_FailbackRestoresTheQuotasOfEveryFence(t *testing.T) {
 		saysOnce(t, failOver(t, p, "--topics", "orders", "--fence", "quota"), "also throttles the producers of all other topics")
 		failOver(t, p, "--topics", "users", "--fence", "quota")
 		failOver(t, p)
-		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "-y")
 		quotas, err := admin.DescribeClientQuotas(t.Context(), false, nil)
 		var left kadm.ClientQuotaValues
 		for _, q := range quotas {
@@ -149,15 +144,15 @@ func TestWave_LeavesNothingToFix(t *testing.T) {
 		p := startPair(t)
 		commitOne(t, p.Src, "shop", "orders", 1)
 		awaitAt(t, p.Dst, "shop", "orders", 1)
-		commandOf(t, p, ui.ExitOK, "topics", "pause", "dr:orders", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "topics", "pause", "dr:orders", "-y")
 		tail, _ := numbered("tail", 3)
 		kafkatest.Produce(t, p.Src, "orders", 0, tail)
-		commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--topics", "orders", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--topics", "orders", "-y")
 		awaitOutput(t, p, "lag", `orders +0 +failed_over +3`)
 		if out := awaitOutput(t, p, "status", `dr +a +b +copying +0 `); strings.Contains(out, "topics resume") {
 			t.Errorf("a resume is suggested:\n%s", out)
 		}
-		commandOf(t, p, ui.ExitRefused, "topics", "resume", "dr:orders", "-y")
+		lockstep(t).For(p).Want(ui.ExitRefused, "topics", "resume", "dr:orders", "-y")
 		if series := `lockstep_lane_lag_seconds{link="dr",partition="0",topic="orders"}`; strings.Contains(scrape(t, p), series) {
 			t.Errorf("%s would grow until it pages an operator", series)
 		}
@@ -166,7 +161,7 @@ func TestWave_LeavesNothingToFix(t *testing.T) {
 			t.Fatal(err)
 		}
 		failOver(t, p)
-		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "-y")
 		holds(t, p.Src, "orders", values(t, p.Dst, "orders")...)
 	})
 }
@@ -180,7 +175,7 @@ func TestWave_IsStillWatchedAfterAnotherTopicsRestore(t *testing.T) {
 		if _, err := kadm.NewClient(p.Src.Admin()).DeleteTopic(t.Context(), "users"); err != nil {
 			t.Fatal(err)
 		}
-		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--topics", "users", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--topics", "users", "-y")
 		kafkatest.Produce(t, p.Src, "orders", 0, []*kgo.Record{{Value: []byte("stray"), Timestamp: time.Now()}})
 		awaitOutput(t, p, "status", "split brain: topic orders")
 	})
@@ -196,7 +191,7 @@ func TestWave_RecreatedTopicIsNoLossOfTheLastWave(t *testing.T) {
 			t.Fatal(err)
 		}
 		kafkatest.CreateTopic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
-		out := commandOf(t, p, ui.ExitOK, "failover", "plan", "dr") + failOver(t, p) + commandOf(t, p, ui.ExitOK, "failover", "status", "dr")
+		out := lockstep(t).For(p).Want(ui.ExitOK, "failover", "plan", "dr").Text() + failOver(t, p) + lockstep(t).For(p).Want(ui.ExitOK, "failover", "status", "dr").Text()
 		if strings.Contains(out, "unknown number") || strings.Contains(out, "not known") {
 			t.Errorf("the topic that has moved counts as a loss:\n%s", out)
 		}

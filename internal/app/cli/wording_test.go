@@ -14,17 +14,17 @@ func TestFailback_LeavesTheLinkIdleAndItsFailoverVisible(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		p := startPair(t)
-		commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--force", "-y")
-		mustContain(t, commandOf(t, p, ui.ExitOK, "validate"), "the link was failed over")
-		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr", "--force", "-y")
+		lockstep(t).For(p).Want(ui.ExitOK, "validate").Contains("the link was failed over")
+		lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "-y")
 		awaitOutput(t, p, "status", `(?m)^dr .* idle`)
 		awaitOutput(t, p, "links list", `(?m)^dr .* idle`)
-		mustContain(t, commandOf(t, p, ui.ExitOK, "links", "list", "-o", "csv"), "closed,other_direction")
-		mustContain(t, commandOf(t, p, ui.ExitOK, "validate"), "link dr mirrors: idle until a failback")
+		lockstep(t).For(p).Want(ui.ExitOK, "links", "list", "-o", "csv").Contains("closed,other_direction")
+		lockstep(t).For(p).Want(ui.ExitOK, "validate").Contains("link dr mirrors: idle until a failback")
 
-		said := commandOf(t, p, ui.ExitOK, "failover", "status", "dr")
+		said := lockstep(t).For(p).Want(ui.ExitOK, "failover", "status", "dr").Text()
 		mustContain(t, said, "newest run, a failback")
-		if out, errs, _ := lockstep(t, lastCommand(said)...); !strings.HasPrefix(out, "failover ") {
+		if out, errs, _ := lockstep(t).Run(lastCommand(said)...); !strings.HasPrefix(out, "failover ") {
 			t.Errorf("%s\nleads to: %s%s", said, out, errs)
 		}
 	})
@@ -32,9 +32,9 @@ func TestFailback_LeavesTheLinkIdleAndItsFailoverVisible(t *testing.T) {
 
 func TestLag_ExplainsAnEmptyTable(t *testing.T) {
 	t.Parallel()
-	_, errs, _ := lockstep(t, "lag", "--server", lagBackend{link: api.Link{Name: "dr"}}.serve(t))
+	_, errs, _ := lockstep(t).Run("lag", "--server", lagBackend{link: api.Link{Name: "dr"}}.serve(t))
 	mustContain(t, errs, "no lanes", "starting")
-	_, errs, _ = lockstep(t, "lag", "--topic", "other", "--server", cannedService(t))
+	_, errs, _ = lockstep(t).Run("lag", "--topic", "other", "--server", cannedService(t))
 	mustContain(t, errs, "no lanes")
 }
 
@@ -46,7 +46,7 @@ func TestValidate_FarSourceOfAPairFitsOneScreen(t *testing.T) {
 			t.Fatal(err)
 		}
 		head, _, _ := strings.Cut(string(text), "links:")
-		out, errs, _ := lockstep(t, "validate", "--width", "80", "-c", tempFile(t, "lockstep.yaml", head+`links:
+		out, errs, _ := lockstep(t).Run("validate", "--width", "80", "-c", tempFile(t, "lockstep.yaml", head+`links:
   - {name: dr, source: primary, target: backup, topics: {include: [orders]}}
   - {name: dr-back, reverse_of: dr, source: backup, target: primary, topics: {include: [orders]}}`))
 		t.Log("\n" + out + errs)

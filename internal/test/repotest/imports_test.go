@@ -137,7 +137,7 @@ var rules = []rule{
 	},
 	{
 		name:   "test brokers stay in tests, the demo and the benchmark",
-		except: []string{"internal/test", "internal/base/network", "internal/app/service/servicetest", "internal/app/demo", "bench", "e2e"},
+		except: []string{"internal/test", "internal/base/network", "internal/app/service/servicetest", "internal/app/cli/clitest", "internal/app/demo", "bench", "e2e"},
 		deny:   []string{self + "/internal/test", "github.com/twmb/franz-go/pkg/kfake", "testing"},
 	},
 	{

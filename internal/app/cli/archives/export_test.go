@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/recordjson"
 	"lockstep/internal/feature/archive"
@@ -50,7 +51,7 @@ func (v *vault) write(topic string, at time.Time, values ...string) {
 	kafkatest.Produce(v, v.src, topic, 0, records)
 }
 
-func (v *vault) export(exit int, into string, flags ...string) output {
+func (v *vault) export(exit int, into string, flags ...string) clitest.Output {
 	v.Helper()
 	return v.read(exit, "export", append([]string{"--into", into, "--format", "jsonl"}, flags...)...)
 }
@@ -118,7 +119,7 @@ func TestExport_DuckDBReadsEveryRecordExactly(t *testing.T) {
 	v.archive()
 	for _, format := range []string{"parquet", "jsonl"} {
 		into := t.TempDir()
-		v.export(0, into, "--format", format).says("wrote 25 records in 4 files")
+		v.export(0, into, "--format", format).Contains("wrote 25 records in 4 files")
 		if diff := cmp.Diff(want, kafkatest.RunPython(t, "testdata/query.py", into, format)); diff != "" {
 			t.Errorf("%s:\n%.3000s", format, diff)
 		}
@@ -157,10 +158,10 @@ func TestExport_APlaceKeepsItsTopicColumn(t *testing.T) {
 		v.archive()
 		for column, other := range map[string]string{"string": "dictionary", "dictionary": "string"} {
 			if day == 1 {
-				v.export(3, places[column], "--format", "parquet", "--topic-column", other).says("--topic-column " + column)
+				v.export(3, places[column], "--format", "parquet", "--topic-column", other).Contains("--topic-column " + column)
 				v.export(0, places[column], "--format", "parquet")
-			} else if out := v.export(0, places[column], "--format", "parquet", "--topic-column", column); strings.Contains(out.stdout, "match") {
-				t.Errorf("%s has a note: %s", column, out.stdout)
+			} else if out := v.export(0, places[column], "--format", "parquet", "--topic-column", column); strings.Contains(out.Stdout, "match") {
+				t.Errorf("%s has a note: %s", column, out.Stdout)
 			}
 		}
 	}
@@ -175,10 +176,10 @@ func TestExport_APlaceKeepsItsTopicColumn(t *testing.T) {
 			t.Errorf("with %s, the files have a dictionary: %v", column, dictionaries)
 		}
 	}
-	v.export(2, t.TempDir(), "--topic-column", "text").says("neither dictionary nor string")
+	v.export(2, t.TempDir(), "--topic-column", "text").Contains("neither dictionary nor string")
 	lines := t.TempDir()
 	v.export(0, lines, "--topic-column", "string")
-	v.export(0, lines, "--topic-column", "dictionary").says("only to Parquet")
+	v.export(0, lines, "--topic-column", "dictionary").Contains("only to Parquet")
 	v.wantExported("a a a", lines)
 }
 
@@ -205,7 +206,7 @@ func TestExport_FollowsTheUmaskAndTheEarlierFiles(t *testing.T) {
 	v.must(errors.Join(err, os.WriteFile(files[0], bytes.ReplaceAll(raw, []byte("ARROW:schema"), []byte("other:schema")), 0o600)))
 	v.write("orders", january(2, 0), "b")
 	v.archive()
-	v.export(0, into, "--format", "parquet").says("an earlier release")
+	v.export(0, into, "--format", "parquet").Contains("an earlier release")
 	files, _ = filepath.Glob(filepath.Join(into, "*/*/*"))
 	if raw, err = os.ReadFile(files[1]); err != nil || bytes.Contains(raw, []byte("ARROW:schema")) {
 		t.Errorf("the new file does not match the earlier one: %v", err)
@@ -224,8 +225,8 @@ func TestExport_ToMinIO(t *testing.T) {
 	v.write("orders", january(1, 0), "a")
 	v.write("orders", january(2, 0), "b")
 	v.archive()
-	v.export(0, store.URL("lake"), "--to", "2026-01-01").says("wrote 1 record")
-	v.export(0, store.URL("lake")).says("wrote 1 record")
+	v.export(0, store.URL("lake"), "--to", "2026-01-01").Contains("wrote 1 record")
+	v.export(0, store.URL("lake")).Contains("wrote 1 record")
 	copied := t.TempDir()
 	for key, data := range store.Objects(t) {
 		file := filepath.Join(copied, key)
@@ -255,19 +256,19 @@ func TestExport_PeriodsAndRepeatsHoldEachRecordOnce(t *testing.T) {
 	v.export(0, third, "--from", "2026-01-02", "--timezone", "Europe/Berlin")
 	v.wantExported("a b late c", third)
 
-	v.export(0, second).says("wrote 2 records")
-	v.export(0, second).says("wrote 0 records")
+	v.export(0, second).Contains("wrote 2 records")
+	v.export(0, second).Contains("wrote 0 records")
 	v.must(os.RemoveAll(filepath.Join(second, "topic=orders/day=2026-01-02")))
 	v.write("orders", january(3, 1), "d")
 	v.archive()
-	v.export(0, second).says("wrote 2 records")
+	v.export(0, second).Contains("wrote 2 records")
 	v.wantExported("a b late c d", second)
 
-	v.export(3, second, "--format", "parquet").says("another format")
-	v.export(2, second, "--format", "csv").says("neither parquet nor jsonl")
-	v.export(2, "").says("--into")
-	v.export(2, second, "--from", "2026-01-03", "--to", "2026-01-01").says("is not after")
-	v.export(3, second, "--topics", "none").says(`no topic matches "none"`)
+	v.export(3, second, "--format", "parquet").Contains("another format")
+	v.export(2, second, "--format", "csv").Contains("neither parquet nor jsonl")
+	v.export(2, "").Contains("--into")
+	v.export(2, second, "--from", "2026-01-03", "--to", "2026-01-01").Contains("is not after")
+	v.export(3, second, "--topics", "none").Contains(`no topic matches "none"`)
 }
 
 // Files that are lost at random stand for exports that were killed at any point.
@@ -330,9 +331,9 @@ func TestExport_AWrongTimestampEmptiesNoLaterPeriod(t *testing.T) {
 	v.write("orders", january(2, 0), "b")
 	v.archive()
 	into := t.TempDir()
-	v.export(0, into, "--to", "2026-01-02").says("the period ends at offset 1")
+	v.export(0, into, "--to", "2026-01-02").Contains("the period ends at offset 1")
 	v.wantExported("a", into)
-	v.export(0, into, "--from", "2026-01-03", "--to", time.Now().Add(2*time.Hour).Format(time.RFC3339)).says("after the newest commit")
+	v.export(0, into, "--from", "2026-01-03", "--to", time.Now().Add(2*time.Hour).Format(time.RFC3339)).Contains("after the newest commit")
 	v.wantExported("a wrong b", into)
 }
 
@@ -349,7 +350,7 @@ func TestExport_HasDeletedAndRecreatedTopics(t *testing.T) {
 		into := t.TempDir()
 		v.archive()
 		v.export(0, into, "--topics", "orders", "--from", "2026-01-01", "--to", "2026-01-01")
-		v.export(0, into).says("wrote 0 records")
+		v.export(0, into).Contains("wrote 0 records")
 		v.wantExported("a b c d e f", into)
 	}
 }
@@ -387,7 +388,7 @@ func TestExport_HasWhatATopicGainedWhileItWasBehind(t *testing.T) {
 	v.must(src.DeleteTopic("new"))
 	v.archive()
 	into := t.TempDir()
-	v.export(5, into).says("incomplete: orders/1", "incomplete: new/1")
+	v.export(5, into).Contains("incomplete: orders/1", "incomplete: new/1")
 	v.wantExported("a b c", into)
 }
 
@@ -403,7 +404,7 @@ func TestExport_APartitionThatWasArchivedTwiceHasEachRecordOnce(t *testing.T) {
 	src.Compact()
 	v.archive()
 	into := t.TempDir()
-	v.export(5, into).says("tombstones")
+	v.export(5, into).Contains("tombstones")
 	v.wantExported("a b erased c d e", into)
 }
 
@@ -425,10 +426,10 @@ func TestExport_AfterExpiry(t *testing.T) {
 		_, err := os.Stat(filepath.Join(v.dir, "log/000000000001"))
 		return err != nil, "the first commit has not expired"
 	})
-	v.export(0, into).says("wrote 1 record")
+	v.export(0, into).Contains("wrote 1 record")
 	v.wantExported("kept expired new", into)
 	into = t.TempDir()
-	v.export(5, into, "--from", "2026-01-01").says("have expired")
+	v.export(5, into, "--from", "2026-01-01").Contains("have expired")
 	v.wantExported("kept new", into)
 }
 
@@ -444,18 +445,18 @@ func TestExport_ReportsGapsAndDamage(t *testing.T) {
 	v.write("orders", january(5, 0), "d")
 	v.must(src.DeleteRecords("orders", 0, 4))
 	v.archive()
-	v.export(5, t.TempDir(), "--from", "2026-01-04").says("offsets 3 to 3 were deleted")
+	v.export(5, t.TempDir(), "--from", "2026-01-04").Contains("offsets 3 to 3 were deleted")
 
 	into, repair := t.TempDir(), v.damage(2)
-	v.export(5, t.TempDir(), "--from", "2026-01-02").says("orders/0 is left out", "log/000000000002")
-	v.export(5, into).says("offsets 1 to 1 are left out", "log/000000000002")
+	v.export(5, t.TempDir(), "--from", "2026-01-02").Contains("orders/0 is left out", "log/000000000002")
+	v.export(5, into).Contains("offsets 1 to 1 are left out", "log/000000000002")
 	v.wantExported("a c d", into)
 	repair()
-	v.export(0, into, "--to", "2026-01-02").says("wrote 1 record")
+	v.export(0, into, "--to", "2026-01-02").Contains("wrote 1 record")
 	v.wantExported("a b c d", into)
 
 	into = t.TempDir()
 	v.must(os.Remove(filepath.Join(v.dir, "log/000000000003")))
-	v.export(5, into).says("some commits are left out", "log/000000000003")
+	v.export(5, into).Contains("some commits are left out", "log/000000000003")
 	v.wantExported("a b d", into)
 }

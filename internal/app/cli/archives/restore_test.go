@@ -34,9 +34,9 @@ func TestRestore_TwoTimesOnKafka(t *testing.T) {
 	v.commit(c, "billing", "orders", kafkatest.End(t, c, "orders", 0)-5)
 	late, all := v.archive(), v.held("orders")
 
-	v.restore(3).says("already has records in orders", "--rename")
-	if out := v.restore(0, "--at", early, "--rename", "old.{topic}").says("100 records copied, 100 verified"); strings.Contains(out.stderr, "level=") {
-		t.Errorf("a restore without a fault logs:\n%s", out.stderr)
+	v.restore(3).Contains("already has records in orders", "--rename")
+	if out := v.restore(0, "--at", early, "--rename", "old.{topic}").Contains("100 records copied, 100 verified"); strings.Contains(out.Stderr, "level=") {
+		t.Errorf("a restore without a fault logs:\n%s", out.Stderr)
 	}
 	v.wantRecords("old.orders", before)
 	v.wantUnread("billing", "old.orders", 60)
@@ -45,17 +45,17 @@ func TestRestore_TwoTimesOnKafka(t *testing.T) {
 	v.must(err)
 	kafkatest.AwaitApplied(t, c)
 	v.archive()
-	v.read(0, "list").says(strings.TrimSuffix(early, "Z"), strings.TrimSuffix(late, "Z"))
-	v.restore(3, "--topics", "orders").says("orders was last archived at " + strings.TrimSuffix(late, "Z"))
+	v.read(0, "list").Contains(strings.TrimSuffix(early, "Z"), strings.TrimSuffix(late, "Z"))
+	v.restore(3, "--topics", "orders").Contains("orders was last archived at " + strings.TrimSuffix(late, "Z"))
 	v.restore(0, "--at", late)
 	v.wantRecords("orders", all)
 	v.wantUnread("billing", "orders", 5)
 	v.wantConfigs("orders", "retention.ms=864000000", "max.message.bytes=2000000")
-	v.read(0, "check", "--read-data").says("no fault")
+	v.read(0, "check", "--read-data").Contains("no fault")
 
 	v.produce("orders", 5, 5)
 	v.commit(c, "billing", "orders", kafkatest.End(t, c, "orders", 0)-1)
-	v.restore(0, "--at", late).says("0 records copied")
+	v.restore(0, "--at", late).Contains("0 records copied")
 	v.wantUnread("billing", "orders", 1)
 }
 
@@ -73,7 +73,7 @@ func TestRestore_NewTopicsEmptyPartitionsAndOddRecords(t *testing.T) {
 	v.archive()
 	want := v.held("odd")
 	src.Close()
-	if v.restore(0, "--dry-run").says("restores 2 topics and 1 group"); dst.TopicInfo("odd") != nil {
+	if v.restore(0, "--dry-run").Contains("restores 2 topics and 1 group"); dst.TopicInfo("odd") != nil {
 		t.Error("a dry run created a topic")
 	}
 	v.restore(0)
@@ -96,17 +96,17 @@ func TestRestore_DamageIsIncompleteAndResumes(t *testing.T) {
 	v.commit(src, "billing", "users", 51)
 	v.archive()
 	want, repair := v.held("users"), v.damage(2)
-	v.read(1, "check", "--read-data").says("log/000000000002: damaged")
-	v.restore(5).says("log/000000000002: damaged", "only part")
-	v.restore(3, "--at", early).says("an unfinished restore")
+	v.read(1, "check", "--read-data").Contains("log/000000000002: damaged")
+	v.restore(5).Contains("log/000000000002: damaged", "only part")
+	v.restore(3, "--at", early).Contains("an unfinished restore")
 
 	repair()
 	kafkatest.Produce(t, src, "users", 0, kafkatest.KeyedRecords(5, 1000, 9))
 	v.archive()
-	if out := v.restore(0).says("resumes", "20 records copied, 40 verified"); strings.Contains(out.stderr, "tombstones") {
-		t.Errorf("a false gap:\n%s", out.stderr)
+	if out := v.restore(0).Contains("resumes", "20 records copied, 40 verified"); strings.Contains(out.Stderr, "tombstones") {
+		t.Errorf("a false gap:\n%s", out.Stderr)
 	}
-	v.restore(3, "--at", early).says("already has records")
+	v.restore(3, "--at", early).Contains("already has records")
 	v.wantRecords("users", want)
 	v.wantUnread("billing", "users", 10)
 }
@@ -120,12 +120,12 @@ func TestRestore_ForcedStaysIncomplete(t *testing.T) {
 		v.archive()
 	}
 	repair := v.damage(2)
-	v.restore(5, "--force").says("it holds orders/0 from offset 10 to 19")
+	v.restore(5, "--force").Contains("it holds orders/0 from offset 10 to 19")
 	v.wantRecords("orders", slices.Delete(v.held("orders"), 10, 20))
 	v.wantConfigs("orders", "retention.ms=864000000")
-	v.restore(5, "--no-verify").says("finished this restore with --force")
+	v.restore(5, "--no-verify").Contains("finished this restore with --force")
 	repair()
-	v.restore(5).says("10 records are missing", "finished this restore with --force")
+	v.restore(5).Contains("10 records are missing", "finished this restore with --force")
 }
 
 func TestRestore_RetentionKeepsWhatWasRestored(t *testing.T) {
@@ -138,7 +138,7 @@ func TestRestore_RetentionKeepsWhatWasRestored(t *testing.T) {
 	v.archive()
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "old", Configs: map[string]string{"retention.ms": "60000"}}) // as a topic operator does
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "young", Configs: map[string]string{"retention.ms": "-1"}})
-	v.restore(0).says("--topic old --add-config retention.ms=60000", "--topic large --add-config retention.bytes=100")
+	v.restore(0).Contains("--topic old --add-config retention.ms=60000", "--topic large --add-config retention.bytes=100")
 	dst.ApplyRetention()
 	v.wantRecords("old", v.held("old"))
 	v.wantRecords("large", v.held("large"))
@@ -177,11 +177,11 @@ func TestRestore_DeletedRecordsStayDeletedAndGapsAreReported(t *testing.T) {
 	v.must(src.DeleteRecords("orders", 0, 15))
 	v.archive()
 	const gap = "orders/0: offsets 10 to 14 were deleted before they were archived"
-	v.read(0, "list").says(gap)
-	v.restore(0).says(gap, "--include-expired")
+	v.read(0, "list").Contains(gap)
+	v.restore(0).Contains(gap, "--include-expired")
 	v.wantRecords("orders", v.held("orders"))
 	v.wantUnread("billing", "orders", 15)
-	v.restore(5, "--include-expired", "--rename", "all.{topic}").says("lacks: " + gap)
+	v.restore(5, "--include-expired", "--rename", "all.{topic}").Contains("lacks: " + gap)
 	if got := describe(kafkatest.Read(t, v.dst, "all.orders", 0, true)); !slices.Equal(got[:10], first) || !slices.Equal(got[len(got)-15:], v.held("orders")) {
 		t.Errorf("all.orders has %d records, and not those before and after the gap", len(got))
 	}
@@ -196,7 +196,7 @@ func TestRestore_NeverSucceedsWithoutItsGroups(t *testing.T) {
 	at := v.archive()
 
 	denied := dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.GroupAuthorizationFailed, Count: -1})
-	v.restore(5).says("1 group could not be synced")
+	v.restore(5).Contains("1 group could not be synced")
 	denied.Remove()
 	v.restore(0)
 	if got := v.wantUnread("billing", "orders", 6); got != "note of billing" {
@@ -207,13 +207,13 @@ func TestRestore_NeverSucceedsWithoutItsGroups(t *testing.T) {
 	v.must(err)
 	defer member.Close()
 	v.must(member.PollFetches(t.Context()).Err())
-	v.restore(3, "--rename", "b.{topic}").says("groups with members", "billing")
+	v.restore(3, "--rename", "b.{topic}").Contains("groups with members", "billing")
 	v.restore(0, "--rename", "b.{topic}", "--rename-groups", "b.{group}")
 	v.wantUnread("b.billing", "b.orders", 6)
 
 	src.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, Count: -1})
-	v.run(5, "run", "--once", "-c", v.config).says("billing")
-	v.restore(5, "--rename", "c.{topic}", "--rename-groups", "c.{group}").says("not read for this commit: groups", strings.TrimSuffix(at, "Z"))
+	v.run(5, "run", "--once", "-c", v.config).Contains("billing")
+	v.restore(5, "--rename", "c.{topic}", "--rename-groups", "c.{group}").Contains("not read for this commit: groups", strings.TrimSuffix(at, "Z"))
 	v.wantUnread("c.billing", "c.orders", 6)
 	v.restore(0, "--rename", "d.{topic}", "--no-groups")
 }
@@ -225,7 +225,7 @@ func TestRestore_BadInput(t *testing.T) {
 	v.archive()
 	other := filepath.Join(t.TempDir(), "other.key")
 	v.run(0, "archive", "keygen", other)
-	v.run(3, "archive", "keygen", other).says("exists")
+	v.run(3, "archive", "keygen", other).Contains("exists")
 	secret, err := os.ReadFile(other)
 	v.must(err)
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "wide.orders", Partitions: 2})
@@ -251,17 +251,17 @@ func TestRestore_BadInput(t *testing.T) {
 		{2, "--to", "", "--to"},
 		{2, "--to", "127.0.0.1:port", "--to"},
 	} {
-		if out := v.restore(c.exit, c.flag, c.value).says(c.want); strings.Contains(out.stderr, string(secret[len(secret)-20:len(secret)-1])) {
+		if out := v.restore(c.exit, c.flag, c.value).Contains(c.want); strings.Contains(out.Stderr, string(secret[len(secret)-20:len(secret)-1])) {
 			t.Errorf("%s: the error shows the key", c.flag)
 		}
 	}
-	v.restore(2, "--to", "primry", "-c", v.config).says("only primary")
-	v.run(1, "archive", "list", t.TempDir(), "--key", v.key).says("there is no archive at")
-	v.run(1, "archive", "check", v.dir, "--key", other).says("wrong key")
+	v.restore(2, "--to", "primry", "-c", v.config).Contains("only primary")
+	v.run(1, "archive", "list", t.TempDir(), "--key", v.key).Contains("there is no archive at")
+	v.run(1, "archive", "check", v.dir, "--key", other).Contains("wrong key")
 	if dst.TopicInfo("orders") != nil {
 		t.Error("a refused restore created its topic")
 	}
-	v.restore(5, "--at", time.Now().Add(time.Hour).Format(time.RFC3339)).says("there is no commit in the")
+	v.restore(5, "--at", time.Now().Add(time.Hour).Format(time.RFC3339)).Contains("there is no commit in the")
 }
 
 // A restore that stops before its first record leaves empty topics with unlimited retention.
@@ -273,7 +273,7 @@ func TestRestore_SecondAttemptAppliesRetention(t *testing.T) {
 	v.produce("orders", 10, 1)
 	v.archive()
 	repair := v.damage(2)
-	v.restore(5).says("0 records copied")
+	v.restore(5).Contains("0 records copied")
 	v.wantConfigs("orders", "retention.ms=-1")
 
 	repair()
@@ -290,11 +290,11 @@ func TestRestore_VerifiesWhatTheTargetHolds(t *testing.T) {
 	v.topic("users", 1, "cleanup.policy=compact")
 	kafkatest.Produce(t, src, "users", 0, kafkatest.KeyedRecords(50, 5, 1), kafkatest.ProduceOptions{BatchRecords: 5})
 	v.archive()
-	v.restore(0).says("60 verified")
+	v.restore(0).Contains("60 verified")
 	dst.Compact()
 	v.restore(0)
 	v.must(dst.DeleteRecords("orders", 0, 3))
-	v.restore(5).says("orders/0: offsets 0 to 2 could not be compared (target_deleted)")
+	v.restore(5).Contains("orders/0: offsets 0 to 2 could not be compared (target_deleted)")
 }
 
 func TestRestore_OffsetsCanBeTranslated(t *testing.T) {
@@ -307,13 +307,13 @@ func TestRestore_OffsetsCanBeTranslated(t *testing.T) {
 	var result struct {
 		Link string `json:"link"`
 	}
-	v.must(json.Unmarshal([]byte(v.restore(0, "-o", "json").stdout), &result))
+	v.must(json.Unmarshal([]byte(v.restore(0, "-o", "json").Stdout), &result))
 	v.must(os.WriteFile(v.config, fmt.Appendf(nil, `
 api: {listen: %q}
 clusters: {primary: {brokers: [%q]}, backup: {brokers: [%q]}}
 links: [{name: %s, source: primary, target: backup, topics: {include: [".*"]}}]
 `, kafkatest.Address(t), src.Brokers()[0], dst.Brokers()[0], result.Link), 0o600))
-	v.run(0, "translate", "-c", v.config, "-o", "csv", "--topic", "orders", "--partition", "0", "--offset", "77").says(",37,")
+	v.run(0, "translate", "-c", v.config, "-o", "csv", "--topic", "orders", "--partition", "0", "--offset", "77").Contains(",37,")
 }
 
 func TestRestore_GivesUpOnAFailingStoreAndResumes(t *testing.T) {
@@ -330,7 +330,7 @@ func TestRestore_GivesUpOnAFailingStoreAndResumes(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	v.restore(4, "--timeout", "5s").says("cannot read the archive", "the same command resumes it").endsWith("symbolic links")
+	v.restore(4, "--timeout", "5s").Contains("cannot read the archive", "the same command resumes it").ErrorSays("symbolic links")
 	v.must(errors.Join(os.Remove(log), os.Rename(log+".away", log)))
 	v.restore(0)
 	v.wantRecords("users", v.held("users"))

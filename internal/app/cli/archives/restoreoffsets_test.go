@@ -29,15 +29,15 @@ func TestRestore_PreservesOffsets(t *testing.T) {
 	v.commit(v.src, "billing", "orders", 45)
 	v.archive()
 
-	v.restore(2, "--offsets", "keep").says("--offsets", "neither map nor preserve")
+	v.restore(2, "--offsets", "keep").Contains("--offsets", "neither map nor preserve")
 	// One topic at a time: unlike Kafka, kfake would fence the lanes of orders with the seal of payments.
-	v.restore(0, "--offsets", "preserve", "--topics", "orders").says("30 empty records", "offsets: equal in orders")
-	v.restore(0, "--offsets", "preserve", "--topics", "payments", "--rename", "{topic}-filled").says("offsets: equal in payments")
+	v.restore(0, "--offsets", "preserve", "--topics", "orders").Contains("30 empty records", "offsets: equal in orders")
+	v.restore(0, "--offsets", "preserve", "--topics", "payments", "--rename", "{topic}-filled").Contains("offsets: equal in payments")
 	if got := kafkatest.Read(t, v.dst, "payments-filled", 0, true)[9].Offset; got != 16 {
 		t.Errorf("the last record behind the holes has offset %d, want 16", got)
 	}
 	v.dst = kafkatest.NewRelay(t, v.dst, kmsg.WriteTxnMarkers)
-	v.restore(0, "--offsets", "preserve", "--topics", "payments").says("payments is shifted by -")
+	v.restore(0, "--offsets", "preserve", "--topics", "payments").Contains("payments is shifted by -")
 	v.wantRecords("orders", v.held("orders"))
 	v.wantRecords("payments", v.held("payments"))
 	v.wantUnread("billing", "orders", 5)
@@ -46,11 +46,11 @@ func TestRestore_PreservesOffsets(t *testing.T) {
 	}
 
 	var again restore.Result
-	v.must(json.Unmarshal([]byte(v.restore(0, "--offsets", "preserve", "--topics", "payments", "-o", "json").stdout), &again))
+	v.must(json.Unmarshal([]byte(v.restore(0, "--offsets", "preserve", "--topics", "payments", "-o", "json").Stdout), &again))
 	shift := kafkatest.Read(t, v.dst, "payments", 0, true)[9].Offset - kafkatest.Read(t, v.src, "payments", 0, true)[9].Offset
 	if want := []model.PartitionShift{{Shift: shift, Cause: model.ShiftHoles}}; again.Offsets.Shifted != 1 || !slices.Equal(again.Offsets.Topics[0].Partitions, want) {
 		t.Errorf("the repeated restore reports %+v, want %+v", again.Offsets, want)
 	}
-	v.restore(0, "--offsets", "preserve", "--topics", "orders").says("offsets: equal in orders")
-	v.restore(3, "--topics", "orders").says("orders") // it must not pass for the restore above
+	v.restore(0, "--offsets", "preserve", "--topics", "orders").Contains("offsets: equal in orders")
+	v.restore(3, "--topics", "orders").Contains("orders") // it must not pass for the restore above
 }

@@ -34,17 +34,17 @@ func TestRestore_OpenTransactionsSetsWhenACommitIsIncomplete(t *testing.T) {
 	want := v.held("orders")
 	v.openSince(src, "orders", time.Now().Add(-5*time.Minute))
 	const lacks = "orders/0: offsets 10 to 10 are not archived"
-	v.run(5, "run", "--once", "-c", v.config).says(lacks)
-	v.restore(5, "--rename", "default.{topic}").says("lacks: " + lacks)
+	v.run(5, "run", "--once", "-c", v.config).Contains(lacks)
+	v.restore(5, "--rename", "default.{topic}").Contains("lacks: " + lacks)
 
 	v.edit("every:", "open_transactions: 10m, every:")
 	allowed := v.archive()
-	v.read(0, "list").says("note: " + lacks)
-	v.export(0, t.TempDir()).says(lacks)
+	v.read(0, "list").Contains("note: " + lacks)
+	v.export(0, t.TempDir()).Contains(lacks)
 
 	v.edit("open_transactions: 10m", "open_transactions: 4m")
-	v.run(5, "run", "--once", "-c", v.config).says(lacks)
-	v.restore(5, "--rename", "lowered.{topic}").says("lacks: " + lacks)
-	v.restore(0, "--at", allowed).says("warning: " + lacks)
+	v.run(5, "run", "--once", "-c", v.config).Contains(lacks)
+	v.restore(5, "--rename", "lowered.{topic}").Contains("lacks: " + lacks)
+	v.restore(0, "--at", allowed).Contains("warning: " + lacks)
 	v.wantRecords("orders", want)
 }

@@ -97,14 +97,14 @@ func TestRestore_SchemasOfThatTime(t *testing.T) {
 
 	taken := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{FirstID: 41})
 	taken.Register("other-value", person("other"))
-	v.restore(3, "--schema-registry", taken.URL).says("id conflict: id 41", "--rewrite-values", "--no-schemas")
+	v.restore(3, "--schema-registry", taken.URL).Contains("id conflict: id 41", "--rewrite-values", "--no-schemas")
 	v.wantResponse(taken.RegistryClient, "/subjects?deleted=true", `["other-value"]`)
 	v.wantTopics()
-	v.restore(2, "--schema-registry", "registry:8081").says("--schema-registry: is not the URL")
-	v.restore(2, "--schema-registry", dst.URL, "--no-schemas").says("cannot be combined")
-	v.restore(0, "--dry-run").says("2 schema versions", "--schema-registry URL")
+	v.restore(2, "--schema-registry", "registry:8081").Contains("--schema-registry: is not the URL")
+	v.restore(2, "--schema-registry", dst.URL, "--no-schemas").Contains("cannot be combined")
+	v.restore(0, "--dry-run").Contains("2 schema versions", "--schema-registry URL")
 
-	v.restore(0, "--at", early, "--rename", "old.{topic}", "--schema-registry", dst.URL).says("schemas: 1 version", "_schemas is not restored")
+	v.restore(0, "--at", early, "--rename", "old.{topic}", "--schema-registry", dst.URL).Contains("schemas: 1 version", "_schemas is not restored")
 	v.wantRecords("old.people", before)
 	v.wantResponse(dst.RegistryClient, "/subjects/old.people-value/versions/latest", `"version":1,"id":40`)
 	v.wantResponse(dst.RegistryClient, "/config/old.people-value", "FULL")
@@ -114,7 +114,7 @@ func TestRestore_SchemasOfThatTime(t *testing.T) {
 		Schemas  struct{ Versions, Missing int }
 		Restored int `json:"schema_versions"`
 	}
-	v.must(json.Unmarshal([]byte(v.restore(0, "--topics", "people", "--schema-registry", dst.URL, "-o", "json").stdout), &out))
+	v.must(json.Unmarshal([]byte(v.restore(0, "--topics", "people", "--schema-registry", dst.URL, "-o", "json").Stdout), &out))
 	if out.Schemas.Versions != 2 || out.Schemas.Missing != 2 || out.Restored != 2 {
 		t.Errorf("the result is %+v", out)
 	}
@@ -152,14 +152,14 @@ func TestRestore_RegistryDownWhileArchiving(t *testing.T) {
 	v.archive()
 	v.people("people", src.Register("people-value", person("one")), 4)
 	src.Intercept(func(*http.Request) int { return http.StatusUnauthorized })
-	v.run(5, "run", "--once", "-c", v.config).says("schemas: schema registry of primary")
+	v.run(5, "run", "--once", "-c", v.config).Contains("schemas: schema registry of primary")
 	var plan struct{ At string }
-	v.must(json.Unmarshal([]byte(v.restore(0, "--schema-registry", dst.URL, "--dry-run", "-o", "json").stdout), &plan))
-	v.restore(5, "--schema-registry", dst.URL).says("not read for this commit: schemas", "4 records copied")
+	v.must(json.Unmarshal([]byte(v.restore(0, "--schema-registry", dst.URL, "--dry-run", "-o", "json").Stdout), &plan))
+	v.restore(5, "--schema-registry", dst.URL).Contains("not read for this commit: schemas", "4 records copied")
 
 	src.Intercept(nil)
 	v.archive()
-	v.restore(0, "--schema-registry", dst.URL, "--at", plan.At).says("a later one supplies the schemas")
+	v.restore(0, "--schema-registry", dst.URL, "--at", plan.At).Contains("a later one supplies the schemas")
 	v.wantResponse(dst.RegistryClient, "/schemas/ids/40", "one")
 }
 
@@ -206,30 +206,30 @@ func TestRestore_ThroughRules(t *testing.T) {
 	src.SetDown(true)
 	masked := []string{"-c", v.config, "--rules", "masked", "--schema-registry", dst.URL}
 
-	v.restore(2, "-c", v.config, "--rules", "").says("--rules is empty")
-	v.restore(2, "-c", v.config, "--rules", "none").says(`no link "none"`)
-	v.restore(2, "-c", v.config, "--rules", "plain").says("has no rules")
-	v.restore(3, append(masked, "--topics", "secrets")...).says("does not copy secrets")
+	v.restore(2, "-c", v.config, "--rules", "").Contains("--rules is empty")
+	v.restore(2, "-c", v.config, "--rules", "none").Contains(`no link "none"`)
+	v.restore(2, "-c", v.config, "--rules", "plain").Contains("has no rules")
+	v.restore(3, append(masked, "--topics", "secrets")...).Contains("does not copy secrets")
 
 	repair := v.damage(2)
-	v.restore(5, masked...).says("restored unmasked: clicks", "does not copy them: secrets", "start and stop_at do not apply")
+	v.restore(5, masked...).Contains("restored unmasked: clicks", "does not copy them: secrets", "start and stop_at do not apply")
 	repair()
-	v.restore(3, "--rename", "test.{topic}").says("an unfinished restore")
+	v.restore(3, "--rename", "test.{topic}").Contains("an unfinished restore")
 	for _, change := range [][2]string{{"first-key", "other-key"}, {"with: hash", "with: email"}} {
 		v.edit(change[0], change[1])
-		v.restore(3, masked...).says("an unfinished restore")
+		v.restore(3, masked...).Contains("an unfinished restore")
 		v.edit(change[1], change[0])
 	}
 	v.wantMasked("test.people", 5)
 
-	v.restore(0, append(masked, "-o", "json")...).says(`"resumes": true`, `"promoted": false`, `"complete": true`, `"verified": 20`, `"rules": "masked"`)
+	v.restore(0, append(masked, "-o", "json")...).Contains(`"resumes": true`, `"promoted": false`, `"complete": true`, `"verified": 20`, `"rules": "masked"`)
 	v.wantMasked("test.people", 10)
 	v.wantRecords("test.clicks", v.held("clicks"))
 	v.wantUnread("billing", "test.people", 2)
 	v.wantConfigs("test.people", "retention.ms=864000000")
 	v.wantTopics("test.clicks", "test.people")
 	v.wantResponse(dst.RegistryClient, "/subjects", `["test.clicks-value","test.people-value"]`)
-	v.restore(3, masked...).says("already has records")
+	v.restore(3, masked...).Contains("already has records")
 }
 
 func TestRestore_RulesNeedTheArchivesSchemas(t *testing.T) {
@@ -242,7 +242,7 @@ func TestRestore_RulesNeedTheArchivesSchemas(t *testing.T) {
 	v.archive()
 	v.sourceRegistry(kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}).URL)
 	v.stagingLink()
-	v.restore(3, "-c", v.config, "--rules", "masked").says("the rule for people needs schemas")
+	v.restore(3, "-c", v.config, "--rules", "masked").Contains("the rule for people needs schemas")
 	v.restore(0, "-c", v.config, "--rules", "masked", "--topics", "clicks", "--rename", "{topic}")
 	v.wantTopics("clicks")
 }
@@ -269,12 +269,12 @@ func TestRestore_WithApicurioOnKafka(t *testing.T) {
 	v.wantResponse(importing.RegistryClient, fmt.Sprint("/schemas/ids/", ids[1]), "two")
 
 	masked := []string{"-c", v.config, "--rules", "masked", "--schema-registry", registry.URL}
-	v.restore(3, masked...).says("allows no import", "--rewrite-values")
-	v.restore(0, append(masked, "--rewrite-values", "people")...).says("10 records copied, 10 verified")
+	v.restore(3, masked...).Contains("allows no import", "--rewrite-values")
+	v.restore(0, append(masked, "--rewrite-values", "people")...).Contains("10 records copied, 10 verified")
 	for i, r := range v.wantMasked("test.people", 10) {
 		v.wantResponse(registry, fmt.Sprint("/schemas/ids/", binary.BigEndian.Uint32(r.Value[1:])), [...]string{"one", "two"}[i/5])
 	}
-	v.restore(0, "--rename", "new.{topic}", "--schema-registry", registry.URL, "--rewrite-values", "people").says("20 records copied, 20 verified")
+	v.restore(0, "--rename", "new.{topic}", "--schema-registry", registry.URL, "--rewrite-values", "people").Contains("20 records copied, 20 verified")
 }
 
 func TestRestore_MasksProtobufAndTaggedJSON(t *testing.T) {
@@ -296,7 +296,7 @@ func TestRestore_MasksProtobufAndTaggedJSON(t *testing.T) {
 	v.edit("format: avro", "format: protobuf")
 	v.edit("rules: [", "rules: [{topics: [clicks], mask: [{tag: PII, with: hash}]}, ")
 	src.SetDown(true)
-	v.restore(0, "-c", v.config, "--rules", "masked").says("2 records copied, 2 verified")
+	v.restore(0, "-c", v.config, "--rules", "masked").Contains("2 records copied, 2 verified")
 	for _, topic := range []string{"test.people", "test.clicks"} {
 		if value := kafkatest.Read(t, v.dst, topic, 0, false)[0].Value; bytes.Contains(value, []byte("private")) || !bytes.Contains(value, []byte("DE")) {
 			t.Errorf("%s has %q", topic, value)
@@ -316,10 +316,10 @@ func TestRestore_EndsTheImportModeOfAnEarlierAttempt(t *testing.T) {
 		}
 		return 0
 	})
-	v.restore(1, "--schema-registry", dst.URL).says("end the IMPORT mode")
+	v.restore(1, "--schema-registry", dst.URL).Contains("end the IMPORT mode")
 	dst.Intercept(nil)
 	v.archive()
-	v.restore(3).says("IMPORT mode", "--schema-registry")
+	v.restore(3).Contains("IMPORT mode", "--schema-registry")
 	if v.restore(0, "--schema-registry", dst.URL); len(dst.Importing()) > 0 {
 		t.Errorf("%v are in IMPORT mode", dst.Importing())
 	}
@@ -332,10 +332,10 @@ func TestRestore_RewritesIDsAfterARejectedImport(t *testing.T) {
 	v.people("people", src.Register("people-value", person("one")), 2)
 	v.archive()
 	dst := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{ImmutableModes: true, FirstID: 7})
-	v.restore(3, "--schema-registry", dst.URL).says("allows no import", "--rewrite-values")
-	v.restore(3, "--rewrite-values", "people").says("only if schemas are restored")
+	v.restore(3, "--schema-registry", dst.URL).Contains("allows no import", "--rewrite-values")
+	v.restore(3, "--rewrite-values", "people").Contains("only if schemas are restored")
 	var out struct{ Link string }
-	v.must(json.Unmarshal([]byte(v.restore(0, "--schema-registry", dst.URL, "--rewrite-values", "people", "-o", "json").stdout), &out))
+	v.must(json.Unmarshal([]byte(v.restore(0, "--schema-registry", dst.URL, "--rewrite-values", "people", "-o", "json").Stdout), &out))
 	v.wantTopics("lockstep."+out.Link+".state", "people")
 	if value := kafkatest.Read(t, v.dst, "people", 0, false)[0].Value; binary.BigEndian.Uint32(value[1:]) != 7 {
 		t.Errorf("the value %q lacks the target's id", value)

@@ -40,10 +40,10 @@ func TestRestore_RecordsThatTheArchivedConfigsReject(t *testing.T) {
 	}
 	kafkatest.AwaitApplied(t, src)
 	v.archive()
-	v.restore(3, "--topic-config", "orders:cleanup.polcy=delete").says("cleanup.polcy")
-	v.restore(3, "--topic-config", "retention.ms=abc").says("abc")
-	if out := v.restore(0).says("orders has records without keys", "52 records copied, 52 verified"); strings.Contains(out.stderr, "level=") {
-		t.Errorf("it logs what it has solved:\n%s", out.stderr)
+	v.restore(3, "--topic-config", "orders:cleanup.polcy=delete").Contains("cleanup.polcy")
+	v.restore(3, "--topic-config", "retention.ms=abc").Contains("abc")
+	if out := v.restore(0).Contains("orders has records without keys", "52 records copied, 52 verified"); strings.Contains(out.Stderr, "level=") {
+		t.Errorf("it logs what it has solved:\n%s", out.Stderr)
 	}
 	v.wantRecords("orders", v.held("orders"))
 	v.wantRecords("large", v.held("large"))
@@ -60,16 +60,16 @@ func TestRestore_TopicConfigNamesItsTopics(t *testing.T) {
 		v.write(topic, time.Now(), "a")
 	}
 	v.archive()
-	v.restore(0, "--dry-run", "--topic-config", "cleanup.policy=delete").says("changes: cleanup.policy from compact to delete in a.b, axb, users")
-	v.restore(3, "--topic-config", "uesrs:cleanup.policy=delete").says("uesrs")
+	v.restore(0, "--dry-run", "--topic-config", "cleanup.policy=delete").Contains("changes: cleanup.policy from compact to delete in a.b, axb, users")
+	v.restore(3, "--topic-config", "uesrs:cleanup.policy=delete").Contains("uesrs")
 	v.restore(2, "--topic-config", ":cleanup.policy=delete")
 	v.restore(2, "--topic-config", "(:cleanup.policy=delete")
-	v.restore(0, "--topic-config", "a.b:cleanup.policy=delete", "--topic-config", "(?:u).*:segment.ms=700000").says("compact to delete in a.b\n")
+	v.restore(0, "--topic-config", "a.b:cleanup.policy=delete", "--topic-config", "(?:u).*:segment.ms=700000").Contains("compact to delete in a.b\n")
 	v.wantConfigs("a.b", "cleanup.policy=delete")
 	v.wantConfigs("axb", "cleanup.policy=compact")
 	v.wantConfigs("users", "cleanup.policy=compact", "segment.ms=700000")
 	v.restore(0, "--topic-config", "a.b:cleanup.policy=delete")
-	v.restore(5, "--topic-config", "a.b,axb:cleanup.policy=delete").says("axb has cleanup.policy=compact", "kafka-configs.sh")
+	v.restore(5, "--topic-config", "a.b,axb:cleanup.policy=delete").Contains("axb has cleanup.policy=compact", "kafka-configs.sh")
 }
 
 // Kafka describes a value in its own spelling.
@@ -83,7 +83,7 @@ func TestRestore_RepeatsWithOtherSpellingsOnKafka(t *testing.T) {
 	for range 2 {
 		v.restore(0, "--topic-config", "cleanup.policy=compact, delete", "--topic-config", "min.cleanable.dirty.ratio=0.50", "--topic-config", "preallocate=FALSE")
 	}
-	v.restore(5, "--topic-config", "min.cleanable.dirty.ratio=0.4").says("min.cleanable.dirty.ratio=0.5")
+	v.restore(5, "--topic-config", "min.cleanable.dirty.ratio=0.4").Contains("min.cleanable.dirty.ratio=0.5")
 }
 
 func TestRestore_SaysAtOnceThatOneBrokerLacksItsCoordinators(t *testing.T) {
@@ -99,7 +99,7 @@ func TestRestore_SaysAtOnceThatOneBrokerLacksItsCoordinators(t *testing.T) {
 	v.archive()
 	for i, key := range keys {
 		v.dst = targets[i]
-		v.restore(3).says(key + "=3")
+		v.restore(3).Contains(key + "=3")
 	}
 	v.restore(0, "--no-groups")
 }
@@ -126,7 +126,7 @@ func TestRestore_NeedsNoUnlimitedRetentionForNewRecords(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	v.restore(0).says("2 verified")
+	v.restore(0).Contains("2 verified")
 	v.wantConfigs("orders", "retention.ms=604800000")
 }
 
@@ -145,16 +145,16 @@ func TestRestore_NamesAnOpenTransactionOnKafka(t *testing.T) {
 	v.produce("orders", 1000, 2)
 	const lacks = "orders/0: offsets 10 to 1010 are not archived"
 	v.archive()
-	v.read(0, "list").says("note: " + lacks)
-	v.restore(0, "--rename", "young.{topic}").says("note: "+lacks, "warning: "+lacks)
+	v.read(0, "list").Contains("note: " + lacks)
+	v.restore(0, "--rename", "young.{topic}").Contains("note: "+lacks, "warning: "+lacks)
 
 	first := newVault(t, c, c, "orders") // only the brokers know the transaction's age
 	pause.For(t.Context(), time.Until(opened.Add(time.Minute+time.Second)))
 	for prefix, v := range map[string]*vault{"old.": v, "first.": first} {
-		v.run(5, "run", "--once", "-c", v.config).says(lacks)
-		v.read(0, "list").says("incomplete: " + lacks)
-		v.restore(5, "--rename", prefix+"{topic}").says("lacks: " + lacks)
-		v.export(5, t.TempDir()).says(lacks)
+		v.run(5, "run", "--once", "-c", v.config).Contains(lacks)
+		v.read(0, "list").Contains("incomplete: " + lacks)
+		v.restore(5, "--rename", prefix+"{topic}").Contains("lacks: " + lacks)
+		v.export(5, t.TempDir()).Contains(lacks)
 	}
 }
 
@@ -165,12 +165,12 @@ func TestRestore_WarnsOfATimeThatIsAboutToExpire(t *testing.T) {
 	at := v.archive()
 	v.edit("every:", "keep_for: 30d, every:")
 	v.archive()
-	if out := v.restore(0, "--dry-run", "--at", at); strings.Contains(out.stdout, "keep_for") {
-		t.Error(out.stdout)
+	if out := v.restore(0, "--dry-run", "--at", at); strings.Contains(out.Stdout, "keep_for") {
+		t.Error(out.Stdout)
 	}
 	v.must(v.writer(func(a *config.Archive) { a.KeepFor = config.Duration(time.Second) }).Once(t.Context()))
 	kafkatest.Eventually(t, 10*time.Second, func() (bool, string) {
-		plan := v.restore(0, "--dry-run").stdout
+		plan := v.restore(0, "--dry-run").Stdout
 		return strings.Contains(plan, "keep_for:"), plan
 	})
 }

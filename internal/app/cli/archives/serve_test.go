@@ -18,13 +18,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/app/cli/archives"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
 
 // serve runs archive serve. stop interrupts it, and returns its log and its error.
-func (v *vault) serve(flags ...string) (address string, stop func() output) {
+func (v *vault) serve(flags ...string) (address string, stop func() clitest.Output) {
 	v.Helper()
 	var log strings.Builder
 	printed, stdout := io.Pipe()
@@ -40,12 +41,12 @@ func (v *vault) serve(flags ...string) (address string, stop func() output) {
 		stdout.CloseWithError(err)
 		done <- err
 	}()
-	stop = sync.OnceValue(func() output {
+	stop = sync.OnceValue(func() clitest.Output {
 		cancel()
 		if err := <-done; err != nil {
 			fmt.Fprintf(&log, "exit code %d: %v", ui.ExitCode(err), err)
 		}
-		return output{v.T, "", log.String()}
+		return clitest.Output{T: v.T, Stderr: log.String()}
 	})
 	v.Cleanup(func() { stop() })
 	var served struct{ Address string }
@@ -87,8 +88,8 @@ func TestServe_JavaAndLibrdkafkaRead(t *testing.T) {
 	if diff := cmp.Diff(want, kafkatest.RunPython(t, "testdata/consume.py", address, strconv.Itoa(len(held)), at)); diff != "" {
 		t.Errorf("librdkafka:\n%s", diff)
 	}
-	if out := stop().says("use assign()", "enable.auto.commit=false"); strings.Contains(out.stderr, "exit code") {
-		t.Error(out.stderr)
+	if out := stop().Contains("use assign()", "enable.auto.commit=false"); strings.Contains(out.Stderr, "exit code") {
+		t.Error(out.Stderr)
 	}
 }
 
@@ -107,7 +108,7 @@ func TestServe_ReportsDamageToTheConsumerAndTheOperator(t *testing.T) {
 	if err := cl.PollFetches(t.Context()).Err(); !errors.Is(err, kerr.CorruptMessage) {
 		t.Error(err)
 	}
-	stop().says("orders/0 from offset 0 to 9", "exit code 5")
+	stop().Contains("orders/0 from offset 0 to 9", "exit code 5")
 }
 
 func TestServe_ShowsATimeAndSomeTopics(t *testing.T) {
@@ -136,13 +137,13 @@ func TestServe_ShowsATimeAndSomeTopics(t *testing.T) {
 			t.Errorf("%q: topics, start and end are %s, want %s", flags, got, want)
 		}
 	}
-	v.read(3, "serve", "--topics", "none").says(`no topic matches "none"`)
-	v.read(2, "serve", "--at", "").says("--at is empty")
+	v.read(3, "serve", "--topics", "none").Contains(`no topic matches "none"`)
+	v.read(2, "serve", "--at", "").Contains("--at is empty")
 }
 
 // There is no archive, so a command that accepted the address would fail before it could listen.
 func TestServe_RefusesOtherAddresses(t *testing.T) {
 	t.Parallel()
 	v := &vault{T: t}
-	v.run(2, "archive", "serve", t.TempDir(), "--listen", "0.0.0.0:19092").says("not a loopback address", "no login")
+	v.run(2, "archive", "serve", t.TempDir(), "--listen", "0.0.0.0:19092").Contains("not a loopback address", "no login")
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/app/cli"
-	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/test/kafkatest"
 )
@@ -58,37 +58,9 @@ func (v *vault) must(err error) {
 	}
 }
 
-// output is what a command printed.
-type output struct {
-	t              *testing.T
-	stdout, stderr string
-}
-
-func (o output) says(texts ...string) output {
-	o.t.Helper()
-	for _, text := range texts {
-		if !strings.Contains(o.stdout+o.stderr, text) {
-			o.t.Errorf("the output lacks %q:\n%s%s", text, o.stderr, o.stdout)
-		}
-	}
-	return o
-}
-
-// endsWith checks the command's error.
-func (o output) endsWith(text string) {
-	o.t.Helper()
-	if last := o.stderr[max(strings.LastIndex(o.stderr, "lockstep: "), 0):]; !strings.Contains(strings.Join(strings.Fields(last), " "), text) {
-		o.t.Errorf("the error lacks %q:\n%s", text, o.stderr)
-	}
-}
-
-func (v *vault) run(exit int, args ...string) output {
+func (v *vault) run(exit int, args ...string) clitest.Output {
 	v.Helper()
-	var stdout, stderr strings.Builder
-	if got := cli.Run(command.NewEnv(&stdout, &stderr), args); got != exit {
-		v.Fatalf("lockstep %s: exit code %d, want %d:\n%s%s", strings.Join(args, " "), got, exit, &stderr, &stdout)
-	}
-	return output{v.T, stdout.String(), stderr.String()}
+	return clitest.New(v.T, cli.Run).Want(exit, args...)
 }
 
 // archive commits what the source holds, and returns the time of the commit.
@@ -98,16 +70,16 @@ func (v *vault) archive() string {
 	var list struct {
 		At string `json:"complete_at"`
 	}
-	v.must(json.Unmarshal([]byte(v.read(0, "list", "-o", "json").stdout), &list))
+	v.must(json.Unmarshal([]byte(v.read(0, "list", "-o", "json").Stdout), &list))
 	return list.At
 }
 
-func (v *vault) read(exit int, verb string, flags ...string) output {
+func (v *vault) read(exit int, verb string, flags ...string) clitest.Output {
 	v.Helper()
 	return v.run(exit, append([]string{"archive", verb, v.dir, "--key", v.key}, flags...)...)
 }
 
-func (v *vault) restore(exit int, flags ...string) output {
+func (v *vault) restore(exit int, flags ...string) clitest.Output {
 	v.Helper()
 	return v.run(exit, append([]string{"restore", "file://" + v.dir, "--key", v.key, "--to", v.dst.Brokers()[0], "--yes", "--timeout", "1m"}, flags...)...)
 }

@@ -81,7 +81,7 @@ func TestCuts_FailbackHasTheLeftOutRecords(t *testing.T) {
 				w.must("verify", "back")
 				if tail == "keep" {
 					w.prints("failover plan back --planned", keptTailText, "delete those topics on the standby, cluster a,")
-					w.exits(5, "failover run back --yes", "the failover is done", keptTailText)
+					w.lockstep().Line(5, "failover run back --yes", "the failover is done", keptTailText)
 				} else {
 					w.prints("failover run back --yes", "transactions are whole")
 				}
@@ -148,7 +148,7 @@ func TestCuts_AnOldCutNeedsAChoice(t *testing.T) {
 		w.awaitSummary("1 pending record")
 		w.restart()
 		w.awaitSummary("1 pending record")
-		w.exits(3, "failover run dr --yes", "end what holds the cut back", "--transactions all")
+		w.lockstep().Line(3, "failover run dr --yes", "end what holds the cut back", "--transactions all")
 		w.source.Close()
 		if out, _ := w.run("failover", "plan", "dr"); strings.Contains(out, "end what holds") || !strings.Contains(out, "--transactions") {
 			w.t.Errorf("without the source, the plan says: %s", out)
@@ -210,10 +210,10 @@ func TestCuts_TurnedOffAndOn(t *testing.T) {
 			}
 			return nil
 		})
-		w.exits(1, "failover plan dr --transactions whole", "needs transactions: whole")
+		w.lockstep().Line(1, "failover plan dr --transactions whole", "needs transactions: whole")
 		w.node.Reload(w.links)
 		w.awaitSummary("not whole")
-		w.exits(3, "failover run dr --yes --transactions whole", "has not found its first cut")
+		w.lockstep().Line(3, "failover run dr --yes --transactions whole", "has not found its first cut")
 		release()
 		w.awaitCut()
 		w.await(w.copied, w.shows("copying", "yes", ""))
@@ -233,7 +233,7 @@ func TestCuts_WithoutThePendingTopic(t *testing.T) {
 			w.crash()
 			w.dst.remove(pendingTopic)
 			w.prints("failover plan dr", "not whole: topic lockstep.dr.pending has lost records")
-			w.exits(5, "failover run dr --yes", "the failover is done, but transactions may be partial")
+			w.lockstep().Line(5, "failover run dr --yes", "the failover is done, but transactions may be partial")
 			w.wantUnread(3)
 		})
 	})
@@ -279,12 +279,12 @@ func TestCuts_AFailedAppendIsResumed(t *testing.T) {
 			withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 				w.interleave()
 				allow := w.rejectWrites(debits, kerr.NotEnoughReplicas)
-				w.exits(5, "failover run dr --yes", "resume before applications start")
+				w.lockstep().Line(5, "failover run dr --yes", "resume before applications start")
 				w.wantUnread(3)
 				allow()
 				if started {
 					kafkatest.Produce(w.t, w.target, debits, 0, []*kgo.Record{in(debits, "new")})
-					w.exits(5, "failover resume dr --yes", "the failover is done", "another producer has written")
+					w.lockstep().Line(5, "failover resume dr --yes", "the failover is done", "another producer has written")
 					w.wantMirrors("0 new", "0 kept")
 					return
 				}
@@ -305,7 +305,7 @@ func TestCuts_ARecordThatTheLaneMissedIsNoticed(t *testing.T) {
 		w.src.deleteRecords(debits, kafkatest.End(w.t, w.source, debits, 0))
 		w.node.Run(w.links)
 		w.awaitSummary("not whole")
-		w.exits(5, "failover run dr --yes --force", "the mirror of t.debits/0 lacks records at source offset 3")
+		w.lockstep().Line(5, "failover run dr --yes --force", "the mirror of t.debits/0 lacks records at source offset 3")
 	})
 }
 
@@ -462,7 +462,7 @@ func TestCuts_ALinkThatNeverHadItsACLStillFailsOver(t *testing.T) {
 		w.links = linksWith(wholeKey)
 		w.start()
 		w.awaitSummary("TOPIC_AUTHORIZATION_FAILED")
-		w.exits(5, "failover run dr --yes", "the failover is done")
+		w.lockstep().Line(5, "failover run dr --yes", "the failover is done")
 	})
 }
 
@@ -496,7 +496,7 @@ func TestCuts_ARestartDeletesALeftPendingTopic(t *testing.T) {
 		w.links = bothLinks
 		w.node.Reload(w.links)
 		kafkatest.Eventually(w.t, time.Minute, func() (bool, string) { return denied.Load(), "no deletion was tried" })
-		w.exits(1, "failover plan dr --transactions whole", "needs transactions: whole")
+		w.lockstep().Line(1, "failover plan dr --transactions whole", "needs transactions: whole")
 		w.restart()
 		kafkatest.Eventually(w.t, time.Minute, func() (bool, string) { return w.target.TopicInfo(pendingTopic) == nil, "the topic is left" })
 	})

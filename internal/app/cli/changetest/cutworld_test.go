@@ -147,10 +147,3 @@ func (w *cutWorld) crash() {
 	w.node.Kill()
 	w.node.Stop()
 }
-
-// exits runs a command that has to fail with a code and these words.
-func (w *cutWorld) exits(code int, line string, words ...string) {
-	w.t.Helper()
-	out, err := w.run(strings.Fields(line)...)
-	w.says(fmt.Sprint(err, out), append(words, fmt.Sprint("exit code ", code))...)
-}

@@ -49,12 +49,7 @@ func (w *world) offsetsAre(want string) func() error {
 // prints checks that a command succeeds with these words, however its lines are wrapped.
 func (w *world) prints(line string, wants ...string) {
 	w.t.Helper()
-	out := w.must(strings.Fields(line)...)
-	for _, want := range wants {
-		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
-			w.t.Errorf("%s lacks %q:\n%s", line, want, out)
-		}
-	}
+	w.says(w.must(strings.Fields(line)...), wants...)
 }
 
 func (w *world) transact(topic string, times int) {

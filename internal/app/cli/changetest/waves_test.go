@@ -54,11 +54,7 @@ func (w *world) says(text string, parts ...string) {
 // refused runs a command that has to exit with 3, and returns all that it printed.
 func (w *world) refused(args ...string) string {
 	w.t.Helper()
-	_, err := w.run(args...)
-	if err == nil || !strings.Contains(err.Error(), "exit code 3") {
-		w.t.Fatalf("%v is not refused: %v", args, err)
-	}
-	return err.Error()
+	return w.lockstep().Want(3, args...).Text()
 }
 
 // hasCause returns a check that status has a cause of a kind, or with want false that it has none.

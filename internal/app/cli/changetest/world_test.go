@@ -1,7 +1,6 @@
 package changetest
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,11 +13,10 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/cli"
-	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
-	"lockstep/internal/test/simnet"
 )
 
 // patience is how long a change usually takes to show, with a wide margin.
@@ -94,23 +92,21 @@ func (w *world) await(checks ...func() error) {
 	})
 }
 
+// lockstep returns a runner with the node's configuration file. The world's cleanup shows the node's log.
+func (w *world) lockstep() clitest.Runner { return clitest.New(w.t, cli.Run).With("-c", w.node.File) }
+
 // run runs a command, and returns its standard output. An exit code other than 0 is an error.
 func (w *world) run(args ...string) (string, error) {
-	var out, errs bytes.Buffer
-	simnet.Tick()
-	if code := cli.Run(command.NewEnv(&out, &errs), append(args, "-c", w.node.File)); code != 0 {
-		return out.String(), fmt.Errorf("%v: exit code %d:\n%s%s", args, code, &out, &errs)
+	out, errs, code := w.lockstep().Run(args...)
+	if code != 0 {
+		return out, fmt.Errorf("%v: exit code %d:\n%s%s", args, code, out, errs)
 	}
-	return out.String(), nil
+	return out, nil
 }
 
 func (w *world) must(args ...string) string {
 	w.t.Helper()
-	out, err := w.run(args...)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return out
+	return w.lockstep().Want(0, args...).Stdout
 }
 
 func (w *world) status() (api.Link, error) {
