@@ -220,9 +220,7 @@ func TestFailover_TakesPatternsAndDurationsAndRecordsTheOperator(t *testing.T) {
 		}
 		lockstep(t).For(p).Want(ui.ExitUsage, "failover", "plan", "--topics", "none.*")
 		args := []string{"failover", "run", "--topics", `orders,shop\.[a-z]{1,2}`, "--planned", "--quiet", "500ms", "--force", "-o", "json", "-c", p.File}
-		if _, errs, code := lockstep(t).Typing("n\n").Run(args...); code != ui.ExitFailed || !strings.Contains(errs, "not confirmed") {
-			t.Fatalf("exit code %d: %s", code, errs)
-		}
+		mustContain(t, lockstep(t).Typing("n\n").Want(ui.ExitFailed, args...).Stderr, "not confirmed")
 		out, errs, code := lockstep(t).Typing("y\n").Run(args...)
 		var got api.FailoverRunAnswer
 		if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || !strings.Contains(errs, "failover of link dr: done, ") {

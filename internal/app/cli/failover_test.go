@@ -17,9 +17,7 @@ func TestFailover_SaysWhichClientsMustRestart(t *testing.T) {
 	const advice = "stop all consumers and producers"
 	src, dst := kafkatest.FakePair(t, kfake.SeedTopics(1, "orders"))
 	file := configFor(t, src, dst)
-	if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
-		t.Fatal(log)
-	}
+	lockstep(t).Want(ui.ExitOK, "run", "--once", "-c", file)
 	out, errs, _ := lockstep(t).Run("failover", "plan", "-o", "json", "-c", file)
 	var got api.FailoverPlan
 	if err := json.Unmarshal([]byte(out), &got); err != nil || got.Plan.Safe != "yes" || !strings.HasPrefix(got.Plan.Clients, advice) {

@@ -15,10 +15,7 @@ import (
 func TestGroups_ListFits80Columns(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
-	out, errs, code := lockstep(t).Run("groups", "list", "--width", "80", "--server", url)
-	if code != ui.ExitOK {
-		t.Fatalf("exit code %d: %s", code, errs)
-	}
+	out := lockstep(t).Want(ui.ExitOK, "groups", "list", "--width", "80", "--server", url).Stdout
 	for line := range strings.Lines(out) {
 		if len(line) > 81 {
 			t.Errorf("line of %d characters: %s", len(line), line)
@@ -99,9 +96,7 @@ func TestGroups_ShowAndHistory(t *testing.T) {
 			t.Errorf("%s of no group: exit code %d, %s", command, code, errs)
 		}
 	}
-	if _, errs, code := lockstep(t).Run("groups", "accept", "billing", "--yes", "--server", serveBackend(t, twoLinks{})); code != ui.ExitUsage || !strings.Contains(errs, "--link") {
-		t.Errorf("accept without a link: exit code %d, %s", code, errs)
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitUsage, "groups", "accept", "billing", "--yes", "--server", serveBackend(t, twoLinks{})).Stderr, "--link")
 }
 
 // What was seen at several positions is told once, and what is said of the group is not told again.

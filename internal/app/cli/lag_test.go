@@ -100,9 +100,7 @@ dr    billing  orders  0          synced  0        0.0s
 		!answer.Groups[1].AtLeast || answer.Groups[1].Alarms[0].Kind != "lag" || answer.Schema != api.Schema {
 		t.Errorf("%v: %s", err, out)
 	}
-	if _, errs, code := lockstep(t).Run("lag", "--group", "nobody", "--server", url); code != ui.ExitUsage || !strings.Contains(errs, `no group "nobody"`) {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitUsage, "lag", "--group", "nobody", "--server", url).Stderr, `no group "nobody"`)
 }
 
 // What a monitoring system sees: one line first, and its exit code.

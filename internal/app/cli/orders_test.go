@@ -323,10 +323,7 @@ func (b troubledBackend) Links(ctx context.Context) ([]api.Link, error) {
 func TestStatus_ManyLanesOfOneReasonAreToldOnce(t *testing.T) {
 	t.Parallel()
 	srv := kafkatest.ServeHTTP(t, api.Handler(troubledBackend{}, nil, nil))
-	out, errs, code := lockstep(t).Run("status", "--server", srv.URL)
-	if code != ui.ExitOK {
-		t.Fatalf("exit code %d: %s", code, errs)
-	}
+	out := lockstep(t).Want(ui.ExitOK, "status", "--server", srv.URL).Stdout
 	goldenText(t, "status_troubled.txt", withoutAges(strings.ReplaceAll(out, " --server "+srv.URL, "")))
 	shown, _, _ := lockstep(t).Run("links", "show", "dr", "--server", srv.URL)
 	for _, want := range []string{"primary, cluster id A", "backup, cluster id T", "c1f0", "topic orders, by ann@ops", "ticket 7", "1999 target_lost", "lockstep links accept dr"} {

@@ -65,9 +65,7 @@ func TestVerify_ShowsProgressFromADistantSource(t *testing.T) {
 		}
 		kafkatest.Produce(t, src, "orders", 0, records)
 		file := configFor(t, src, kafkatest.NewFake(t))
-		if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
-			t.Fatal(log)
-		}
+		lockstep(t).Want(ui.ExitOK, "run", "--once", "-c", file)
 		slow.Store(true)
 		_, errs, code := lockstep(t).Run("verify", "-c", file)
 		if code != ui.ExitOK || !regexp.MustCompile(`working for \d+s: comparing .* %`).MatchString(errs) || strings.Contains(errs, " for cluster primary\n") {

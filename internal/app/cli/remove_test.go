@@ -101,9 +101,7 @@ func TestRemove_DeletesOnlyTheStateTopic(t *testing.T) {
 	if meta, err := s.dst.Metadata(t.Context(), mirror); err != nil || meta.Topics[mirror].Err != nil {
 		t.Errorf("the mirror topic is gone: %v %v", err, meta.Topics[mirror].Err)
 	}
-	if _, errs, code := lockstep(t).Run(append(args, "--yes")...); code != ui.ExitRefused || !strings.Contains(errs, "has no topic lockstep.dr.state") {
-		t.Errorf("once more: exit code %d: %s", code, errs)
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitRefused, append(args, "--yes")...).Stderr, "has no topic lockstep.dr.state")
 }
 
 func TestRemove_LastLink(t *testing.T) {

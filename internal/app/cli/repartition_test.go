@@ -57,9 +57,7 @@ func TestRepartition_MergesPartitionsThatAreOfferedLater(t *testing.T) {
 			first.CompareAndSwap(nil, req)
 			return written.Hits() == 0 && (first.Load() == req || len(req.Topics[0].Partitions) == 1)
 		}})
-	if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
-		t.Fatalf("exit code %d: %s", code, log)
-	}
+	lockstep(t).Want(ui.ExitOK, "run", "--once", "-c", file)
 	wantUsersInOrder(t, dst)
 }
 
@@ -71,13 +69,9 @@ func TestRepartition_LosesNothingThatTheTargetRejects(t *testing.T) {
 			file, dst := repartitionedLink(t)
 			dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "users", Err: rejection})
 			if stops {
-				if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitPartial || !strings.Contains(log, "lanes retry dr:users/0") {
-					t.Fatalf("exit code %d: %s", code, log)
-				}
+				mustContain(t, lockstep(t).Want(ui.ExitPartial, "run", "--once", "-c", file).Stderr, "lanes retry dr:users/0")
 			}
-			if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
-				t.Fatalf("exit code %d: %s", code, log)
-			}
+			lockstep(t).Want(ui.ExitOK, "run", "--once", "-c", file)
 			wantUsersInOrder(t, dst)
 		})
 	}

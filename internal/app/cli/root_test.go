@@ -102,10 +102,7 @@ func TestExitCodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, errs, code := lockstep(t).Run(c.args...)
-			if code != c.code || !strings.Contains(errs, c.says) {
-				t.Fatalf("exit code %d, want %d; said %q, want %q in it", code, c.code, errs, c.says)
-			}
+			mustContain(t, lockstep(t).Want(c.code, c.args...).Stderr, c.says)
 		})
 	}
 }
@@ -200,10 +197,7 @@ func TestTables_FitATerminalAndNameWhatToDo(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
 	for _, args := range [][]string{{"status"}, {"lag"}, {"gaps"}, {"lanes", "list"}, {"links", "list"}, {"links", "show", "dr"}} {
-		out, errs, code := lockstep(t).With("--width", "80", "--server", url).Run(args...)
-		if code != ui.ExitOK {
-			t.Fatalf("%v: exit code %d: %s", args, code, errs)
-		}
+		out := lockstep(t).With("--width", "80", "--server", url).Want(ui.ExitOK, args...).Stdout
 		for _, line := range strings.Split(out, "\n") {
 			if len(line) > 80 {
 				t.Errorf("%v: line of %d characters: %s", args, len(line), line)
@@ -245,10 +239,7 @@ func TestCSV_HasAHeadAndOneLineEach(t *testing.T) {
 
 func TestTranslate_WithoutAnswerIsSeen(t *testing.T) {
 	t.Parallel()
-	_, errs, code := lockstep(t).Run("translate", "--link", "dr", "--topic", "none", "--partition", "0", "--offset", "1", "--server", cannedService(t))
-	if code != ui.ExitFailed || !strings.Contains(errs, "no translation") {
-		t.Fatalf("exit code %d, %q", code, errs)
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitFailed, "translate", "--link", "dr", "--topic", "none", "--partition", "0", "--offset", "1", "--server", cannedService(t)).Stderr, "no translation")
 }
 
 func TestStatus_TellsAConfigurationThatIsNotInForce(t *testing.T) {

@@ -177,8 +177,5 @@ func TestFailoverPlan_MaskedMirrorsAreNotSafe(t *testing.T) {
 
 func TestDemoStaging_HoldsEveryCheck(t *testing.T) {
 	t.Parallel()
-	out, errs, code := lockstep(t).Run("demo", "staging", "--once")
-	if code != ui.ExitOK || !strings.Contains(out, "2 kept, 1 filtered") || !strings.Contains(out, "Every check held") {
-		t.Fatalf("%s\nexit code %d: %s", out, code, errs)
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitOK, "demo", "staging", "--once").Stdout, "2 kept, 1 filtered", "Every check held")
 }

@@ -139,7 +139,5 @@ func TestCommands_TakeTheTokenFileFromTheEnvironment(t *testing.T) {
 	if err := os.WriteFile(file, []byte("the-token-of-ann\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, errs, code := lockstep(t).Run("gaps", "--server", srv.URL); code != ui.ExitOK {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	lockstep(t).Want(ui.ExitOK, "gaps", "--server", srv.URL)
 }

@@ -233,9 +233,7 @@ func TestValidate_OnlyTheProbeWrites(t *testing.T) {
 			mu.Lock()
 			written, validated = nil, nil
 			mu.Unlock()
-			if out, errs, code := lockstep(t).With("-c", file).Run(args...); code != ui.ExitOK {
-				t.Fatalf("%v: exit code %d: %s%s", args, code, out, errs)
-			}
+			lockstep(t).With("-c", file).Want(ui.ExitOK, args...)
 			mu.Lock()
 			defer mu.Unlock()
 			return written, validated
@@ -267,9 +265,7 @@ func TestValidate_TopicRecreatedWithoutIDs(t *testing.T) {
 			}
 			fill(src, 5)
 			file := configFor(t, src, dst)
-			if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
-				t.Fatal(log)
-			}
+			lockstep(t).Want(ui.ExitOK, "run", "--once", "-c", file)
 			validateJSON(t, file, ui.ExitOK)
 			c := []*kafkatest.Fake{src, dst}[side]
 			req := kmsg.NewPtrDeleteTopicsRequest()
@@ -289,9 +285,7 @@ func TestValidate_StateOfANewerRelease(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t, kfake.SeedTopics(1, "orders"))
 	file := configFor(t, src, dst)
-	if _, log, code := lockstep(t).Run("run", "--once", "-c", file); code != ui.ExitOK {
-		t.Fatal(log)
-	}
+	lockstep(t).Want(ui.ExitOK, "run", "--once", "-c", file)
 	const state = "lockstep.dr.state"
 	for p := range int32(statelog.Partitions) {
 		for _, r := range kafkatest.Read(t, dst, state, p, false) {

@@ -104,9 +104,7 @@ func TestValidate_ProbeOfATarget(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || got.Schema != 1 || len(got.Probes) != 1 || len(got.Probes[0].Promises) == 0 {
 		t.Errorf("exit code %d, %v: %s", code, err, out)
 	}
-	if _, errs, code := lockstep(t).Run("validate", "--probe", "-o", "csv", "-c", file); code != ui.ExitUsage {
-		t.Errorf("as CSV: exit code %d: %s", code, errs)
-	}
+	lockstep(t).Want(ui.ExitUsage, "validate", "--probe", "-o", "csv", "-c", file)
 }
 
 // proxiedListener makes a fake broker advertise the address of its proxy.
@@ -187,8 +185,5 @@ func TestValidate_FarClusters(t *testing.T) {
 func TestValidate_PermissionsOfFakes(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	out, errs, code := lockstep(t).Run("validate", "--verbose", "-c", configFor(t, src, dst))
-	if code != ui.ExitOK || !strings.Contains(out, "permissions on cluster primary") || !strings.Contains(out, "permissions on cluster backup") {
-		t.Errorf("exit code %d: %s\n%s", code, errs, out)
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitOK, "validate", "--verbose", "-c", configFor(t, src, dst)).Stdout, "permissions on cluster primary", "permissions on cluster backup")
 }

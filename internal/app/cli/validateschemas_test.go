@@ -54,7 +54,5 @@ func TestValidate_ProxyAlwaysWithoutAProxy(t *testing.T) {
   backup: {brokers: [%q]}
 links: [{name: dr, source: primary, target: backup, topics: {include: [orders]}}]
 `, src.Brokers()[0], kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}).URL, dst.Brokers()[0]))
-	if out, errs, code := lockstep(t).Run("validate", "--width", "200", "-c", file); code != ui.ExitOK || !strings.Contains(out, "names no proxy") {
-		t.Errorf("exit code %d:\n%s%s", code, out, errs)
-	}
+	mustContain(t, lockstep(t).Want(ui.ExitOK, "validate", "--width", "200", "-c", file).Stdout, "names no proxy")
 }

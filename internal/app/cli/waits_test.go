@@ -196,8 +196,5 @@ func judgeWait(c *cobra.Command, silent []string, out, errs string, code int) (p
 
 func TestLagCheck_TimeoutIsUnknown(t *testing.T) {
 	t.Parallel()
-	out, errs, code := lockstep(t).Run("lag", "--crit", "5m", "--server", "http://"+silentServer(t), "--timeout", "100ms")
-	if code != pluginUnknown || !strings.Contains(out, "UNKNOWN") {
-		t.Errorf("exit code %d: %s%s", code, out, errs)
-	}
+	mustContain(t, lockstep(t).Want(pluginUnknown, "lag", "--crit", "5m", "--server", "http://"+silentServer(t), "--timeout", "100ms").Stdout, "UNKNOWN")
 }
