@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -48,18 +47,10 @@ func connectPair(t *testing.T) (src, dst *kafkatest.Fake) {
 func newConnectLink(t *testing.T, topics, groups string) sharedGroup {
 	t.Helper()
 	src, dst := connectPair(t)
-	g := sharedGroup{t, src, dst, filepath.Join(t.TempDir(), "lockstep.yaml")}
-	text := fmt.Sprintf(`node: {data_dir: %q}
-api: {listen: "127.0.0.1:0"}
-clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}
-links:
-  - {name: dr, source: a, target: b, topics: {include: ['.*'], exclude: [theirs], %s}, groups: {%s}}
+	links := fmt.Sprintf(`  - {name: dr, source: a, target: b, topics: {include: ['.*'], exclude: [theirs], %s}, groups: {%s}}
   - {name: back, source: b, target: a, reverse_of: dr, topics: {include: ['.*'], exclude: [theirs]}}
-`, t.TempDir(), src.Brokers()[0], dst.Brokers()[0], topics, groups)
-	if err := os.WriteFile(g.file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return g
+`, topics, groups)
+	return sharedGroup{t, src, dst, servicetest.Configure(t, src, dst, links).File}
 }
 
 func hasNoOffsets(t *testing.T, c kafkatest.Target, group string) {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -94,11 +94,7 @@ func TestExternalSinks_PreservedOffsetsNeedNoTranslation(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		const translate = "translate the stored offsets"
 		g := newConnectLink(t, "", "")
-		text, err := os.ReadFile(g.file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		g.file = tempFile(t, "lockstep.yaml", strings.ReplaceAll(string(text), "topics: {", "offsets: preserve, topics: {"))
+		g.file = clitest.TempFile(t, "lockstep.yaml", strings.ReplaceAll(clitest.ReadFile(t, g.file), "topics: {", "offsets: preserve, topics: {"))
 		g.addControlTopic()
 		for range 2 {
 			kafkatest.Produce(t, g.src, "control", 0, kafkatest.Records(3, 1), kafkatest.ProduceOptions{Txn: kafkatest.Commit})

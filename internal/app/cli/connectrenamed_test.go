@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -17,13 +17,7 @@ const prefixed = "rename: 'a.{topic}'"
 // edit replaces a text in the configuration.
 func (g sharedGroup) edit(old, next string) {
 	g.Helper()
-	text, err := os.ReadFile(g.file)
-	if err == nil {
-		err = os.WriteFile(g.file, []byte(strings.Replace(string(text), old, next, 1)), 0o600)
-	}
-	if err != nil {
-		g.Fatal(err)
-	}
+	clitest.Edit(g.T, g.file, old, next)
 }
 
 // startOwnSink runs a sink s3 of the target's own Connect cluster.

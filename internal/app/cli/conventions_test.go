@@ -17,6 +17,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/service/standby"
@@ -176,14 +177,7 @@ func idleLink(t *testing.T) (file string) {
 	records, _ := numbered("order", 20)
 	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
 	kafkatest.Produce(t, src, "orders", 0, records)
-	dir := t.TempDir()
-	file = filepath.Join(dir, "lockstep.yaml")
-	text := fmt.Sprintf("node: {data_dir: %q}\napi: {listen: '127.0.0.1:0'}\nclusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nlinks:\n%s",
-		dir, src.Brokers()[0], dst.Brokers()[0], servicetest.LinkLine("dr", "orders"))
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
+	return servicetest.Configure(t, src, dst, servicetest.LinkLine("dr", "orders")).File
 }
 
 func TestFirstRun_NeedsNoFlags(t *testing.T) {
@@ -263,13 +257,7 @@ func TestFailback_PrintedLinkLoads(t *testing.T) {
 func TestValidate_IdleReverseLinkIsNoWarning(t *testing.T) {
 	t.Parallel()
 	file := idleLink(t)
-	text, err := os.ReadFile(file)
-	if err == nil {
-		err = os.WriteFile(file, append(text, "  - {name: back, reverse_of: dr, source: b, target: a, topics: {include: [orders]}}\n"...), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	clitest.WriteFile(t, file, clitest.ReadFile(t, file)+"  - {name: back, reverse_of: dr, source: b, target: a, topics: {include: [orders]}}\n")
 	out, errs, code := lockstep(t).Run("validate", "-c", file)
 	warns := func(line string) bool { // that of socket buffers follows from the measured round trip, which a busy machine stretches
 		return strings.HasPrefix(line, "warning") && !strings.Contains(line, " socket buffers: ")

@@ -35,8 +35,8 @@ func TestDrill_OfARunningLink(t *testing.T) {
 		c := runningService(t, src, dst)
 		awaitLink(t, c, api.LinkStateCopying, func(lanes []api.Lane) bool { return len(lanes) == 2 && lanes[0].SourceOffset == 100 })
 		local := lockstep(t).For(c)
-		mustContain(t, local.Want(ui.ExitUsage, "drill", "show", "dr").Text(), "had no drill yet")
-		mustContain(t, local.Want(ui.ExitOK, "drill", "run", "dr").Text(), "a to b: ok", "3 committed offsets of 3 groups: 3 exact", "copies of 3 of 3 groups", "a failover would take")
+		local.Want(ui.ExitUsage, "drill", "show", "dr").Contains("had no drill yet")
+		local.Want(ui.ExitOK, "drill", "run", "dr").Contains("a to b: ok", "3 committed offsets of 3 groups: 3 exact", "copies of 3 of 3 groups", "a failover would take")
 		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
 			out := local.Want(ui.ExitOK, "status", "--verbose").Text()
 			return strings.Contains(out, "the last good drill was "), out
@@ -65,8 +65,8 @@ func TestDrill_OfARunningLink(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &list); err != nil || len(list.Drills) != 2 || list.Drills[0].Result != drill.Failed || list.Drills[1].Result != drill.OK {
 			t.Fatalf("%v\n%s", err, text)
 		}
-		mustContain(t, local.Want(ui.ExitOK, "drill", "show", "dr", list.Drills[1].ID).Text(), "to b: ok")
-		mustContain(t, local.Want(ui.ExitOK, "drill", "show", "dr").Text(), "to b: failed")
+		local.Want(ui.ExitOK, "drill", "show", "dr", list.Drills[1].ID).Contains("to b: ok")
+		local.Want(ui.ExitOK, "drill", "show", "dr").Contains("to b: failed")
 		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
 			out := local.Want(ui.ExitOK, "status", "--verbose").Text()
 			return strings.Contains(out, "result of the latest drill: failed") && strings.Contains(out, "lockstep drill show dr "+list.Drills[0].ID), out
@@ -89,8 +89,8 @@ func TestDrill_AfterAFailover(t *testing.T) {
 		})
 		local := lockstep(t).For(c)
 		local.Want(ui.ExitOK, "failover", "run", "dr", "--topics", gone, "--yes")
-		mustContain(t, local.Want(ui.ExitPartial, "drill", "run", "dr").Text(), "nothing was missing on the target, in 1 partition")
+		local.Want(ui.ExitPartial, "drill", "run", "dr").Contains("nothing was missing on the target, in 1 partition")
 		local.Want(ui.ExitOK, "failover", "run", "dr", "--yes")
-		mustContain(t, local.Want(ui.ExitRefused, "drill", "run", "dr").Text(), "there is no failover left to test")
+		local.Want(ui.ExitRefused, "drill", "run", "dr").Contains("there is no failover left to test")
 	})
 }

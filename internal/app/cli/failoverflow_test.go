@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
@@ -34,18 +34,11 @@ func startPair(t *testing.T) *servicetest.Node {
 // withAddresses returns a copy of the node's configuration in which a cluster is at another address.
 func withAddresses(t *testing.T, p *servicetest.Node, addr string, c kafkatest.Target) string {
 	t.Helper()
-	raw, err := os.ReadFile(p.File)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, file := string(raw), filepath.Join(t.TempDir(), "lockstep.yaml")
+	text := clitest.ReadFile(t, p.File)
 	for _, broker := range c.Brokers() {
 		text = strings.ReplaceAll(text, broker, addr)
 	}
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
+	return clitest.TempFile(t, "lockstep.yaml", text)
 }
 
 func saysOnce(t *testing.T, output string, texts ...string) {

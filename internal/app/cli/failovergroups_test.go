@@ -2,9 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,9 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
+
+const sharedLinks = `  - {name: dr, source: a, target: b, topics: {include: [one, two, three]}}
+  - {name: back, source: b, target: a, reverse_of: dr, topics: {include: [one, two, three]}}
+`
 
 // sharedGroup is a link without a service. It has copied 100 records of each of three topics, and synced offset 10 of group app
 // in the first two.
@@ -37,17 +39,7 @@ func newSharedGroup(t *testing.T) sharedGroup {
 	}
 	commitOne(t, src, "app", "one", 10)
 	commitOne(t, src, "app", "two", 10)
-	g := sharedGroup{t, src, dst, filepath.Join(t.TempDir(), "lockstep.yaml")}
-	text := fmt.Sprintf(`node: {data_dir: %q}
-api: {listen: "127.0.0.1:0"}
-clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}
-links:
-  - {name: dr, source: a, target: b, topics: {include: [one, two, three]}}
-  - {name: back, source: b, target: a, reverse_of: dr, topics: {include: [one, two, three]}}
-`, t.TempDir(), src.Brokers()[0], dst.Brokers()[0])
-	if err := os.WriteFile(g.file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	g := sharedGroup{t, src, dst, servicetest.Configure(t, src, dst, sharedLinks).File}
 	g.run(ui.ExitOK, "run --once")
 	return g
 }

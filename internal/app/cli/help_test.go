@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 )
@@ -59,9 +60,7 @@ func TestCommandsPage_IsCurrent(t *testing.T) {
 	const file = "../../../docs/commands.md"
 	want := commandsPage(newRoot(&command.Env{}))
 	if os.Getenv("UPDATE_DOCS") != "" {
-		if err := os.WriteFile(file, []byte(want), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		clitest.WriteFile(t, file, want)
 	}
 	got, err := os.ReadFile(file)
 	if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"lockstep/config"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
 	"lockstep/internal/test/kafkatest"
@@ -17,7 +18,7 @@ func TestInit_PromptsAndOverwritesNothing(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
 	file, topics := filepath.Join(t.TempDir(), "new.yaml"), `a\.b"#: $DATA_DIR`
-	properties := tempFile(t, `a "b" #c.properties`, "bootstrap.servers="+dst.Brokers()[0])
+	properties := clitest.TempFile(t, `a "b" #c.properties`, "bootstrap.servers="+dst.Brokers()[0])
 	answers := "\n\n PLAINTEXT://" + src.Brokers()[0] + ",\r\n\n\n" + properties + "\n" // the source is skipped at first
 	out, errs, code := lockstep(t).Typing(answers).Run("init", "-c", file, "--topics", topics)
 	if code != ui.ExitOK || !strings.HasSuffix(out, "lockstep run -c "+file+"\n") {
@@ -66,7 +67,7 @@ func TestInit_OffersToPreserveOffsets(t *testing.T) {
 func TestInit_WritesNoSecret(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "new.yaml")
-	login := tempFile(t, "client.properties", "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=hunter2")
+	login := clitest.TempFile(t, "client.properties", "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=hunter2")
 	out, errs, _ := lockstep(t).Run("init", "-c", file, "--no-check", "--source", kafkatest.Address(t), "--source-properties", login, "--target", kafkatest.Address(t))
 	if text, err := os.ReadFile(file); err != nil || strings.Contains(string(text)+out+errs, "hunter2") {
 		t.Errorf("%v\n%s%s%s", err, text, out, errs)
@@ -97,7 +98,7 @@ func TestInit_WritesNothingAfterAnError(t *testing.T) {
 
 func TestInit_NamesPrefixedKeys(t *testing.T) {
 	t.Parallel()
-	properties := tempFile(t, "client.properties", "bootstrap.servers=a:1\nconsumer.security.protocol=SASL_SSL\nconsumer.sasl.password=hunter2")
+	properties := clitest.TempFile(t, "client.properties", "bootstrap.servers=a:1\nconsumer.security.protocol=SASL_SSL\nconsumer.sasl.password=hunter2")
 	_, errs, code := lockstep(t).Run("init", "-c", filepath.Join(t.TempDir(), "new.yaml"), "--no-check", "--source-properties", properties, "--target", "b:1")
 	if code != ui.ExitOK || !strings.Contains(errs, "consumer.security.protocol, consumer.sasl.password") || strings.Contains(errs, "hunter2") {
 		t.Errorf("exit code %d: %s", code, errs)

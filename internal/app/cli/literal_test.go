@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -28,7 +29,7 @@ func newLiteralRig(t *testing.T) *literalRig {
 }
 
 func (r *literalRig) configure(url, more string) {
-	r.file = writeTemp(r.T, "lockstep.yaml", fmt.Sprintf(`clusters: {primary: {brokers: [%q]}, backup: {brokers: [%q]}}
+	r.file = clitest.TempFile(r.T, "lockstep.yaml", fmt.Sprintf(`clusters: {primary: {brokers: [%q]}, backup: {brokers: [%q]}}
 archives: [{name: vault, source: primary, url: %q, encryption: none, topics: {include: [orders]}, every: 100ms}]
 node: {data_dir: %q}
 api: {listen: "127.0.0.1:0"}

@@ -18,6 +18,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
@@ -68,11 +69,7 @@ func (w *offsetsWorld) produce(c kafkatest.Target, topic string) {
 
 func (w *offsetsWorld) write(name, text string) string {
 	w.t.Helper()
-	file := filepath.Join(w.dir, name)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		w.t.Fatal(err)
-	}
-	return file
+	return clitest.WriteFile(w.t, filepath.Join(w.dir, name), text)
 }
 
 // commit sets a group's positions of a topic, partition by partition; -1 is none.
@@ -188,9 +185,7 @@ func TestOffsetsReset_OutsideOfTheLog(t *testing.T) {
 	w := fakeOffsetsWorld(t)
 	w.commit(w.dst, "billing", "orders", 5, 5, 5)
 	file := filepath.Join(t.TempDir(), "offsets.csv")
-	if err := os.WriteFile(file, []byte("\"billing\",orders,0,3\n\"billing\",orders,1,99\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	clitest.WriteFile(t, file, "\"billing\",orders,0,3\n\"billing\",orders,1,99\n")
 	for _, args := range [][]string{
 		{"reset", "--link", "dr", "--group", "billing", "--topic", "orders", "--to-offset", "99"},
 		{"import", "--link", "dr", file},

@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
@@ -73,11 +74,8 @@ func (b *orderBackend) serve(t *testing.T) string {
 func TestService_IsAskedDespiteFaults(t *testing.T) {
 	t.Parallel()
 	addr := strings.TrimPrefix((&orderBackend{}).serve(t), "http://")
-	file := filepath.Join(t.TempDir(), "lockstep.yaml")
 	text := fmt.Sprintf("api: {listen: %q}\nclusters: {a: {brokerz: [x]}}\nlinks: []\n", addr)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := clitest.TempFile(t, "lockstep.yaml", text)
 	out, errs, code := lockstep(t).Run("status", "-c", file)
 	if code != ui.ExitOK || !strings.Contains(out, "too_large") || !strings.Contains(errs, addr) || !strings.Contains(errs, "lockstep validate") {
 		t.Fatalf("exit code %d\n%s\n%s", code, out, errs)
@@ -91,9 +89,7 @@ func goldenText(t *testing.T, name, got string) {
 		if err := os.MkdirAll("testdata", 0o750); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(file, []byte(got), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		clitest.WriteFile(t, file, got)
 	}
 	want, err := os.ReadFile(file)
 	if err != nil {

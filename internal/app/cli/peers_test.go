@@ -2,12 +2,12 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
@@ -26,13 +26,7 @@ func TestUnsecuredCluster_StatusAndValidateWarn(t *testing.T) {
 			t.Errorf("%s does not warn:\n%s", line, out)
 		}
 	}
-	text, err := os.ReadFile(p.File)
-	if err == nil {
-		err = os.WriteFile(p.File, []byte(strings.Replace(string(text), "cluster: {", "cluster: {secret: "+strings.Repeat("s", 32)+", ", 1)), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	clitest.Edit(t, p.File, "cluster: {", "cluster: {secret: "+strings.Repeat("s", 32)+", ")
 	if out := lockstep(t).For(p).Want(ui.ExitOK, "validate").Text(); strings.Contains(out, config.UnsecuredWarning) {
 		t.Errorf("validate warns about a file with a secret:\n%s", out)
 	}

@@ -5,13 +5,12 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/pause"
@@ -35,12 +34,9 @@ type storedLink struct {
 func newStoredLink(t *testing.T, released bool) *storedLink {
 	t.Helper()
 	src, fake := kafkatest.FakePair(t)
-	file := filepath.Join(t.TempDir(), "lockstep.yaml")
 	text := fmt.Sprintf("clusters:\n  primary: {brokers: [%q]}\n  backup: {brokers: [%q]}\nlinks:\n  - {name: other, source: primary, target: backup, topics: {include: [\"x\"]}}\n",
 		src.Brokers()[0], fake.Brokers()[0])
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := clitest.TempFile(t, "lockstep.yaml", text)
 	dst := linktest.Dial(t, "backup", fake)
 	log := statelog.New(dst, "dr", statelog.Options{})
 	t.Cleanup(log.Close)
@@ -107,7 +103,7 @@ func TestRemove_DeletesOnlyTheStateTopic(t *testing.T) {
 func TestRemove_LastLink(t *testing.T) {
 	t.Parallel()
 	s := newStoredLink(t, true)
-	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf("clusters: {backup: {brokers: [%q]}}\nlinks:\n", s.fake.Brokers()[0]))
+	file := clitest.TempFile(t, "lockstep.yaml", fmt.Sprintf("clusters: {backup: {brokers: [%q]}}\nlinks:\n", s.fake.Brokers()[0]))
 	if _, errs, code := lockstep(t).Run("links", "remove", "dr", "-c", file, "--target", "backup", "--yes"); code != ui.ExitOK || s.exists(t) {
 		t.Errorf("exit code %d: %s", code, errs)
 	}

@@ -2,9 +2,7 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,11 +25,7 @@ func repartitionedLink(t *testing.T) (file string, dst *kafkatest.Fake) {
 	for i := range int32(6) {
 		kafkatest.Produce(t, src, "users", i%2, []*kgo.Record{{Key: []byte("k"), Value: fmt.Append(nil, i), Timestamp: began.Add(time.Duration(i) * time.Second)}})
 	}
-	text, err := os.ReadFile(configFor(t, src, dst))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return writeTemp(t, "lockstep.yaml", strings.Replace(string(text), "name: dr,", "name: dr, purpose: staging, repartition: [users],", 1)), dst
+	return withLinkKeys(t, configFor(t, src, dst), "purpose: staging, repartition: [users],"), dst
 }
 
 func wantUsersInOrder(t *testing.T, dst *kafkatest.Fake) {

@@ -53,10 +53,7 @@ func TestRun_KeepsNothingInMemory(t *testing.T) {
 func TestExitCodes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	bad := filepath.Join(dir, "bad.yaml")
-	if err := os.WriteFile(bad, []byte("clusters: {a: {brokerz: [x]}}\nlinks: []\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	bad := clitest.WriteFile(t, filepath.Join(dir, "bad.yaml"), "clusters: {a: {brokerz: [x]}}\nlinks: []\n")
 	for name, c := range map[string]struct {
 		args []string
 		code int

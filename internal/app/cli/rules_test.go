@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli/clitest"
+	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -19,7 +19,6 @@ import (
 // stagingFile writes the configuration of a staging link whose target is unreachable.
 func stagingFile(t *testing.T, src kafkatest.Target, sourceKeys, rules string) string {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "lockstep.yaml")
 	text := fmt.Sprintf(`clusters: {prod: {brokers: [%q]%s}, staging: {brokers: [%q]}}
 links:
   - name: staging
@@ -31,10 +30,7 @@ links:
     unmasked: [catalog]
     rules: %s
 `, src.Brokers()[0], sourceKeys, kafkatest.Address(t), rules)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
+	return clitest.TempFile(t, "lockstep.yaml", text)
 }
 
 // personalSource has personal data, marked "secret", in every topic. Partition 1 of users ends with an aborted transaction.
@@ -148,17 +144,12 @@ func TestFailoverPlan_MaskedMirrorsAreNotSafe(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		src, dst := kafkatest.FakePair(t)
-		topic, dir := kafkatest.Topic(t, src), t.TempDir()
+		topic, node := kafkatest.Topic(t, src), servicetest.Configure(t, src, dst, "")
 		kafkatest.Produce(t, src, topic, 0, []*kgo.Record{{Value: []byte(`{"email":"a"}`)}})
 		run := func(keys string, args ...string) string {
 			t.Helper()
-			file := filepath.Join(dir, "lockstep.yaml")
-			text := fmt.Sprintf("node: {data_dir: %q}\napi: {listen: '127.0.0.1:0'}\nclusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\n"+
-				"links: [{name: l, source: a, target: b, topics: {include: ['.*']}%s}]", dir, src.Brokers()[0], dst.Brokers()[0], keys)
-			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			out, errs, code := lockstep(t).With("-c", file).Run(args...)
+			node.WriteConfig("  - {name: l, source: a, target: b, topics: {include: ['.*']}" + keys + "}\n")
+			out, errs, code := lockstep(t).For(node).Run(args...)
 			if args[0] == "run" && code != ui.ExitOK {
 				t.Fatalf("exit code %d: %s", code, errs)
 			}

@@ -5,13 +5,12 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -53,11 +52,7 @@ func (p production) frame(subject, schemaType, schema string) string {
 }
 
 func (p production) file(text string) string {
-	file := filepath.Join(p.t.TempDir(), "file")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		p.t.Fatal(err)
-	}
-	return file
+	return clitest.TempFile(p.t, "file", text)
 }
 
 // run runs a command on a link with more keys, checks the exit code, and returns stdout and stderr.

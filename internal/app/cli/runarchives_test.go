@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/test/kafkatest"
@@ -21,7 +22,7 @@ func TestArchiveWithoutLinks_ValidateAndRunOnce(t *testing.T) {
 	other, _, _ := archive.GenerateKey()
 	run := func(key, line string, want int, texts ...string) {
 		t.Helper()
-		file := writeTemp(t, "lockstep.yaml", fmt.Sprintf(`clusters: {primary: {brokers: [%q]}}
+		file := clitest.TempFile(t, "lockstep.yaml", fmt.Sprintf(`clusters: {primary: {brokers: [%q]}}
 archives: [{name: vault, source: primary, url: %q, key: %q, topics: {include: [orders, refnds]}}]
 node: {data_dir: %q}
 api: {listen: "127.0.0.1:0"}

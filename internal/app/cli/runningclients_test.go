@@ -268,7 +268,7 @@ func TestProducerIDs_AreListedAfterALongFailure(t *testing.T) {
 		failing := s.addQuietProducer(5000)
 		failing.Store(true)
 		time.AfterFunc(10*time.Second, func() { failing.Store(false) })
-		p := servicetest.StartBetween(s.T, s.src, s.dst, strings.ReplaceAll(lossLinks, "three]", "three, four]"))
+		p := servicetest.StartBetween(s.T, s.src, s.dst, strings.ReplaceAll(sharedLinks, "three]", "three, four]"))
 		awaitService(s.T, p, "failover plan dr -o json", "past 5000")
 	})
 }

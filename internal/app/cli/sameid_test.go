@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -22,7 +23,7 @@ func TestCommands_TellOneClusterFromTwoWithOneID(t *testing.T) {
 		start(): {"CLUSTER_ID", "same cluster"},
 		strings.Replace(source, "127.0.0.1", "localhost", 1): {"one and the same cluster", "CLUSTER_ID"},
 	} {
-		file := tempFile(t, "lockstep.yaml", fmt.Sprintf("clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nnode: {data_dir: %q}\napi: {listen: %q}\n"+
+		file := clitest.TempFile(t, "lockstep.yaml", fmt.Sprintf("clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nnode: {data_dir: %q}\napi: {listen: %q}\n"+
 			"links: [{name: dr, source: a, target: b, topics: {include: [x]}}]", source, target, t.TempDir(), kafkatest.Address(t)))
 		for _, args := range [][]string{
 			{"validate", "-c", file},

@@ -7,7 +7,6 @@ import (
 	"log"
 	"net"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/apitls"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
@@ -34,10 +34,7 @@ func TestCommands_ReachASecuredService(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		t.Helper()
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return filepath.Join(dir, name)
+		return clitest.WriteFile(t, filepath.Join(dir, name), text)
 	}
 	ca, certs, err := kafkatest.NodeCerts(dir, "api", "other")
 	if err != nil {
@@ -106,16 +103,9 @@ api: {tokens: [{name: ann, role: viewer, token: `+token+`}], `+keys+"}")
 func TestFailover_NeedsNoKeyOfTheService(t *testing.T) {
 	t.Parallel()
 	p := servicetest.Start(t, servicetest.LinkLine("dr", "orders"))
-	text, err := os.ReadFile(p.File)
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "lockstep.yaml")
-	secured := strings.Replace(string(text), "api: {", `cluster: {listen: "127.0.0.1:1", peers: ["n1=127.0.0.1:1"], secret: "file:none"}
+	secured := strings.Replace(clitest.ReadFile(t, p.File), "api: {", `cluster: {listen: "127.0.0.1:1", peers: ["n1=127.0.0.1:1"], secret: "file:none"}
 api: {tls: {cert_file: none, key_file: none}, tokens: [{name: ann, role: admin, token: "file:none"}], `, 1)
-	if err := os.WriteFile(file, []byte(secured), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := clitest.TempFile(t, "lockstep.yaml", secured)
 	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
 		out, errs, _ := lockstep(t).Run("failover", "plan", "dr", "-c", file)
 		return strings.Contains(out, "failover of link dr"), out + errs
@@ -136,8 +126,6 @@ func TestCommands_TakeTheTokenFileFromTheEnvironment(t *testing.T) {
 	if _, errs, code := lockstep(t).Run("gaps", "--server", srv.URL); code != ui.ExitUsage || !strings.Contains(errs, "LOCKSTEP_TOKEN_FILE: ") {
 		t.Errorf("without the file: exit code %d: %s", code, errs)
 	}
-	if err := os.WriteFile(file, []byte("the-token-of-ann\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	clitest.WriteFile(t, file, "the-token-of-ann\n")
 	lockstep(t).Want(ui.ExitOK, "gaps", "--server", srv.URL)
 }

@@ -1,28 +1,18 @@
 package cli
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"lockstep/config"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
 
-func tempFile(t *testing.T, name, text string) string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
 func TestConfigShow_HidesArgumentsOfHooks(t *testing.T) {
 	t.Parallel()
-	out, _, _ := lockstep(t).Run("config", "show", "-c", tempFile(t, "lockstep.yaml", `
+	out, _, _ := lockstep(t).Run("config", "show", "-c", clitest.TempFile(t, "lockstep.yaml", `
 hooks: {before_failover: [page, hunter2], after_failover: [curl, -u, hunter2]}
 clusters: {a: {brokers: ["a:1"]}, b: {brokers: ["b:1"]}}
 links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`))
@@ -33,7 +23,7 @@ links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`))
 
 func TestImport_OffersTheReverseLink(t *testing.T) {
 	t.Parallel()
-	out, errs, _ := lockstep(t).Run("import", "mm2", tempFile(t, "mm2.properties", "clusters=a,b\na.bootstrap.servers=a:1\nb.bootstrap.servers=b:1\na->b.enabled=true"))
+	out, errs, _ := lockstep(t).Run("import", "mm2", clitest.TempFile(t, "mm2.properties", "clusters=a,b\na.bootstrap.servers=a:1\nb.bootstrap.servers=b:1\na->b.enabled=true"))
 	mustContain(t, errs, "reverse link")
 	links := strings.Index(out, "\nlinks:")
 	cfg, err := config.Load(config.Source{Text: []byte(out[:links] + strings.ReplaceAll(out[links:], "\n#  ", "\n  "))})

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/snapshot"
 )
@@ -25,11 +26,7 @@ func (w *offsetsWorld) snapshot(code int, args ...string) (stdout, stderr string
 func snapshotWorld(t *testing.T) *offsetsWorld {
 	t.Helper()
 	w := fakeOffsetsWorld(t)
-	text, err := os.ReadFile(w.file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.write("lockstep.yaml", string(text)+"snapshots: {store: "+filepath.Join(w.dir, "snapshots")+"}\n")
+	w.write("lockstep.yaml", clitest.ReadFile(t, w.file)+"snapshots: {store: "+filepath.Join(w.dir, "snapshots")+"}\n")
 	return w
 }
 

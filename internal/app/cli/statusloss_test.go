@@ -20,10 +20,6 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-const lossLinks = `  - {name: dr, source: a, target: b, topics: {include: [one, two, three]}}
-  - {name: back, source: b, target: a, reverse_of: dr, topics: {include: [one, two, three]}}
-`
-
 // lossScene is a link that has copied everything, and whose service is not running.
 type lossScene struct {
 	sharedGroup
@@ -46,7 +42,7 @@ func simulateLoss(t *testing.T, test func(*lossScene)) {
 }
 
 func (s *lossScene) start() *servicetest.Node {
-	return servicetest.StartBetween(s.T, s.src, s.dst, lossLinks)
+	return servicetest.StartBetween(s.T, s.src, s.dst, sharedLinks)
 }
 
 // transact writes n records to topic one in a transaction.
@@ -189,7 +185,7 @@ func TestLoss_OfAnotherSourceIsNotZero(t *testing.T) {
 		kafkatest.Produce(s.T, s.src, "one", 0, kafkatest.Records(100, 2))
 		s.run(ui.ExitOK, "failover status dr", "differs from what was copied")
 		other := kafkatest.NewFake(s.T, kfake.ClusterID("other"))
-		awaitService(s.T, servicetest.StartBetween(s.T, other, s.dst, lossLinks), "status", "not the one that was copied")
+		awaitService(s.T, servicetest.StartBetween(s.T, other, s.dst, sharedLinks), "status", "not the one that was copied")
 	})
 }
 
@@ -263,7 +259,7 @@ func TestLoss_OfWavesOnThreeNodes(t *testing.T) {
 	s := &lossScene{sharedGroup: newSharedGroup(t)}
 	s.transact(3)(kgo.TryCommit)
 	s.run(ui.ExitOK, "failover run dr --yes --force --topics one,two")
-	nodes := servicetest.StartCluster(s.T, s.src, s.dst, lossLinks, 3)
+	nodes := servicetest.StartCluster(s.T, s.src, s.dst, sharedLinks, 3)
 	for _, p := range nodes {
 		if out := awaitService(s.T, p, "status", "lost 3 records"); strings.Contains(out, "--tail") {
 			s.Error("a wave cannot fail back alone")

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/test/kafkatest"
@@ -88,15 +89,6 @@ func wantFiles(t *testing.T, files, want map[string]string) {
 	}
 }
 
-func writeTemp(t *testing.T, name, text string) string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
 // silentAddress accepts connections and never responds.
 func silentAddress(t *testing.T) string {
 	t.Helper()
@@ -119,7 +111,7 @@ func (stuck) Links(ctx context.Context) ([]api.Link, error) {
 func TestSupportBundle_HasProfilesWhenServiceAndClustersHang(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		file := writeTemp(t, "lockstep.yaml", fmt.Sprintf("clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nlinks: [{name: dr, source: a, target: b, topics: {include: [x]}}]",
+		file := clitest.TempFile(t, "lockstep.yaml", fmt.Sprintf("clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nlinks: [{name: dr, source: a, target: b, topics: {include: [x]}}]",
 			silentAddress(t), silentAddress(t)))
 		files := supportBundle(t, "-c", file, "--server", serveBackend(t, stuck{}), "--timeout", "8s")
 		wantFiles(t, files, map[string]string{"profiles/goroutine.pprof": "runtime.gopark", "config.yaml": "name: dr"})
@@ -132,16 +124,16 @@ func TestSupportBundle_QuotesNoInputFile(t *testing.T) {
 	broker, server := kafkatest.Address(t), "http://ann:"+planted+"@"+kafkatest.Address(t)
 	login := "security.protocol=SASL_PLAINTEXT\n%[1]ssasl.mechanism=PLAIN\n%[1]ssasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"ann\" password=\"" + planted + "\";\n"
 	withProperties := func(text string) string {
-		return writeTemp(t, "lockstep.yaml", fmt.Sprintf("# %s\nclusters: {a: {properties: %q}, b: {brokers: [%q]}}\nlinks: [{name: dr, source: a, target: b, topics: {include: [x]}}]",
-			planted, writeTemp(t, "client.properties", "bootstrap.servers="+broker+"\n"+text), kafkatest.Address(t)))
+		return clitest.TempFile(t, "lockstep.yaml", fmt.Sprintf("# %s\nclusters: {a: {properties: %q}, b: {brokers: [%q]}}\nlinks: [{name: dr, source: a, target: b, topics: {include: [x]}}]",
+			planted, clitest.TempFile(t, "client.properties", "bootstrap.servers="+broker+"\n"+text), kafkatest.Address(t)))
 	}
 	mm2 := "clusters=a,b\na.bootstrap.servers=" + broker + "\nb.bootstrap.servers=" + kafkatest.Address(t) + "\na->b.enabled=true\n"
 	for name, c := range map[string]struct{ flag, file, in, want string }{
 		"properties":         {"-c", withProperties(fmt.Sprintf(login, "")), "config.yaml", "password: '[redacted]'"},
 		"invalid properties": {"-c", withProperties("security.protocol=" + planted), "index.json", "client.properties:2"},
-		"mm2":                {"--mm2", writeTemp(t, "mm2.properties", mm2+"a."+fmt.Sprintf(login, "a.")), "config.yaml", "password: '[redacted]'"},
-		"invalid mm2":        {"--mm2", writeTemp(t, "mm2.properties", mm2+"a.security.protocol="+planted), "index.json", "mm2.properties:5"},
-		"invalid YAML":       {"-c", writeTemp(t, "lockstep.yaml", "log: *"+planted), "index.json", "lockstep.yaml"},
+		"mm2":                {"--mm2", clitest.TempFile(t, "mm2.properties", mm2+"a."+fmt.Sprintf(login, "a.")), "config.yaml", "password: '[redacted]'"},
+		"invalid mm2":        {"--mm2", clitest.TempFile(t, "mm2.properties", mm2+"a.security.protocol="+planted), "index.json", "mm2.properties:5"},
+		"invalid YAML":       {"-c", clitest.TempFile(t, "lockstep.yaml", "log: *"+planted), "index.json", "lockstep.yaml"},
 		"no file":            {"-c", filepath.Join(t.TempDir(), "gone.yaml"), "index.json", "cannot be read"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,7 +145,7 @@ func TestSupportBundle_QuotesNoInputFile(t *testing.T) {
 
 func TestSupportBundle_QuotesNoVariable(t *testing.T) {
 	t.Parallel()
-	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf(`clusters: {a: {brokers: [%q], sasl: {mechanism: plain, username: ann, password: "env:PASSWORD"}}, b: {brokers: [%q]}}
+	file := clitest.TempFile(t, "lockstep.yaml", fmt.Sprintf(`clusters: {a: {brokers: [%q], sasl: {mechanism: plain, username: ann, password: "env:PASSWORD"}}, b: {brokers: [%q]}}
 links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`, kafkatest.Address(t), kafkatest.Address(t)))
 	for variable, want := range map[string]map[string]string{
 		"LOCKSTEP_SNAPSHOTS__STORE=s3://bucket/kafka?endpoint=http://ann:" + planted + "@127.0.0.1:1": {"config.yaml": "store: s3://[redacted]"},

@@ -88,7 +88,7 @@ type fullNode struct {
 
 func startFullNode(t *testing.T) *fullNode {
 	t.Helper()
-	n, password := &fullNode{}, writeTemp(t, "password", planted)
+	n, password := &fullNode{}, clitest.TempFile(t, "password", planted)
 	n.src, n.dst = kafkatest.FakePair(t)
 	for _, topic := range []string{"orders", "refunds", "users"} {
 		kafkatest.Topic(t, n.src, kafkatest.TopicOptions{Name: topic, Partitions: 1})
@@ -107,9 +107,9 @@ func startFullNode(t *testing.T) *fullNode {
 		"SOURCE": n.src.Brokers()[0], "TARGET": n.dst.Brokers()[0], "REGISTRY_A": from.URL, "REGISTRY_B": to.URL}
 	key, _, _ := archive.GenerateKey()
 	values["ARCHIVE_KEY"] = fmt.Sprintf("%q", "# "+planted+"\n"+key)
-	n.file = writeTemp(t, "lockstep.yaml", os.Expand(fullConfig, func(name string) string { return values[name] }))
-	n.admin = []string{"-c", n.file, "--token-file", writeTemp(t, "admin", "hunter2-admin-token")}
-	n.guest = []string{"-c", n.file, "--token-file", writeTemp(t, "guest", "hunter2-viewer-token")}
+	n.file = clitest.TempFile(t, "lockstep.yaml", os.Expand(fullConfig, func(name string) string { return values[name] }))
+	n.admin = []string{"-c", n.file, "--token-file", clitest.TempFile(t, "admin", "hunter2-admin-token")}
+	n.guest = []string{"-c", n.file, "--token-file", clitest.TempFile(t, "guest", "hunter2-viewer-token")}
 	n.process = exec.CommandContext(t.Context(), os.Args[0], "run", "-c", n.file)
 	n.process.Env, n.process.Stderr = append(os.Environ(), "PLANTED="+planted), t.Output()
 	if err := n.process.Start(); err != nil {
@@ -162,15 +162,15 @@ func TestFullNode_MetricsPassPromtoolAndBundlesHaveNoSecret(t *testing.T) {
 	wantFiles(t, files, ofLinks)
 	mustContain(t, files["index.json"], `"file": "profiles/heap.pprof"`, "admin")
 
-	valid, _ := os.ReadFile(n.file)
-	edit(t, n.file, "mechanism: scram-sha-512", "mechanism: hunter2, password hunter2")
+	valid := clitest.ReadFile(t, n.file)
+	clitest.Edit(t, n.file, "mechanism: scram-sha-512", "mechanism: hunter2, password hunter2")
 	_ = n.process.Process.Signal(syscall.SIGHUP) // the next line fails without it
 	n.await(t, "status -o json", `"faults"`)
 	wantFiles(t, supportBundle(t, n.admin...), map[string]string{"status.json": "clusters.*.sasl.mechanism", "index.json": "lockstep.yaml:", "link-dr/lanes.json": "orders"})
 
 	_ = n.process.Process.Kill() // the bundle shows whether it is gone
 	_ = n.process.Wait()
-	files = supportBundle(t, "-c", writeTemp(t, "lockstep.yaml", string(valid)))
+	files = supportBundle(t, "-c", clitest.TempFile(t, "lockstep.yaml", valid))
 	wantFiles(t, files, ofLinks)
 	mustContain(t, files["index.json"], `"links_from": "clusters"`, "no service answers")
 }

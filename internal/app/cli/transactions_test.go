@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -237,11 +236,5 @@ func TestPartialTransactions_OfAnEarlierWave(t *testing.T) {
 
 func (s *lossScene) editFile(from, to string) {
 	s.Helper()
-	text, err := os.ReadFile(s.file)
-	if err == nil {
-		err = os.WriteFile(s.file, []byte(strings.ReplaceAll(string(text), from, to)), 0o600)
-	}
-	if err != nil {
-		s.Fatal(err)
-	}
+	clitest.WriteFile(s.T, s.file, strings.ReplaceAll(clitest.ReadFile(s.T, s.file), from, to))
 }

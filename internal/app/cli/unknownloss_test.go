@@ -112,7 +112,7 @@ func TestLoss_NamesATopicDeletedBeforeItsFirstCopy(t *testing.T) {
 	for records, says := range map[int]string{3: "the loss in four is not known", 0: "nothing was lost"} {
 		simulateLoss(t, func(s *lossScene) {
 			s.editFile("three]", "three, four]")
-			p := servicetest.StartBetween(s.T, s.src, s.dst, strings.ReplaceAll(lossLinks, "three]", "three, four]"))
+			p := servicetest.StartBetween(s.T, s.src, s.dst, strings.ReplaceAll(sharedLinks, "three]", "three, four]"))
 			awaitService(s.T, p, "status", "copying")
 			awaitService(s.T, p, "links pause dr --yes", "1 step done")
 			kafkatest.Topic(s.T, s.src, kafkatest.TopicOptions{Name: "four", Partitions: 1})

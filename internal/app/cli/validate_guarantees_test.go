@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/csv"
 	"encoding/json"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
@@ -43,22 +43,9 @@ func (v validation) results() string {
 	return strings.Join(out, " ")
 }
 
-// edit replaces text in a file, and returns its name.
-func edit(t *testing.T, file, old, with string) string {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	if err == nil {
-		err = os.WriteFile(file, []byte(strings.Replace(string(text), old, with, 1)), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
 func withLinkKeys(t *testing.T, file, keys string) string {
 	t.Helper()
-	return edit(t, file, "name: dr,", "name: dr, "+keys)
+	return clitest.Edit(t, file, "name: dr,", "name: dr, "+keys)
 }
 
 func TestValidate_GuaranteesFollowWhatIsOffered(t *testing.T) {
@@ -86,7 +73,7 @@ func TestValidate_GuaranteesFollowWhatIsOffered(t *testing.T) {
 			src := kafkatest.NewFake(t, append(c.srcOpts, kfake.ClusterID("a"), kfake.SeedTopics(1, "orders"))...)
 			dst := kafkatest.NewFake(t, kfake.ClusterID("b"))
 			file := configFor(t, kafkatest.NewRelay(t, src, c.src...), kafkatest.NewRelay(t, dst, c.dst...))
-			edit(t, withLinkKeys(t, file, c.link), "backup: {", "backup: {"+c.target)
+			clitest.Edit(t, withLinkKeys(t, file, c.link), "backup: {", "backup: {"+c.target)
 			if got, text := validateJSON(t, file, c.code); got.results() != c.want || !strings.Contains(text, c.says) {
 				t.Errorf("got %q, want %q and %q: %s", got.results(), c.want, c.says, text)
 			}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
@@ -26,7 +26,6 @@ import (
 func configFor(t *testing.T, src, dst kafkatest.Target) string {
 	t.Helper()
 	dir := t.TempDir()
-	file := filepath.Join(dir, "lockstep.yaml")
 	text := fmt.Sprintf(`clusters:
   primary: {brokers: [%q]}
   backup: {brokers: [%q]}
@@ -35,10 +34,7 @@ links:
 node: {data_dir: %q}
 api: {listen: "127.0.0.1:0"}
 `, src.Brokers()[0], dst.Brokers()[0], filepath.Join(dir, "data"))
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
+	return clitest.WriteFile(t, filepath.Join(dir, "lockstep.yaml"), text)
 }
 
 // Brokers that are too old are found before anything is used of them, by validate and by run.

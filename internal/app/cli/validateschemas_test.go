@@ -3,13 +3,12 @@ package cli
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -29,16 +28,13 @@ func TestValidate_SchemasThatCannotBeChecked(t *testing.T) {
 		return http.StatusUnauthorized
 	})
 	for sync, want := range map[bool]int{false: ui.ExitOK, true: ui.ExitFailed} {
-		file := filepath.Join(t.TempDir(), "lockstep.yaml")
 		text := fmt.Sprintf(`clusters:
   primary: {brokers: [%q], schema_registry: {url: %q}}
   backup: {brokers: [%q], schema_registry: {url: %q}}
 links:
   - {name: dr, source: primary, target: backup, topics: {include: [orders]}, schemas: {sync: %t}}
 `, src.Brokers()[0], from.URL, dst.Brokers()[0], to.URL, sync)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := clitest.TempFile(t, "lockstep.yaml", text)
 		if out, errs, code := lockstep(t).Run("validate", "-c", file); code != want || !strings.Contains(out, "not checked") {
 			t.Errorf("sync %t: exit code %d, want %d:\n%s%s", sync, code, want, out, errs)
 		}
@@ -49,7 +45,7 @@ links:
 func TestValidate_ProxyAlwaysWithoutAProxy(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf(`clusters:
+	file := clitest.TempFile(t, "lockstep.yaml", fmt.Sprintf(`clusters:
   primary: {brokers: [%q], schema_registry: {url: %q, proxy: always}}
   backup: {brokers: [%q]}
 links: [{name: dr, source: primary, target: backup, topics: {include: [orders]}}]

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
@@ -103,9 +103,7 @@ links:
   - {name: staging, purpose: staging, source: primary, target: backup, topics: {include: [users]}}
 `, dir, service, silent[0], silent[1], strings.Join(keys, "\n")),
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		clitest.WriteFile(t, filepath.Join(dir, name), text)
 	}
 	return dir
 }

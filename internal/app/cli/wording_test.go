@@ -1,11 +1,11 @@
 package cli
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
@@ -41,12 +41,8 @@ func TestLag_ExplainsAnEmptyTable(t *testing.T) {
 func TestValidate_FarSourceOfAPairFitsOneScreen(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		text, err := os.ReadFile(configFor(t, farFake(t, "a", nil), kafkatest.NewFake(t)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		head, _, _ := strings.Cut(string(text), "links:")
-		out, errs, _ := lockstep(t).Run("validate", "--width", "80", "-c", tempFile(t, "lockstep.yaml", head+`links:
+		head, _, _ := strings.Cut(clitest.ReadFile(t, configFor(t, farFake(t, "a", nil), kafkatest.NewFake(t))), "links:")
+		out, errs, _ := lockstep(t).Run("validate", "--width", "80", "-c", clitest.TempFile(t, "lockstep.yaml", head+`links:
   - {name: dr, source: primary, target: backup, topics: {include: [orders]}}
   - {name: dr-back, reverse_of: dr, source: backup, target: primary, topics: {include: [orders]}}`))
 		t.Log("\n" + out + errs)

@@ -1,8 +1,6 @@
 package archives_test
 
 import (
-	"bytes"
-	"os"
 	"testing"
 	"time"
 
@@ -16,9 +14,7 @@ import (
 
 func (v *vault) keepTransactionsWhole() {
 	v.Helper()
-	text, err := os.ReadFile(v.config)
-	v.must(err)
-	v.must(os.WriteFile(v.config, bytes.Replace(text, []byte("every:"), []byte("transactions: whole, every:"), 1), 0o600))
+	v.edit("every:", "transactions: whole, every:")
 }
 
 // Like some services, kfake does not show __consumer_offsets. So its first group ends the cuts.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,17 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/test/kafkatest"
 )
 
 // edit replaces a text in the configuration.
 func (v *vault) edit(old, now string) {
 	v.Helper()
-	text, err := os.ReadFile(v.config)
-	if v.must(err); !bytes.Contains(text, []byte(old)) {
-		v.Fatalf("the configuration lacks %q", old)
-	}
-	v.must(os.WriteFile(v.config, bytes.Replace(text, []byte(old), []byte(now), 1), 0o600))
+	clitest.Edit(v.T, v.config, old, now)
 }
 
 func (v *vault) sourceRegistry(url string) {

@@ -104,12 +104,26 @@ func StartCluster(t testing.TB, src, dst *kafkatest.Fake, links string, size int
 	return nodes
 }
 
+// Configure writes a node's configuration file, for commands that work without a running node. Run starts the node.
+func Configure(t testing.TB, src, dst kafkatest.Target, links string) *Node {
+	t.Helper()
+	p := newNode(t, src, dst, moreKeys{})
+	p.WriteConfig(links)
+	return p
+}
+
 func start(t testing.TB, src, dst kafkatest.Target, links string, more moreKeys) *Node {
 	t.Helper()
-	p := &Node{t: t, more: more, src: src, dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), asked: make(chan os.Signal)}
+	p := newNode(t, src, dst, more)
+	p.Run(links)
+	return p
+}
+
+func newNode(t testing.TB, src, dst kafkatest.Target, more moreKeys) *Node {
+	t.Helper()
+	p := &Node{t: t, more: more, src: src, dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), Listen: "127.0.0.1:0", asked: make(chan os.Signal)}
 	p.Src, _ = src.(*kafkatest.Fake)
 	p.Dst, _ = dst.(*kafkatest.Fake)
-	p.Run(links)
 	return p
 }
 
@@ -126,7 +140,7 @@ func (p *Node) Run(links string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.writeConfig(links)
+	p.WriteConfig(links)
 	set, err := service.LoadSettings(config.Source{File: p.File})
 	if err != nil {
 		t.Fatal(err)
@@ -152,7 +166,8 @@ func (p *Node) Run(links string) {
 	t.Cleanup(p.Stop)
 }
 
-func (p *Node) writeConfig(links string) {
+// WriteConfig replaces the configuration file. Unlike Reload, it does not signal the node.
+func (p *Node) WriteConfig(links string) {
 	p.t.Helper()
 	dir := filepath.Dir(p.File)
 	text := fmt.Sprintf(p.more.cluster+"node: {data_dir: %q"+p.more.node+"}\napi: {listen: %q}\nclusters: {a: {brokers: %q}, b: {brokers: %q"+p.more.target+"}}\nlinks:\n%s", dir, p.Listen,
@@ -165,7 +180,7 @@ func (p *Node) writeConfig(links string) {
 // Reload writes the configuration file and signals the node to reload it.
 func (p *Node) Reload(links string) {
 	p.t.Helper()
-	p.writeConfig(links)
+	p.WriteConfig(links)
 	select {
 	case p.asked <- os.Interrupt:
 	case <-time.After(30 * time.Second):
