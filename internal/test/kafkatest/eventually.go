@@ -3,17 +3,23 @@ package kafkatest
 import (
 	"testing"
 	"time"
+
+	"lockstep/internal/test/simnet"
 )
 
 // Deadline turns the time that a step takes at most on an idle machine into the deadline after which it counts as hung.
 // The margin is fixed and wide, because tests share the cores with brokers and other tests. Speed is checked by Measure.
 func Deadline(usual time.Duration) time.Duration { return 4 * usual }
 
-// Eventually calls look, every 20 ms at first, until it reports done. After Deadline(usual) it fails the test with the
-// last state that look described.
+// Eventually calls look until it reports done: every 20 ms at first, or every 250 ms on simulated time, where a look costs more than
+// a wait. After Deadline(usual) it fails the test with the last state that look described.
 func Eventually(t testing.TB, usual time.Duration, look func() (done bool, lastState string)) {
 	t.Helper()
-	if done, state := poll(Deadline(usual), 20*time.Millisecond, look); !done {
+	every := 20 * time.Millisecond
+	if simnet.Active() {
+		every = 250 * time.Millisecond
+	}
+	if done, state := poll(Deadline(usual), every, look); !done {
 		t.Fatalf("not reached in %s; last state: %s", Deadline(usual), state)
 	}
 }
@@ -24,7 +30,7 @@ func poll(timeout, every time.Duration, look func() (bool, string)) (bool, strin
 	start := time.Now()
 	end := time.NewTimer(timeout)
 	defer end.Stop()
-	longestPause := max(200*time.Millisecond, timeout/2000)
+	longestPause := max(4*every, 200*time.Millisecond, timeout/2000)
 	for {
 		done, state := look()
 		if done {

@@ -116,6 +116,8 @@ func (w *cutWorld) interleave() (release func()) {
 	late := w.open(in(debits, "late"))
 	w.open(in(debits, "kept"), in(credits, "kept"), consumed(steady, 4))()
 	w.awaitSummary("a transaction is open in t.debits/0")
+	// The node stores the source's end offsets at each full second. The rest happens before it does so again.
+	<-time.After(time.Until(time.Now().Truncate(time.Second).Add(1100 * time.Millisecond)))
 	release = w.open(in(slow, "slow"))
 	late()
 	w.open(in(credits, "later"), consumed(steady, 5))()
