@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
+	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -24,12 +26,14 @@ func AwaitApplied(t testing.TB, target Target) {
 	if !ok {
 		return
 	}
-	c.marking.Lock()
-	defer c.marking.Unlock()
+	unlock, err := lockFile(filepath.Join(c.dir, "marks.lock")) // other processes may use the cluster too
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
 	// A broker shows a piece of the log before it acts on it, but is done with it before it shows the next one: so two marks.
 	for range 2 {
-		c.marks++
-		mark := strconv.Itoa(math.MaxInt32 - c.marks)
+		mark := strconv.Itoa(math.MaxInt32 - rand.IntN(1<<30))
 		for _, step := range []func(context.Context, string) error{c.putMark, c.allShowMark} {
 			Eventually(t, 30*time.Second, func() (bool, string) {
 				err := step(t.Context(), mark)

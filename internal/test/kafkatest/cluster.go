@@ -20,7 +20,7 @@ import (
 type Cluster struct {
 	opts  Options
 	in    *install
-	root  string // removed at the end
+	root  string // removed at the end; empty if borrowed
 	dir   string // in root, one per attempt to start
 	id    string
 	nodes []*node
@@ -29,9 +29,6 @@ type Cluster struct {
 	stop  sync.Once
 
 	zooKeeper *process // nil with KRaft
-
-	marking sync.Mutex // held by AwaitApplied; guards marks
-	marks   int
 }
 
 // Start runs a cluster for this test alone and returns when topics can be created. It is stopped by t.Cleanup; if the test
@@ -155,7 +152,10 @@ func (c *Cluster) prepare() error {
 			return err
 		}
 	}
-	var err error
+	return c.connectAdmin()
+}
+
+func (c *Cluster) connectAdmin() (err error) {
 	c.admin, err = kgo.NewClient(append(c.internalOpts(), kgo.MetadataMinAge(100*time.Millisecond))...)
 	return err
 }
@@ -194,7 +194,7 @@ func (c *Cluster) close() {
 
 // removeUnless removes the cluster's files, unless the test failed.
 func (c *Cluster) removeUnless(failed bool) {
-	if !failed {
+	if !failed && c.root != "" {
 		os.RemoveAll(c.root)
 	}
 }

@@ -50,16 +50,26 @@ func (h *holder) get(name, version string, nodes int) (*Cluster, error) {
 		h.mu.Unlock()
 		return nil, errors.New("the package needs: func TestMain(m *testing.M) { kafkatest.Main(m) }")
 	}
-	key := name + "/" + version + "/" + strconv.Itoa(nodes)
+	key := sharedKey(name, version, nodes)
 	start, ok := h.clusters[key]
 	if !ok {
 		start = sync.OnceValues(func() (*Cluster, error) {
+			if c, err := borrow(key); c != nil || err != nil {
+				return c, err
+			}
 			return launch(SharedOptions(version, nodes))
 		})
 		h.clusters[key] = start
 	}
 	h.mu.Unlock()
 	return start()
+}
+
+// The names of the shared clusters.
+const first, second = "first", "second"
+
+func sharedKey(name, version string, nodes int) string {
+	return name + "/" + version + "/" + strconv.Itoa(nodes)
 }
 
 func (h *holder) closeAll(failed bool) {
@@ -80,12 +90,12 @@ func SharedOptions(version string, nodes int) Options {
 	return Options{Version: version, Nodes: nodes, Authorizer: true, Properties: map[string]string{"broker.session.timeout.ms": "60000"}}
 }
 
-// Shared returns a cluster that all tests of the package share: plain text, with an authorizer that allows its
-// clients everything. Tests use topics of their own (Topic), and leave the brokers alone: who kills, stops or
-// reconfigures one uses Start.
+// Shared returns a cluster that all tests of the package share, and under a Loan those of other packages too. It has plain text, and
+// an authorizer that allows its clients everything. Tests use topics and groups of their own (Topic), and leave the brokers alone:
+// a test that kills, stops or reconfigures one uses Start.
 func Shared(t testing.TB, version string, nodes int) *Cluster {
 	t.Helper()
-	return sharedAs(t, "first", version, nodes)
+	return sharedAs(t, first, version, nodes)
 }
 
 func sharedAs(t testing.TB, name, version string, nodes int) *Cluster {
@@ -109,7 +119,7 @@ func EachVersion(t *testing.T, fn func(t *testing.T, c *Cluster)) {
 // EachPair is EachVersion with a second shared cluster as the target, which always runs Kafka4.
 func EachPair(t *testing.T, fn func(t *testing.T, src, dst *Cluster)) {
 	t.Helper()
-	EachVersion(t, func(t *testing.T, src *Cluster) { fn(t, src, sharedAs(t, "second", Kafka4, 1)) })
+	EachVersion(t, func(t *testing.T, src *Cluster) { fn(t, src, sharedAs(t, second, Kafka4, 1)) })
 }
 
 // ForVersions is EachVersion for a test that starts its own cluster.
