@@ -24,6 +24,7 @@ func changesOf(t *testing.T, h http.Handler, query string, with ...func(*http.Re
 	return out
 }
 
+//lockstep:race
 func TestChanges_EveryNodeListsThoseOfAllNodes(t *testing.T) {
 	t.Parallel()
 	const orders = "/api/v1/links/dr/orders"
@@ -64,6 +65,7 @@ func TestChanges_AreBounded(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestChanges_MergeRequestsWithRuns(t *testing.T) {
 	t.Parallel()
 	const response = "internal: the hook's output"

@@ -120,6 +120,7 @@ func TestClient_NamesAreEscaped(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClient_RefusesStrangeAnswers(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -157,6 +158,7 @@ func TestClient_NobodyListens(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestNewClient_Addresses(t *testing.T) {
 	t.Parallel()
 	for _, bad := range []string{"127.0.0.1:7480", "localhost", "ftp://x", "http://", "::"} {

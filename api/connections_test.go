@@ -11,6 +11,7 @@ import (
 	"time"
 )
 
+//lockstep:race
 func TestConnections_FullServerStillAnswersHealthChecks(t *testing.T) {
 	t.Parallel()
 	srv := httptest.NewUnstartedServer(Handler(newFake(), nil, nil))
@@ -37,6 +38,7 @@ func TestConnections_FullServerStillAnswersHealthChecks(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestConnections_LongRequestsAreClosedLast(t *testing.T) {
 	t.Parallel()
 	c := &connections{limit: 2}

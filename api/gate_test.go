@@ -67,6 +67,7 @@ func TestGate_NoValidTokenLeftRejectsEveryCaller(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestGate_ForeignPageCannotPostWithAToken(t *testing.T) {
 	t.Parallel()
 	f, o := newFake(), securedOptions()
@@ -141,6 +142,7 @@ func TestAudit_Result(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestGate_FailedLoginsAreLimitedAndLockNoTokenOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -176,6 +178,7 @@ func TestGate_FailedLoginsAreLimitedAndLockNoTokenOut(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestLimits_AddressesAreBounded(t *testing.T) {
 	t.Parallel()
 	l := newLimits()
@@ -216,6 +219,7 @@ func (stuckBackend) Links(ctx context.Context) ([]Link, error) {
 	return nil, ctx.Err()
 }
 
+//lockstep:race
 func TestGate_ReadsAreLimitedInTimeAndNumber(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -256,6 +260,7 @@ func tokenClient(t *testing.T, server string, h http.Handler) (*Client, error) {
 	return c.WithToken(secretOf(RoleOperator))
 }
 
+//lockstep:race
 func TestClient_WaitsWhenItIsRateLimited(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -270,6 +275,7 @@ func TestClient_WaitsWhenItIsRateLimited(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestClient_TokenIsNotSentUnencryptedOrRedirected(t *testing.T) {
 	t.Parallel()
 	for server, allowed := range map[string]bool{

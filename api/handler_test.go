@@ -52,6 +52,7 @@ func golden(t *testing.T, name string, got []byte) {
 	}
 }
 
+//lockstep:race
 func TestHandler_Answers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -128,6 +129,7 @@ func TestHandler_MethodNotAllowedNamesTheAllowed(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHandler_ForeignHostIsRefused(t *testing.T) {
 	t.Parallel()
 	h := Handler(newFake(), prometheus.NewRegistry(), nil)
@@ -161,6 +163,7 @@ func TestHandler_ForeignPageCannotPost(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHandler_TooLargeBodyIsRefused(t *testing.T) {
 	t.Parallel()
 	body := `{"offsets":[` + strings.Repeat(" ", maxBody) + `]}`
@@ -173,6 +176,7 @@ func TestHandler_TooLargeBodyIsRefused(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHandler_BackendErrors(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

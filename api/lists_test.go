@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestLists_SearchAndPages(t *testing.T) {
 	t.Parallel()
 	f := newFake()

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestHandler_OrdersThatMakeNoSense(t *testing.T) {
 	t.Parallel()
 	for name, body := range map[string]string{
@@ -72,6 +73,7 @@ func TestHandler_OrdersThatMakeSense(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHandler_OrderHasItsTime(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]time.Duration{"": time.Minute, "?timeout=5s": 5 * time.Second, "?timeout=2m": 2 * time.Minute} {
@@ -134,6 +136,7 @@ func TestClient_OrderOutlivesTheLimitsOfQuestions(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClient_GivenUpOrderEndsTheServicesToo(t *testing.T) {
 	t.Parallel()
 	s := newSlow()

@@ -12,6 +12,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestProfile_IsOfThisNodeAndBounded(t *testing.T) {
 	t.Parallel()
 	forwarded := func(http.Handler) http.Handler {
@@ -34,6 +35,8 @@ func TestProfile_IsOfThisNodeAndBounded(t *testing.T) {
 }
 
 // Not parallel: a process has one CPU profiler.
+//
+//lockstep:race
 func TestProfile_CPUIsOneAtATimeAndEndsWithItsRequest(t *testing.T) {
 	h := Handler(newFake(), nil, nil)
 	if err := pprof.StartCPUProfile(io.Discard); err != nil {

@@ -18,6 +18,7 @@ type startingNode struct{ joined error }
 func (startingNode) Ready(context.Context) error    { return errors.New("link dr has not started yet") }
 func (n startingNode) Joined(context.Context) error { return n.joined }
 
+//lockstep:race
 func TestReadyz_OnlyClusterIgnoresLinks(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -38,6 +39,7 @@ func TestReadyz_OnlyClusterIgnoresLinks(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReadyz_ForCountsFromTheJoin(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

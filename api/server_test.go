@@ -15,6 +15,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+//lockstep:race
 func TestListenLoopback_RefusesOtherAddresses(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{":7480", "0.0.0.0:7480", "[::]:7480", "10.0.0.1:7480", "example.com:7480"} {
@@ -68,6 +69,7 @@ func newHTTPClient(t *testing.T) *http.Client {
 	return &http.Client{Transport: tr, Timeout: 10 * time.Second}
 }
 
+//lockstep:race
 func TestServe_FinishesRunningRequests(t *testing.T) {
 	t.Parallel()
 	entered, release := make(chan struct{}), make(chan struct{})
@@ -108,6 +110,7 @@ func TestServe_FinishesRunningRequests(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestServe_EndsWithTheListener(t *testing.T) {
 	t.Parallel()
 	l, err := ListenLoopback(t.Context(), "127.0.0.1:0")

@@ -72,6 +72,7 @@ func TestNewLane_LagIsNeverNegative(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSummarize(t *testing.T) {
 	t.Parallel()
 	lane := func(s model.State, r model.Reason, lag int64, seconds float64) Lane {

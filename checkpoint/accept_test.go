@@ -20,6 +20,8 @@ func TestSyncer_AcceptLooksAtAllGroups(t *testing.T) {
 }
 
 // An order that comes before the first pass shows no groups without a time.
+//
+//lockstep:race
 func TestSyncer_AcceptBeforeTheFirstPass(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

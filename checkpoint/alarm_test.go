@@ -112,6 +112,7 @@ func TestAlarms_LagBeginsWorsensAndEnds(t *testing.T) {
 	w.wants("over")
 }
 
+//lockstep:race
 func TestAlarms_LagAsShareOfTheLog(t *testing.T) {
 	t.Parallel()
 	w := watching(t, 1)
@@ -321,6 +322,8 @@ func TestAlarms_DoNotFlap(t *testing.T) {
 }
 
 // What is not known neither raises an alarm nor ends one.
+//
+//lockstep:race
 func TestAlarms_UnknownConcludesNothing(t *testing.T) {
 	t.Parallel()
 	w := watching(t, 2)
@@ -353,6 +356,8 @@ func TestAlarms_UnknownConcludesNothing(t *testing.T) {
 }
 
 // An hour without passes does not count towards a condition's duration.
+//
+//lockstep:race
 func TestAlarms_NobodyLooked(t *testing.T) {
 	t.Parallel()
 	w := watching(t, 1)
@@ -388,6 +393,7 @@ func TestAlarms_GroupsThatDropOut(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestAlarms_AllIsWorstFirst(t *testing.T) {
 	t.Parallel()
 	a := NewAlarms()

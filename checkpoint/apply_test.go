@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
+//lockstep:race
 func TestChanged(t *testing.T) {
 	t.Parallel()
 	at := func(offset int64) Group {
@@ -48,6 +49,7 @@ func TestChanged(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestUnauthorized_NamesWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	row := planned("g", 5, 9)
@@ -68,6 +70,7 @@ func TestUnauthorized_NamesWhatIsMissing(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCoordinators_MovedTo(t *testing.T) {
 	t.Parallel()
 	of := func(leaders ...kafka.Leader) coordinators {

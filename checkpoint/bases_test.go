@@ -120,6 +120,7 @@ func TestBases_SurviveARestart(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestBases_ForgetPositionAndGroup(t *testing.T) {
 	t.Parallel()
 	topic := &stateTopic{}
@@ -147,6 +148,7 @@ func TestBases_ForgetPositionAndGroup(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestBases_WhatCouldNotBeStoredIsNotShown(t *testing.T) {
 	t.Parallel()
 	topic := &stateTopic{fail: errAway}
@@ -209,6 +211,7 @@ func TestBases_EchoOfAnOlderSave(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestBases_NewerFormatStopsTheReading(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"group/billing/orders", "history/billing/orders/3"} {
@@ -329,6 +332,8 @@ func (s *silentTopic) Put(ctx context.Context, es ...statelog.Entry) error {
 }
 
 // A state topic that takes nothing holds a pass up for a while only, and is not given the same again and again.
+//
+//lockstep:race
 func TestBases_StateTopicThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -82,6 +82,7 @@ func TestCase6_RestartTranslatesWhatLagsBehind(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase9_ActiveGroupIsNotRewound(t *testing.T) {
 	t.Parallel()
 	for _, state := range []string{"Stable", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", ""} {
@@ -164,6 +165,8 @@ func TestCase129_OffsetsDoNotExpire(t *testing.T) {
 }
 
 // The target's offset must not expire while syncing is held: an operator may take days to react.
+//
+//lockstep:race
 func TestCase129_NorWhileSomebodyHasToLook(t *testing.T) {
 	t.Parallel()
 	unstable := group(0)
@@ -253,6 +256,8 @@ func TestRule_SetBackToWhereItOnceStood(t *testing.T) {
 }
 
 // A base for one target group does not apply to another, after groups.rename has changed.
+//
+//lockstep:race
 func TestRule_RenameChanges(t *testing.T) {
 	t.Parallel()
 	in := Input{

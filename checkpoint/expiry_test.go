@@ -19,6 +19,7 @@ func newExpiryRig(t *testing.T) logRig {
 	return r
 }
 
+//lockstep:race
 func TestExpiry_WhatIsSuspect(t *testing.T) {
 	t.Parallel()
 	commit := func(r logRig) {
@@ -68,6 +69,7 @@ func TestExpiry_WhatIsSuspect(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestExpiry_DeletedOneByOne(t *testing.T) {
 	t.Parallel()
 	r := newExpiryRig(t)
@@ -80,6 +82,7 @@ func TestExpiry_DeletedOneByOne(t *testing.T) {
 	r.wants("g3", StateSuspectSource, 50_000)
 }
 
+//lockstep:race
 func TestExpiry_TopicThatAnActiveGroupLeft(t *testing.T) {
 	t.Parallel()
 	r := newExpiryRig(t)
@@ -97,6 +100,8 @@ func TestExpiry_TopicThatAnActiveGroupLeft(t *testing.T) {
 }
 
 // The target still has the old offset when the group commits again, far before it. Later the stored offset is removed.
+//
+//lockstep:race
 func TestExpiry_GroupComesBack(t *testing.T) {
 	t.Parallel()
 	r := newExpiryRig(t)

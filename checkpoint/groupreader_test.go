@@ -14,6 +14,7 @@ func answerOf(parts ...kmsg.OffsetFetchResponseGroupTopicPartition) []kmsg.Offse
 	return []kmsg.OffsetFetchResponseGroupTopic{{Topic: topic, Partitions: parts}}
 }
 
+//lockstep:race
 func TestSameAs_OnlyIfNothingChanged(t *testing.T) {
 	t.Parallel()
 	type part = kmsg.OffsetFetchResponseGroupTopicPartition
@@ -52,6 +53,8 @@ func TestSameAs_OnlyIfNothingChanged(t *testing.T) {
 }
 
 // An Observer shows what changed, and does not change what it showed before.
+//
+//lockstep:race
 func TestObserver_ShowsChanges(t *testing.T) {
 	t.Parallel()
 	_, c, groups := fakeGroups(t, 3)
@@ -82,6 +85,8 @@ func TestObserver_ShowsChanges(t *testing.T) {
 }
 
 // A group that is no longer listed counts as deleted only if its coordinator confirms that.
+//
+//lockstep:race
 func TestObserver_UnlistedIsNotGone(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 3)

@@ -109,6 +109,8 @@ func TestHistory_BeforeAndAfterWhatIsUnusual(t *testing.T) {
 }
 
 // A group that is not planned again keeps its rows from pass to pass.
+//
+//lockstep:race
 func TestHistory_OneMoveBackIsNotedOnce(t *testing.T) {
 	t.Parallel()
 	n := newNotes(t)
@@ -161,6 +163,7 @@ func TestHistory_SpreadOverAWeek(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHistory_MarkedOnesDoNotFillIt(t *testing.T) {
 	t.Parallel()
 	n := newNotes(t)
@@ -182,6 +185,7 @@ func TestHistory_MarkedOnesDoNotFillIt(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHistory_AnotherProcessGoesOn(t *testing.T) {
 	t.Parallel()
 	n := newNotes(t)
@@ -203,6 +207,7 @@ func TestHistory_AnotherProcessGoesOn(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHistory_WhatIsGoneForAWeekIsRemoved(t *testing.T) {
 	t.Parallel()
 	n := newNotes(t)
@@ -228,6 +233,7 @@ func TestHistory_WhatIsGoneForAWeekIsRemoved(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHistory_PassThatFailedOrCannotBeStored(t *testing.T) {
 	t.Parallel()
 	n := newNotes(t)

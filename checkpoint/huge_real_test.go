@@ -32,6 +32,8 @@ func TestCommit_HugeGroup(t *testing.T) {
 }
 
 // The parts of a commit have all positions, each once.
+//
+//lockstep:race
 func TestCommit_InParts(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 1)

@@ -9,6 +9,8 @@ import (
 )
 
 // A group that cannot be read has not vanished.
+//
+//lockstep:race
 func TestOrLast_GroupsThatTheSourceDoesNotTellOf(t *testing.T) {
 	t.Parallel()
 	k, broken := Key{Topic: "orders"}, errors.New("NOT_COORDINATOR")

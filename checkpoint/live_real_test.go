@@ -221,6 +221,8 @@ func TestObserve_GroupDeletedMeanwhile(t *testing.T) {
 }
 
 // Metadata that the target does not take costs the metadata, not the position.
+//
+//lockstep:race
 func TestApply_MetadataTooLargeForTheTarget(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, kc *kafkatest.Cluster) {

@@ -21,6 +21,7 @@ func withMetadata(offset int64, metadata string) *Group {
 	return g
 }
 
+//lockstep:race
 func TestParallelConsumerOffsets_AllEncodings(t *testing.T) {
 	t.Parallel()
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
@@ -41,6 +42,7 @@ func TestParallelConsumerOffsets_AllEncodings(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPlan_MetadataNeedsOneToOneOffsets(t *testing.T) {
 	t.Parallel()
 	// Source offset 110 is a transaction marker, and target offset 200 a seal.

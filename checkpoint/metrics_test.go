@@ -7,6 +7,8 @@ import (
 )
 
 // Group names come from clients, and not every broker demands UTF-8 of them. A scrape gets all series nonetheless.
+//
+//lockstep:race
 func TestCollector_AnyName(t *testing.T) {
 	t.Parallel()
 	names := []string{"", "a\nb/ü", "bad\xff", "bad\xfe"}

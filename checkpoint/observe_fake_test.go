@@ -35,6 +35,8 @@ func fakeGroups(t *testing.T, n int, opts ...kfake.Opt) (*kafkatest.Fake, *kafka
 }
 
 // A broker from before Kafka 2.6 lists neither states nor types, and fetches offsets for one group at a time.
+//
+//lockstep:race
 func TestObserve_OldBrokers(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 40, kfake.MaxVersions(kversion.V2_4_0()))
@@ -101,6 +103,8 @@ func answerAlways(fake *kafkatest.Fake, key kmsg.Key, answer func(kmsg.Request) 
 }
 
 // If one broker does not list its groups, the result is Partial: those groups have not vanished.
+//
+//lockstep:race
 func TestObserve_BrokerThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	for name, answer := range map[string]func(kmsg.Request) (kmsg.Response, error){
@@ -143,6 +147,7 @@ func TestObserve_BrokerThatDoesNotAnswer(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestObserve_NobodyAnswers(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 2)
@@ -180,6 +185,7 @@ func fetchCode(fake *kafkatest.Fake, group string, code *kerr.Error) {
 	})
 }
 
+//lockstep:race
 func TestObserve_OneGroupFails(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -253,6 +259,8 @@ func commitAnswer(req *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitR
 }
 
 // A commit without a response may or may not be written, so it is retried.
+//
+//lockstep:race
 func TestApply_CommitWithoutAnswer(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 1)
@@ -296,6 +304,8 @@ func TestApply_CommitOnTheWire(t *testing.T) {
 }
 
 // A coordinator that moves is asked again; the group's positions are then written.
+//
+//lockstep:race
 func TestCommit_CoordinatorMoves(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 1)

@@ -13,6 +13,8 @@ import (
 )
 
 // Without ListGroups groups are read by name, and one with members keeps its offsets even if nothing says that it has any.
+//
+//lockstep:race
 func TestApply_TargetWithoutListGroups(t *testing.T) {
 	t.Parallel()
 	kc := kafkatest.Shared(t, kafkatest.Kafka4, 1)

@@ -2,6 +2,7 @@ package checkpoint
 
 import "testing"
 
+//lockstep:race
 func TestSyncer_RemedyFollowsTheCommitter(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

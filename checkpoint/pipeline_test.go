@@ -61,6 +61,8 @@ func TestPipeline_WaitsForItsOutput(t *testing.T) {
 }
 
 // The lag is ten times what the waiting observations would cover without thinning.
+//
+//lockstep:race
 func TestPipeline_SteadyLagStarvesNothing(t *testing.T) {
 	t.Parallel()
 	const lag = 10 * maxObservations
@@ -80,6 +82,7 @@ func TestPipeline_SteadyLagStarvesNothing(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPipeline_WhatHolds(t *testing.T) {
 	t.Parallel()
 	other := Key{"other", 0}
@@ -132,6 +135,7 @@ type named struct{ prefixed }
 
 func (named) Pipeline(group string) bool { return group == "enrich" }
 
+//lockstep:race
 func TestPipeline_FirstOffsetWaits(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRig(t)
@@ -149,6 +153,8 @@ func TestPipeline_FirstOffsetWaits(t *testing.T) {
 }
 
 // A rewind is followed at once. What the group then rereads is held again, whatever was observed before.
+//
+//lockstep:race
 func TestPipeline_Rewind(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRig(t)
@@ -166,6 +172,7 @@ func TestPipeline_Rewind(t *testing.T) {
 	r.wants("app", StateSynced, 220)
 }
 
+//lockstep:race
 func TestPipeline_AcceptStopsAtTheHeldOffset(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRig(t)
@@ -183,6 +190,8 @@ func TestPipeline_AcceptStopsAtTheHeldOffset(t *testing.T) {
 }
 
 // With exactly-once processing the offset is often in an open transaction. The one before is released all the same.
+//
+//lockstep:race
 func TestPipeline_UnstableOffset(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRig(t)

@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestSummary_RemedyOfAnExcludedGroup(t *testing.T) {
 	t.Parallel()
 	for detail, want := range map[string]string{

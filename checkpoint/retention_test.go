@@ -7,6 +7,8 @@ import (
 )
 
 // A target that forgets soon and cannot be asked for a while forgets as soon as before.
+//
+//lockstep:race
 func TestSyncer_RetentionIsNotForgotten(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

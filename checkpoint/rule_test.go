@@ -28,6 +28,7 @@ func reopened(t *testing.T) Lane {
 	return laneOf(m).with(func(l *Lane) { l.Opening = 2 })
 }
 
+//lockstep:race
 func TestRule(t *testing.T) {
 	t.Parallel()
 	ago := func(d time.Duration, off int64) Stamped { return Stamped{Offset: off, At: start.Add(-d)} }
@@ -143,6 +144,7 @@ func TestRule_RecordsAgain(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRule_SyncOffWritesAndStoresNothing(t *testing.T) {
 	t.Parallel()
 	rules := usual()
@@ -243,6 +245,7 @@ func TestRule_ForgetsWhatHasLanded(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPlan_RowsOfGroups(t *testing.T) {
 	t.Parallel()
 	lane := standard(t)
@@ -312,6 +315,8 @@ func TestPlan_IsPure(t *testing.T) {
 }
 
 // A staging application that has read up to the synced offset and stopped must not be moved past newer records.
+//
+//lockstep:race
 func TestRule_StagingLeavesGroupsThatRanOnTheTarget(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -326,6 +331,7 @@ func TestRule_StagingLeavesGroupsThatRanOnTheTarget(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRule_StagingReplacesOffsetsThatARefreshDeleted(t *testing.T) {
 	t.Parallel()
 	refreshed := laneOf(mapOf(t, 1100, 600, model.Span{Src: 1000, Dst: 500, N: 100}))

@@ -3,6 +3,8 @@ package checkpoint
 import "testing"
 
 // The cached log start of a target topic does not apply after the topic was recreated.
+//
+//lockstep:race
 func TestSyncer_StartOfAnotherLog(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

@@ -37,6 +37,7 @@ func (p process) barrier(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestBases_ThroughTheStateTopic(t *testing.T) {
 	t.Parallel()
 	fake := kafkatest.NewFake(t)

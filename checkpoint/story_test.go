@@ -256,6 +256,7 @@ func (s *story) settle() {
 	}
 }
 
+//lockstep:race
 func TestRule_Stories(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

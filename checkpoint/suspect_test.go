@@ -14,6 +14,7 @@ func suspected(b *Base, since time.Duration, forever bool) *Base {
 	})
 }
 
+//lockstep:race
 func TestSuspect(t *testing.T) {
 	t.Parallel()
 	good := base(50_010, 50_000)
@@ -113,6 +114,7 @@ func TestSuspect_PassesWhileTheTargetIsActive(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSuspect_ManyAtOnceWaitForEver(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

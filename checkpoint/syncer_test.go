@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestSyncer_FollowsTheSource(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -80,6 +81,7 @@ func TestSyncer_NothingIsReadAnewWhileNothingChanges(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSyncer_ReusesIdleLanesAndLeavesEarlierPassesAlone(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -96,6 +98,7 @@ func TestSyncer_ReusesIdleLanesAndLeavesEarlierPassesAlone(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSyncer_WhatOthersDoOnTheTarget(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -167,6 +170,8 @@ func TestSyncer_SourceAway(t *testing.T) {
 }
 
 // One group that cannot be read, and groups that an incomplete list lacks, are as they were; nothing has vanished.
+//
+//lockstep:race
 func TestSyncer_SomeGroupsUnreadable(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -198,6 +203,7 @@ func TestSyncer_SomeGroupsUnreadable(t *testing.T) {
 	r.wants("billing", StateSynced, 495)
 }
 
+//lockstep:race
 func TestSyncer_EveryGroupIsExplained(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -255,6 +261,7 @@ func TestSyncer_SettingsChangeWhileItRuns(t *testing.T) {
 	r.wants("x-one", StateSynced, 590)
 }
 
+//lockstep:race
 func TestSyncer_PausedLinkWritesNothing(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -274,6 +281,7 @@ func TestSyncer_PausedLinkWritesNothing(t *testing.T) {
 	r.wants("billing", StateSynced, 590)
 }
 
+//lockstep:race
 func TestSyncer_ReplacedSourceIsNotLookedAt(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -292,6 +300,8 @@ func TestSyncer_ReplacedSourceIsNotLookedAt(t *testing.T) {
 }
 
 // What begins to hold the link in the middle of a pass holds its writes.
+//
+//lockstep:race
 func TestSyncer_HeldInTheMiddleOfAPass(t *testing.T) {
 	t.Parallel()
 	for _, hold := range []Hold{{Source: "another cluster answers"}, {Writes: "paused"}} {
@@ -317,6 +327,8 @@ func TestSyncer_HeldInTheMiddleOfAPass(t *testing.T) {
 }
 
 // Without a durable base nothing is committed: a crash in between would make of us a stranger.
+//
+//lockstep:race
 func TestSyncer_BaseComesFirst(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -384,6 +396,8 @@ func TestSyncer_LaneHeldAndOpenedAgain(t *testing.T) {
 
 // Topic sync notices a recreated topic only seconds later. A group that starts over in the new topic must not be rewound on
 // the target meanwhile.
+//
+//lockstep:race
 func TestSyncer_TopicMadeAgainMovesNothingBack(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -405,6 +419,7 @@ func TestSyncer_TopicMadeAgainMovesNothingBack(t *testing.T) {
 	r.wants("billing", StateSynced, 40)
 }
 
+//lockstep:race
 func TestSyncer_RunPassesAndWakes(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -430,6 +445,7 @@ type listen chan Pass
 
 func (l listen) Passed(p Pass) { l <- p }
 
+//lockstep:race
 func TestAccept_PlansThenDoes(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -477,6 +493,8 @@ func checkSteps(t *testing.T, steps []model.OrderStep, want map[string]string, d
 }
 
 // A source position that is suspect is followed when it is accepted; one that vanished is forgotten.
+//
+//lockstep:race
 func TestAccept_SuspectSource(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

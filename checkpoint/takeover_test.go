@@ -7,6 +7,8 @@ import (
 )
 
 // A process that was frozen between planning and committing reads the state topic first: another process may have taken the link over.
+//
+//lockstep:race
 func TestSyncer_TakenOverInTheMiddleOfAPass(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

@@ -34,6 +34,7 @@ func healed(t *testing.T) Lane {
 	return laneOf(mapOf(t, 2200, 2701, model.Span{N: 1500}, model.Span{Src: 1500, Dst: 2001, N: 700})).with(func(l *Lane) { l.Opening = 2 })
 }
 
+//lockstep:race
 func TestTruncation_GroupGoesToTheFirstNewRecord(t *testing.T) {
 	t.Parallel()
 	r := newTruncationRig(t, 2000)
@@ -70,6 +71,8 @@ func TestTruncation_GroupAheadOfTheLane(t *testing.T) {
 }
 
 // The lane has healed and the source died before the next pass: no epoch can be validated.
+//
+//lockstep:race
 func TestTruncation_StoredOffsetWithoutTheSource(t *testing.T) {
 	t.Parallel()
 	for stored, want := range map[int64]int64{1800: 2001, 1501: 2001, 1400: 1400} {

@@ -17,6 +17,7 @@ func opposed(t *testing.T, from string, b *Base) Lane {
 	return lane
 }
 
+//lockstep:race
 func TestTwoWay_OnlyTheConsumersCommitsAreSynced(t *testing.T) {
 	t.Parallel()
 	older := func(b *Base) { b.At = b.At.Add(-time.Hour) }
@@ -52,6 +53,7 @@ func TestTwoWay_OnlyTheConsumersCommitsAreSynced(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTwoWay_WithoutTheInverseMap(t *testing.T) {
 	t.Parallel()
 	gone := inverseLane("orders", &Inverse{Link: "ba"})

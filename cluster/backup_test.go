@@ -43,6 +43,8 @@ func TestBackup_OfAnyMember(t *testing.T) {
 
 // A new cluster restores the complete backup, whichever node has the file or is elected first. Its lanes are reassigned with
 // epochs that the original cluster never reached.
+//
+//lockstep:race
 func TestBackup_ANewClusterBeginsWithIt(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)
@@ -118,6 +120,7 @@ func TestBackup_IsNotLoadedIntoACluster(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestBackup_DamagedIsRefused(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+//lockstep:race
 func TestView_Agreed(t *testing.T) {
 	t.Parallel()
 	a, b := map[string]string{"links[0].topics": "1"}, map[string]string{"links[0].topics": "2"}

@@ -275,6 +275,7 @@ func killedAfter(t *testing.T, dir string, lines int) (last uint64) {
 	return last
 }
 
+//lockstep:race
 func TestDisk_LockedByAnother(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -290,6 +291,7 @@ func TestDisk_LockedByAnother(t *testing.T) {
 	r.leader()
 }
 
+//lockstep:race
 func TestDisk_NotAllowed(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -481,6 +483,8 @@ func TestDisk_LogOlderThanSnapshot(t *testing.T) {
 }
 
 // A node whose log is gone does not know how it voted: it has to come in as a new one.
+//
+//lockstep:race
 func TestDisk_LogIsGone(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -495,6 +499,8 @@ func TestDisk_LogIsGone(t *testing.T) {
 }
 
 // A leader whose snapshot is damaged finds out, and takes another: a member that needs it gets everything.
+//
+//lockstep:race
 func TestDisk_LeaderCannotReadItsSnapshot(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)

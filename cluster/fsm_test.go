@@ -56,6 +56,7 @@ func story() []Command {
 	}
 }
 
+//lockstep:race
 func TestFSM_Story(t *testing.T) {
 	t.Parallel()
 	f := newFSM()
@@ -82,6 +83,8 @@ func TestFSM_Story(t *testing.T) {
 }
 
 // A command that names an outdated epoch has no effect.
+//
+//lockstep:race
 func TestFSM_OldEpochsAreVoid(t *testing.T) {
 	t.Parallel()
 	f := newFSM()
@@ -108,6 +111,7 @@ func TestFSM_OldEpochsAreVoid(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFSM_EntriesOfANewerVersion(t *testing.T) {
 	t.Parallel()
 	f := newFSM()

@@ -185,6 +185,8 @@ func TestFull_AllDisks(t *testing.T) {
 }
 
 // A node can be stopped while its disk is full, and has everything when it is started again.
+//
+//lockstep:race
 func TestFull_StopMeanwhile(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)
@@ -216,6 +218,8 @@ func TestFull_StopMeanwhile(t *testing.T) {
 }
 
 // A node that starts with a full disk says so.
+//
+//lockstep:race
 func TestFull_AtTheStart(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -228,6 +232,8 @@ func TestFull_AtTheStart(t *testing.T) {
 }
 
 // A disk that fails for good ends the node with what to do, and does not take the process down.
+//
+//lockstep:race
 func TestFull_BrokenDisk(t *testing.T) {
 	t.Parallel()
 	for _, who := range []string{"leader", "follower"} {

@@ -10,6 +10,8 @@ import (
 )
 
 // All members have the same view, whichever of them began with a snapshot, and the leader finds out when one has not.
+//
+//lockstep:race
 func TestHealth_DivergedIsFound(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)
@@ -68,6 +70,7 @@ func gathered(t *testing.T, n *Node) map[string]float64 {
 	return out
 }
 
+//lockstep:race
 func TestCollector_TellsOfTheCluster(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)

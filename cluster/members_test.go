@@ -174,6 +174,8 @@ func TestMembers_RemovedComesBack(t *testing.T) {
 }
 
 // A removed node that the others' cluster.peers no longer lists is rejected, and causes no election.
+//
+//lockstep:race
 func TestMembers_RemovedForGood(t *testing.T) {
 	t.Parallel()
 	r := newCalmRing(t)
@@ -415,6 +417,8 @@ func TestLead_FollowsTheLeader(t *testing.T) {
 }
 
 // After a failed leadership transfer, the leader tasks restart, whatever caused the transfer.
+//
+//lockstep:race
 func TestLead_GoesOnWhenNobodyTakesOver(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)
@@ -597,6 +601,8 @@ func TestScale_HundredThousandLanes(t *testing.T) {
 }
 
 // A peer that has never started has a vote all the same: it is shown, and can be removed.
+//
+//lockstep:race
 func TestMembers_PeerThatNeverStarted(t *testing.T) {
 	t.Parallel()
 	r := newCalmRing(t)

@@ -234,6 +234,7 @@ func (r *ring) owners(via string) map[string]int {
 	return count
 }
 
+//lockstep:race
 func TestNode_ThreeNodesShareLanes(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 3)

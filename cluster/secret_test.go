@@ -109,6 +109,7 @@ func TestSecret_MismatchNamesTheKeyOnBothSides(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSecret_BothSidesMustProveIt(t *testing.T) {
 	t.Parallel()
 	if clientErr, serverErr := handshake(t, withSecrets(oldSecret), withSecrets(oldSecret)); clientErr != nil || serverErr != nil {

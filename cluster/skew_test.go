@@ -15,6 +15,8 @@ import (
 )
 
 // A restore replaces the entire view: state that was deleted before the snapshot does not survive it.
+//
+//lockstep:race
 func TestFSM_RestoreReplaces(t *testing.T) {
 	t.Parallel()
 	ahead, behind := newFSM(), newFSM()
@@ -220,6 +222,8 @@ func TestNode_ReplayHasNoEffectOutside(t *testing.T) {
 }
 
 // Raft drops the committed entries that still wait for the state machine when it shuts down, each with a chance of one in two.
+//
+//lockstep:race
 func TestNode_FatalErrorEndsAllWaitsForRaft(t *testing.T) {
 	t.Parallel()
 	r := newRing(t, 1)

@@ -215,6 +215,8 @@ func TestTLS_StrangersAreShutOut(t *testing.T) {
 }
 
 // A certificate of the authority does not make a stranger, who has no certificate at all, come in.
+//
+//lockstep:race
 func TestTLS_WithoutCertificate(t *testing.T) {
 	t.Parallel()
 	ours := newAuthority(t, "ours")
@@ -236,6 +238,8 @@ func TestTLS_WithoutCertificate(t *testing.T) {
 }
 
 // Nodes with and without TLS reject each other in both directions. Both report it, and keep running.
+//
+//lockstep:race
 func TestTLS_AgainstPlain(t *testing.T) {
 	t.Parallel()
 	ours := newAuthority(t, "ours")

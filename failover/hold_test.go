@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/statelog"
 )
 
+//lockstep:race
 func TestHold_SecondMachineIsRefusedWhileTheFirstLives(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -29,6 +30,7 @@ func TestHold_SecondMachineIsRefusedWhileTheFirstLives(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestHold_PassesOn(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -69,6 +71,8 @@ func TestHold_PassesOn(t *testing.T) {
 }
 
 // Two machines that start at once both see no holder: the order of the log decides.
+//
+//lockstep:race
 func TestHold_OfTwoAtOnceOneWins(t *testing.T) {
 	t.Parallel()
 	l := &topic{}
@@ -170,6 +174,8 @@ func TestJournal_KeepsThePartsOfAStep(t *testing.T) {
 }
 
 // Steps store what they are about to change. A holder that has not read the takeover yet must not change it.
+//
+//lockstep:race
 func TestKeep_FailsAfterAnUnreadTakeover(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -190,6 +196,7 @@ func TestKeep_FailsAfterAnUnreadTakeover(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestJournal_ForgetsOldRuns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestHook_LeavesABackgroundProcess(t *testing.T) {
 	t.Parallel()
 	for _, timeout := range []time.Duration{time.Minute, hookGrace} { // the second expires while the output is still open
@@ -34,6 +35,7 @@ func TestHook_LeavesABackgroundProcess(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHook_NamesTheDeadlineThatExpired(t *testing.T) {
 	t.Parallel()
 	args := []string{"sleep", "120"}

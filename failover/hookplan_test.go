@@ -3,6 +3,8 @@ package failover
 import "testing"
 
 // Viewers of the API see plans, the state topic stores them, and an argument may be a webhook's secret address.
+//
+//lockstep:race
 func TestHook_PlanNamesOnlyTheProgram(t *testing.T) {
 	t.Parallel()
 	step := new(job).hook(StepBefore, []string{"/usr/bin/curl", "https://chat.example/hooks/s3cret"}, true)

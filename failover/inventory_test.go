@@ -85,6 +85,7 @@ func TestInventory_OnlyLaterTopicsAreNew(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestInventory_RetriedErrorIsNoProblem(t *testing.T) {
 	t.Parallel()
 	got := Inventory{}.WithTopics([]topicsync.TopicStatus{
@@ -105,6 +106,7 @@ func TestInventory_GroupsOutliveAFailedPass(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestInventory_StoresOnlyFirstOffsetsOfAPausedLink(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

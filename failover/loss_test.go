@@ -6,6 +6,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestAftermath_OfATopicDeletedBeforeItsFirstCopy(t *testing.T) {
 	for end, want := range map[int64]uncertainty{-1: tailExpired, 0: certain, 3: tailExpired} {
 		l := Lane{Lane: model.Lane{Topic: "orders"}, Readable: -1, Extra: true, Seen: Sighting{Reason: model.ReasonSourceDeleted}}

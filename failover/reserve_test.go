@@ -11,6 +11,7 @@ import (
 	"lockstep/offsetsync"
 )
 
+//lockstep:race
 func TestReservations_ByWhatIsKnownOfTheSource(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestHold_StoresALargeLinkInRecordsThatKafkaAccepts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

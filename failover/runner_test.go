@@ -91,6 +91,7 @@ func TestRunner_ResumesWhereItStopped(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRunner_StopsWhenItCannotStore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -110,6 +111,7 @@ func TestRunner_StopsWhenItCannotStore(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestRunner_StepsOfAnotherRelease(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -124,6 +126,7 @@ func TestRunner_StepsOfAnotherRelease(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestRunner_AbortUndoesBackwardsWhatCanBeUndone(t *testing.T) {
 	t.Parallel()
 	for i, name := range []string{"hook", "stop", "seal", "groups"} {
@@ -152,6 +155,7 @@ func TestRunner_AbortUndoesBackwardsWhatCanBeUndone(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRunner_AbortThatFailedGoesOn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -196,6 +200,7 @@ func TestJob_AbortGoesByWhatTheJournalSaysNow(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestRunner_AbortLeavesNoStepRunning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

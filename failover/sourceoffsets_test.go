@@ -51,6 +51,7 @@ func TestSightings_TheNewestOfEachLane(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSightings_OnlyTheLastRecordOfAKeyCounts(t *testing.T) {
 	t.Parallel()
 	const at = `"at":"2026-01-01T00:00:00Z"`
@@ -111,6 +112,7 @@ func TestSightings_SourceThatDoesNotAnswer(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSightings_ManyLanesInSeveralRecords(t *testing.T) {
 	t.Parallel()
 	l := &topic{}

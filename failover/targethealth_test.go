@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestFaults_CountOnlyReplicasThatRespond(t *testing.T) {
 	t.Parallel()
 	listed := map[int32]string{1: "a:1", 2: "b:1", 3: "c:1"}
@@ -42,6 +43,7 @@ func TestFaults_CountOnlyReplicasThatRespond(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCoordinatorPartition_IsKafkas(t *testing.T) {
 	t.Parallel()
 	// Their hash codes in Java are 96354, the lowest int, 218747749 and, with a surrogate pair, 1772899.
@@ -62,6 +64,7 @@ func kinds(p Picture) (out []string) {
 	return out
 }
 
+//lockstep:race
 func TestJudge_NamesALaneThatStalls(t *testing.T) {
 	t.Parallel()
 	long := t0.Add(-time.Minute)
@@ -95,6 +98,7 @@ func TestJudge_AnUnreadOffsetIsNotAMissingOne(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestInventory_KeepsGroupsThatCouldNotBeRead(t *testing.T) {
 	t.Parallel()
 	key := checkpoint.Key{Topic: "orders"}
@@ -111,6 +115,7 @@ func TestInventory_KeepsGroupsThatCouldNotBeRead(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMarkDeleted_NeedsMoreThanAListing(t *testing.T) {
 	t.Parallel()
 	const deleted, uncopied = "note source_deleted", "unsafe never_copied, note end_unknown"

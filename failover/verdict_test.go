@@ -31,6 +31,7 @@ func picture(lanes ...Lane) Picture {
 	return Picture{At: t0, Lanes: lanes, Source: errors.New("connection refused")}
 }
 
+//lockstep:race
 func TestJudge_NamesEachDanger(t *testing.T) {
 	t.Parallel()
 	unled := func(l *Lane) { l.Led = false }

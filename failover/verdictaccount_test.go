@@ -59,6 +59,7 @@ func checkAccounts(t *testing.T, cases map[string]accountCase) {
 	}
 }
 
+//lockstep:race
 func TestJudge_AccountsForTopics(t *testing.T) {
 	t.Parallel()
 	has := func(name string, topic SourceTopic) func(*Picture) {
@@ -92,6 +93,7 @@ func TestJudge_AccountsForTopics(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestJudge_AccountsForOffsetRanges(t *testing.T) {
 	t.Parallel()
 	on := func(change func(*Lane)) func(*Picture) { return func(p *Picture) { change(&p.Lanes[0]) } }
@@ -122,6 +124,7 @@ func TestJudge_AccountsForOffsetRanges(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestJudge_AccountsForGroups(t *testing.T) {
 	t.Parallel()
 	has := func(name string, g SourceGroup) func(*Picture) {
@@ -168,6 +171,7 @@ func TestJudge_AccountsForGroups(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestJudge_AccountsForConfigsAndACLs(t *testing.T) {
 	t.Parallel()
 	item := func(state drift.State, side drift.Side, destroys bool) func(*Picture) {
@@ -201,6 +205,7 @@ func TestJudge_SentenceNamesTenAndItemsAll(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestJudge_PausedTopic(t *testing.T) {
 	t.Parallel()
 	p := healthy(t)
@@ -224,6 +229,8 @@ func TestJudge_ForceKeepsTheOptionsOfThePlan(t *testing.T) {
 }
 
 // A link stores the source's topics without waiting for its first pass over the groups.
+//
+//lockstep:race
 func TestJudge_SourceLostBeforeItsGroupsWereListed(t *testing.T) {
 	t.Parallel()
 	unlisted := func(p *Picture) { p.Inventory.Groups, p.Groups = nil, nil }

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestConnectOffsets_Findings(t *testing.T) {
 	t.Parallel()
 	seen := t0.Add(-time.Hour)
@@ -48,6 +49,7 @@ func TestConnectOffsets_Findings(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestConnectOffsets_IncompleteSearchIsNamed(t *testing.T) {
 	t.Parallel()
 	found := connectOffsets{err: errors.New("timeout")}.findings(&Picture{}, model.FailoverOptions{}, nil)

@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestKeptTail_DeletionIsAdvisedOnlyForAStandby(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

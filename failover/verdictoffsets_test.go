@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestVerdict_Offsets(t *testing.T) {
 	t.Parallel()
 	const deletion = "delete its mirror"

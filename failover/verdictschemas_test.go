@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestJudge_Schemas(t *testing.T) {
 	t.Parallel()
 	type status = model.SchemaStatus

@@ -9,6 +9,7 @@ import (
 	"lockstep/verify"
 )
 
+//lockstep:race
 func TestJudge_Mismatches(t *testing.T) {
 	t.Parallel()
 	const found = "record range orders/0 (1 changed record at source offset 7 and target offset 9) verified as different on source and target"
@@ -42,6 +43,7 @@ func TestJudge_Mismatches(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestJudge_AnotherProducer(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

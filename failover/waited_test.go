@@ -39,6 +39,8 @@ func TestSighting_Waited(t *testing.T) {
 }
 
 // The lag counts from the same time after a second restart, and after the source has failed.
+//
+//lockstep:race
 func TestSightings_LagOutlastsRestarts(t *testing.T) {
 	t.Parallel()
 	l := &topic{}
@@ -71,6 +73,7 @@ func TestSightings_LagOutlastsRestarts(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRisks_LowerBoundIsNotTheLag(t *testing.T) {
 	t.Parallel()
 	r := risks(picture(lane("orders", 0), lane("orders", 1, func(l *Lane) {

@@ -105,6 +105,7 @@ func TestAdopt_IsHandedOnUntilARebuild(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestAdopt_OffsetBeforeTheMapSkipsNothing(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")

@@ -38,6 +38,8 @@ func TestMap_RecordsBehindTheLogStart(t *testing.T) {
 }
 
 // After any sequence of changes, Records equals a count over every span.
+//
+//lockstep:race
 func TestMap_RecordsEqualsANaiveCount(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

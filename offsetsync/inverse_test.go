@@ -9,6 +9,8 @@ import (
 )
 
 // The inverse of a growing, trimmed map translates every target offset to the next copied record's source offset.
+//
+//lockstep:race
 func TestInverse_FollowsAGrowingMap(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

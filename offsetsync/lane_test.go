@@ -57,6 +57,7 @@ func TestLane_FirstSuccessorInTheLogWins(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_VoidOpeningThatOutlivedTheValidOneGivesWay(t *testing.T) {
 	t.Parallel()
 	// Opening 2 "b" was valid and has been trimmed together with opening 1; compaction has removed it, but not yet its
@@ -100,6 +101,7 @@ func TestLane_UnknownTopicIDsAreNoOtherTopic(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_NumberThatLeavesSomeOutProvesThatTheyWereTrimmed(t *testing.T) {
 	t.Parallel()
 	st := newestOf(t,
@@ -112,6 +114,7 @@ func TestLane_NumberThatLeavesSomeOutProvesThatTheyWereTrimmed(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_PlanWrittenAfterTheEndIsVoid(t *testing.T) {
 	t.Parallel()
 	es := []statelog.Entry{
@@ -132,6 +135,7 @@ func TestLane_PlanWrittenAfterTheEndIsVoid(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_LandingWrittenAfterTheEndIsVoid(t *testing.T) {
 	t.Parallel()
 	es := []statelog.Entry{
@@ -191,6 +195,8 @@ func TestLane_EndBeforeTheStoredCursorCutsTheMap(t *testing.T) {
 
 // The target lost more than the newest opening, and the next opening resumes at a later offset. The marker now has the target
 // offset of an older opening's record, which must no longer translate to it.
+//
+//lockstep:race
 func TestLane_EndBeforeTheOpeningsBeginningCutsOlderOnes(t *testing.T) {
 	t.Parallel()
 	st := newestOf(t,

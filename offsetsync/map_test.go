@@ -21,6 +21,7 @@ func TestMap_AppendJoinsNeighbours(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMap_AppendRefusesWhatGoesBack(t *testing.T) {
 	t.Parallel()
 	for _, s := range []model.Span{{Src: 14, Dst: 5, N: 1}, {Src: 15, Dst: 4, N: 1}, {Src: 15, Dst: 5, N: -1}} {

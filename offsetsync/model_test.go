@@ -131,6 +131,7 @@ func TestOpenings_TwoOwnersInterleaved(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestClaims_TwoClaimantsAtOnce(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -44,6 +44,7 @@ func TestSegment_GrowsWithoutReadingAgain(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestSegment_RewrittenWithOtherEntriesIsRefused(t *testing.T) {
 	t.Parallel()
 	var r segmentReader
@@ -117,6 +118,7 @@ func TestTail_AddRefusesContradictions(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTail_FailedEntriesMayBeGivenAgain(t *testing.T) {
 	t.Parallel()
 	w := newSegmentWriter(point{}, segmentSize{mergedSegmentBytes, mergedSegmentBytes})

@@ -46,6 +46,7 @@ func realProcess(t *testing.T, fake *kafkatest.Fake, nonce string) process {
 	return process{NewStore(log, v, nonce), v}
 }
 
+//lockstep:race
 func TestStore_TwoProcessesOnKafka(t *testing.T) {
 	t.Parallel()
 	fake := kafkatest.NewFake(t)

@@ -57,6 +57,7 @@ func TestStore_ProgressIsShownByTheView(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestStore_LaneThatIsNotOpenIsRefusedAlone(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")
@@ -80,6 +81,7 @@ func TestStore_LaneThatIsNotOpenIsRefusedAlone(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestStore_OlderProgressIsLeftOut(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")
@@ -137,6 +139,7 @@ func (b *blocking) Queue(ctx context.Context, es ...statelog.Entry) (func(contex
 	return func(context.Context) error { return <-b.answer }, nil
 }
 
+//lockstep:race
 func TestStore_WritesOfOneLaneWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	log := &blocking{}
@@ -163,6 +166,7 @@ func TestStore_WritesOfOneLaneWaitForEachOther(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestStore_ConcurrentPlansOfManyLanes(t *testing.T) {
 	t.Parallel()
 	log := &blocking{} // only for its lock
@@ -197,6 +201,7 @@ func TestStore_ConcurrentPlansOfManyLanes(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestStore_EachAttemptToOpenHasItsOwnKey(t *testing.T) {
 	t.Parallel()
 	log := &memLog{}
@@ -215,6 +220,7 @@ func TestStore_EachAttemptToOpenHasItsOwnKey(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestStore_TrimLeavesWhatIsNeeded(t *testing.T) {
 	t.Parallel()
 	for _, size := range []segmentSize{{40, 40}, {40, 160}} { // without and with segments that take the place of others

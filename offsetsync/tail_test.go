@@ -49,6 +49,7 @@ func tailState() LaneState {
 	}
 }
 
+//lockstep:race
 func TestTail(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -146,6 +147,7 @@ func TestTail(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTail_Diverged(t *testing.T) {
 	t.Parallel()
 	other := own(60, 10, 1)

@@ -162,6 +162,8 @@ func TestTurn_AddsOnlyWhatIsNew(t *testing.T) {
 }
 
 // The map of a rebuilt lane does not continue that of the opposite lane.
+//
+//lockstep:race
 func TestTurn_MapOfAnotherCopyTakesItsPlace(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")
@@ -185,6 +187,7 @@ func TestTurn_MapOfAnotherCopyTakesItsPlace(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPrior_NothingIsLeftOut(t *testing.T) {
 	t.Parallel()
 	// On the source: 0-9 copied, 10-11 of applications, 12-14 known, 15 of applications, 16-17 known, 18 on.
@@ -231,6 +234,8 @@ func TestPrior_NothingIsLeftOut(t *testing.T) {
 }
 
 // Offsets among the prior records of one failback translate just as exactly after later failbacks.
+//
+//lockstep:race
 func TestPrior_OutlivesTheNextTurn(t *testing.T) {
 	t.Parallel()
 	log := &memLog{}

@@ -63,6 +63,7 @@ func TestView_NewerFormatStopsReading(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestView_MalformedRecordStopsReading(t *testing.T) {
 	t.Parallel()
 	entries := goldenEntries(t)
@@ -84,6 +85,7 @@ func TestView_MalformedRecordStopsReading(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestView_UnknownKindsAreCounted(t *testing.T) {
 	t.Parallel()
 	v := replay([]statelog.Entry{
@@ -127,6 +129,7 @@ func TestView_HandleGivesOtherKindsAway(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestView_RunStartsAnew(t *testing.T) {
 	t.Parallel()
 	v := newView(feed{[]statelog.Entry{readGolden(t, "opening"), readGolden(t, "gap")}}, "dr")
@@ -203,6 +206,7 @@ func TestView_CursorInFrontOfItsPlanIsNotJoined(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestView_CursorThatDisagreesWithItsPlanIsNotJoined(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")
@@ -217,6 +221,7 @@ func TestView_CursorThatDisagreesWithItsPlanIsNotJoined(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestView_AnotherTopicNeverAnswers(t *testing.T) {
 	t.Parallel()
 	p := (&memLog{}).process("a")

@@ -37,6 +37,7 @@ func (r *rig) copiedByAnother(src, dst kafkatest.Target, n int) string {
 	return topic
 }
 
+//lockstep:race
 func TestMatch_WriteAfterTheMatchIsNoticed(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -57,6 +58,7 @@ func TestMatch_WriteAfterTheMatchIsNoticed(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestMatch_OutlastsItsOrderAndIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -93,6 +95,7 @@ func TestMatch_OutlastsItsOrderAndIsNotRepeated(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMatch_DelaysNoOtherLane(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -90,6 +90,7 @@ func sentValues(t *testing.T, l *lane, s *sender) (sent [][]string) {
 	return sent
 }
 
+//lockstep:race
 func TestRules_WhatALaneSends(t *testing.T) {
 	t.Parallel()
 	const n0, n2, n4 = `{"n":0}`, `{"n":2}`, `{"n":4}`
@@ -171,6 +172,7 @@ func rewriting(t *testing.T, r *registry) *rules.Set {
 	return set
 }
 
+//lockstep:race
 func TestRules_LaneWaitsForTheRegistryWithoutAPreparer(t *testing.T) {
 	t.Parallel()
 	r := new(registry)
@@ -195,6 +197,7 @@ func TestRules_LaneWaitsForTheRegistryWithoutAPreparer(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRules_PanicShowsNoContent(t *testing.T) {
 	t.Parallel()
 	l, _ := newRuledLane(t, rewriting(t, &registry{panic: true}))
@@ -250,6 +253,7 @@ func TestRules_ComparisonsApplyThem(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRules_TopicThatLosesItsRuleStopsAndResumes(t *testing.T) {
 	t.Parallel()
 	set := evenOnly(t, "drop")
@@ -268,6 +272,7 @@ func TestRules_TopicThatLosesItsRuleStopsAndResumes(t *testing.T) {
 	f.copied(0)
 }
 
+//lockstep:race
 func TestRules_LaneCopiesNothingWhileCompactionIsUnknown(t *testing.T) {
 	t.Parallel()
 	f := newFakes(t, 1, nil)

@@ -60,6 +60,7 @@ func TestRoom_StalledLanesDoNotStopTheOthers(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLoad_LosingLastsUntilTheBacklogIsGone(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)

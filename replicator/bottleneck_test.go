@@ -11,6 +11,7 @@ import (
 	"lockstep/replicator/internal/flow"
 )
 
+//lockstep:race
 func TestBottleneck_NamesTheLimit(t *testing.T) {
 	t.Parallel()
 	slowAt := func(m *Manager, p *flow.Path, u *flow.Usage, b flow.SocketBuffer, rate int64) {

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 )
 
+//lockstep:race
 func TestBudget_LargerLimitLetsWaitersGo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

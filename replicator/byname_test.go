@@ -71,6 +71,8 @@ func TestByName_RecreatedWhileStopped(t *testing.T) {
 }
 
 // The new topic's log starts at offset 20. Offsets below that must not be translated by the old topic's map.
+//
+//lockstep:race
 func TestByName_AcceptStartsAnEmptyMap(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -96,6 +98,8 @@ func TestByName_AcceptStartsAnEmptyMap(t *testing.T) {
 
 // Retention removes the batch that a lane reads again, and the records that the opener compares. Neither is a recreation, and the
 // mirror is trimmed.
+//
+//lockstep:race
 func TestByName_RetentionIsNoRecreation(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

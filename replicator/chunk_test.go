@@ -23,6 +23,8 @@ func TestLane_KeepsNoBytesOfWhatItHasCopied(t *testing.T) {
 }
 
 // A former leader's fetch response arrives late, after the lane has fetched further from the new leader.
+//
+//lockstep:race
 func TestLane_LateAnswerOfAFormerLeaderChangesNothing(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)

@@ -173,6 +173,8 @@ func TestSpread_OpensConnectionsAndGivesThemBack(t *testing.T) {
 }
 
 // Brokers limit connections (max.connections.per.ip), and managed ones do so by default.
+//
+//lockstep:race
 func TestSpread_BrokerAcceptsNoMoreConnections(t *testing.T) {
 	t.Parallel()
 	onEachSide(t, func(t *testing.T, f *farFakes) {

@@ -16,6 +16,8 @@ import (
 )
 
 // The marker is a batch at the end of what a recovery reads, so not even a compacted log has an empty tail there.
+//
+//lockstep:race
 func TestCase_RecoveryEndsOnlyAtItsMarker(t *testing.T) {
 	t.Parallel()
 	w := calmWorld(t)
@@ -33,6 +35,7 @@ func TestCase_RecoveryEndsOnlyAtItsMarker(t *testing.T) {
 	w.mustRest(t)
 }
 
+//lockstep:race
 func TestReached_NotWhileFetchesReturnNothing(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
@@ -79,6 +82,8 @@ func TestReached_OverAnEmptyTailOfACompactedLog(t *testing.T) {
 }
 
 // Records that arrive between the two requests must not be skipped.
+//
+//lockstep:race
 func TestPositions_TimeAfterEveryRecord(t *testing.T) {
 	t.Parallel()
 	m, _, _ := newOpenLane(t)

@@ -46,6 +46,7 @@ func TestFetcher_LooksAtQuietLanesOnlyWhenSomethingChanged(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFetcher_PollsRarelyOnlyWhenNoLaneCanBeAdded(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)

@@ -15,6 +15,8 @@ import (
 
 // A replica that lags denies a position that the leader has, by one error or the other: nothing is lost, nothing is cut,
 // nothing is copied twice.
+//
+//lockstep:race
 func TestSource_ReplicaThatLagsIsNoLoss(t *testing.T) {
 	t.Parallel()
 	for name, say := range map[string]func(*kmsg.FetchResponseTopicPartition){
@@ -121,6 +123,8 @@ func TestSource_UnknownTopicIDStallsNobodyElse(t *testing.T) {
 }
 
 // A fetch never returns: the fetcher's client is recreated, and the lane resumes.
+//
+//lockstep:race
 func TestSource_PollThatNeverReturns(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -152,6 +156,8 @@ func TestSource_PollThatNeverReturns(t *testing.T) {
 }
 
 // A gap that an operator accepts is passed once and for all: not a second time after a restart.
+//
+//lockstep:race
 func TestSource_AcceptedGap(t *testing.T) {
 	t.Parallel()
 	f := newFakes(t, 1, func(o *Options) { o.Tuning.PauseOnGap = true })

@@ -7,6 +7,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestMarkersWanted_AheadOnlyForABacklog(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -19,6 +19,7 @@ func (p *lagPoints) behind(next int64, now time.Time) time.Duration {
 	return age
 }
 
+//lockstep:race
 func TestLagPoints_OldestUnreadRecord(t *testing.T) {
 	t.Parallel()
 	var p lagPoints
@@ -149,6 +150,7 @@ func BenchmarkLagPoints_Add(b *testing.B) {
 	}
 }
 
+//lockstep:race
 func TestAges_OutliveALanesMove(t *testing.T) {
 	t.Parallel()
 	var a Ages
@@ -246,6 +248,7 @@ func TestWatchEnds_IdleLaneWithoutEnds(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWatchEnds_OtherSourceTellsNothing(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)

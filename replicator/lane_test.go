@@ -91,6 +91,8 @@ func fetchInto(t *testing.T, l *lane, codec int8, age time.Duration, from int64,
 }
 
 // A panic in one lane's batch stops that lane, reports the source offset, and sends no partly prepared data. Other lanes continue.
+//
+//lockstep:race
 func TestLane_PanicStopsOnlyItsLane(t *testing.T) {
 	t.Parallel()
 	m, l, s := newOpenLane(t)
@@ -212,6 +214,7 @@ func TestLane_JumpWaitsForItsPlan(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_RefusalsOfAllKinds(t *testing.T) {
 	t.Parallel()
 	unknown := errors.New("connection cut")
@@ -269,6 +272,8 @@ func TestLane_RefusedBatchIsSentRecordByRecord(t *testing.T) {
 
 // After repeated UNKNOWN_SERVER_ERRORs for one batch, the lane decodes it and sends its records singly, so that a corrupt
 // batch is not retried for ever.
+//
+//lockstep:race
 func TestLane_ServerErrorsOfOneBatchAreLookedInto(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)
@@ -296,6 +301,8 @@ func TestLane_ServerErrorsOfOneBatchAreLookedInto(t *testing.T) {
 }
 
 // Of a batch that has to be decoded, everything before a record that the target would refuse is sent.
+//
+//lockstep:race
 func TestLane_GoodRecordsBeforeABadOneAreSent(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)

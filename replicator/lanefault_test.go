@@ -7,6 +7,8 @@ import (
 )
 
 // A batch that lands ends a fault on the target. These lanes may have none for days.
+//
+//lockstep:race
 func TestLane_RecoversWithoutABatch(t *testing.T) {
 	t.Parallel()
 	storePlan := func(l *lane) {

@@ -7,6 +7,7 @@ import (
 	"time"
 )
 
+//lockstep:race
 func TestLogLimiter_TellsAFewAndTheNumberOfTheRest(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder

@@ -114,6 +114,8 @@ func TestLifecycle_WhatEachPhaseAllows(t *testing.T) {
 }
 
 // The source's offsets are still listed for a lane that is not open, so it sees a hanging transaction end.
+//
+//lockstep:race
 func TestLifecycle_EndOfAHangingTransactionDoesNotResumeALane(t *testing.T) {
 	t.Parallel()
 	for want, end := range map[model.State]func(*lane){

@@ -27,6 +27,7 @@ func removing(t *testing.T, optional bool, fields ...string) *rules.Set {
 	return set
 }
 
+//lockstep:race
 func TestMaskCounts_FollowTheirMasksThroughReloads(t *testing.T) {
 	t.Parallel()
 	l, _ := newRuledLane(t, removing(t, false, "value.a", "value.b", "value.gone"))
@@ -57,6 +58,8 @@ func TestMaskCounts_TombstonesDoNotCountForTheValue(t *testing.T) {
 }
 
 // A path from an environment variable may hold any bytes, but a label may not.
+//
+//lockstep:race
 func TestMaskCounts_MetricOfAPathThatIsNotUTF8(t *testing.T) {
 	t.Parallel()
 	l, _ := newRuledLane(t, removing(t, false, "value.\xe4", "value.\xf6"))

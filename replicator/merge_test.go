@@ -75,6 +75,8 @@ func TestMerge_WhatArrivesWhileTheWindowIsFull(t *testing.T) {
 }
 
 // Every transaction leaves a hole for its marker. All of them go into one plan write and one batch.
+//
+//lockstep:race
 func TestMerge_AcrossHolesAfterOnePlanWrite(t *testing.T) {
 	t.Parallel()
 	_, l, s := provenLane(t)
@@ -194,6 +196,7 @@ func TestMerge_DamagedBatchGoesAloneAndStaysDamaged(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMerge_ResultForDroppedBuffersIsVoid(t *testing.T) {
 	t.Parallel()
 	m, l, s := provenLane(t)
@@ -211,6 +214,8 @@ func TestMerge_ResultForDroppedBuffersIsVoid(t *testing.T) {
 }
 
 // A topic with its own compression.type applies max.message.bytes to what the broker made of a batch.
+//
+//lockstep:race
 func TestMerge_RejectedForItsSizeShrinksOnlyMerges(t *testing.T) {
 	t.Parallel()
 	_, l, s := provenLane(t)
@@ -239,6 +244,7 @@ func TestMerge_NotWhatMustGoRecordByRecord(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMerge_TurnedOffWhileMergesWait(t *testing.T) {
 	t.Parallel()
 	m, l, s := provenLane(t)

@@ -12,6 +12,8 @@ import (
 )
 
 // A link that is held as a whole shows in the metrics, also when it has no lanes.
+//
+//lockstep:race
 func TestCollector_ShowsWhatHoldsALink(t *testing.T) {
 	t.Parallel()
 	reg := prometheus.NewRegistry()
@@ -83,6 +85,7 @@ func TestCollector_UnknownLagIsNotZero(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCollector_RoundTripsAndBottlenecks(t *testing.T) {
 	t.Parallel()
 	limited := func(limit model.Limit) model.LaneStatus {

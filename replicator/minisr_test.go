@@ -15,6 +15,8 @@ import (
 )
 
 // Whatever a batch keeps failing with, and whether it is repaired or its lane reopened, the retries slow down.
+//
+//lockstep:race
 func TestLane_RetriesBackOff(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -59,6 +61,7 @@ func TestLane_RetriesBackOff(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 	t.Parallel()
 	part := kafka.PartMeta{Partition: 4, Leader: 1, Replicas: []int32{3, 1, 2}, ISR: []int32{1}}
@@ -90,6 +93,8 @@ func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 }
 
 // The client retries a write to the state topic without end, so the lane gets no error from it.
+//
+//lockstep:race
 func TestLane_RetriesWhileItsJumpsAreNotStored(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)

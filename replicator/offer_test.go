@@ -14,6 +14,8 @@ import (
 )
 
 // A node that expects a lane reports ready once it knows both leaders, or after a timeout if the topic does not exist.
+//
+//lockstep:race
 func TestExpect_LeadersFirst(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -94,6 +94,8 @@ func TestOrder_AdoptWhatTheTargetHolds(t *testing.T) {
 }
 
 // What a lane of a young topic would begin with is what its plan says, whatever the link's start is.
+//
+//lockstep:race
 func TestOrder_AdoptOfAYoungTopic(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -114,6 +116,7 @@ func TestOrder_AdoptOfAYoungTopic(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOrder_AdoptRefusedForAnotherLinksTopic(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -72,6 +72,7 @@ func TestOrder_RebuiltLaneStopsIfItCannotDeleteAgain(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestOrder_RebuildIsAdvisedWithItsConditionForACompactedMirror(t *testing.T) {
 	t.Parallel()
 	for _, compacted := range []bool{false, true} {
@@ -84,6 +85,7 @@ func TestOrder_RebuildIsAdvisedWithItsConditionForACompactedMirror(t *testing.T)
 	}
 }
 
+//lockstep:race
 func TestOrder_RebuildDeletesWhatTheBrokerServesAgain(t *testing.T) {
 	t.Parallel()
 	for name, notice := range map[string]func(r *rig, dst *kafkatest.Fake, topic string){
@@ -127,6 +129,8 @@ func TestOrder_RebuildDeletesWhatTheBrokerServesAgain(t *testing.T) {
 
 // The process dies after storing a rebuild's opening, before it deletes the old records. The next process deletes them before
 // it copies.
+//
+//lockstep:race
 func TestOrder_RebuildDiesBeforeItDeletes(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -163,6 +163,7 @@ func lostItsEnd(t *testing.T, src, dst kafkatest.Target) (*rig, string) {
 	return r, topic
 }
 
+//lockstep:race
 func TestOrder_SkipBackWhereTheTargetLostItsEnd(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, src, dst kafkatest.Target) {
@@ -296,6 +297,8 @@ func behind(q *kmsg.FetchRequest, id model.TopicID, off int64) bool {
 
 // Case 46: a batch is damaged where the source stores it. After three tries the lane stops and names the range, which can
 // be left out.
+//
+//lockstep:race
 func TestOrder_SkipADamagedBatch(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -342,6 +345,7 @@ func fetchAnswer(q *kmsg.FetchRequest, id model.TopicID, change func(*kmsg.Fetch
 	return resp
 }
 
+//lockstep:race
 func TestOrder_SecondForTheSameLaneIsRefused(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -356,6 +360,7 @@ func TestOrder_SecondForTheSameLaneIsRefused(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestOrder_NothingIsDoneForWhatIsUnknown(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -377,6 +382,8 @@ func TestOrder_NothingIsDoneForWhatIsUnknown(t *testing.T) {
 }
 
 // An order that ends before its lane has taken it is withdrawn; the lane is as it was, and the order can be given again.
+//
+//lockstep:race
 func TestOrder_NotDoneInTimeCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -429,6 +436,8 @@ func growTopic(t *testing.T, c kafkatest.Target, topic string, n int32) {
 }
 
 // A command that was reported as timed out is not carried out later.
+//
+//lockstep:race
 func TestOrder_WithdrawnIsNotCarriedOut(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -85,6 +85,8 @@ func (r *rig) beats() {
 }
 
 // Pausing one topic leaves the others copying. Resuming the link does not resume that topic.
+//
+//lockstep:race
 func TestOrder_PauseOfATopic(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, src, dst kafkatest.Target) {
@@ -164,6 +166,8 @@ func TestPause_OfAnotherNodeIsFollowed(t *testing.T) {
 
 // A worker offers its assignments repeatedly. A lane that another worker has with a higher assignment epoch stays closed until
 // a still higher one names this worker.
+//
+//lockstep:race
 func TestOffer_LaterAssignmentOfAnotherWorker(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

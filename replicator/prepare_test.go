@@ -104,6 +104,7 @@ func sourceOf(jumps []model.Jump, count int64) int64 {
 	return src
 }
 
+//lockstep:race
 func TestLane_LeavesOutWhatTheTargetHasAlready(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)
@@ -182,6 +183,8 @@ func TestLane_CorruptNamesTheRange(t *testing.T) {
 }
 
 // The same for a batch that cannot be decoded.
+//
+//lockstep:race
 func TestLane_UndecodableNamesTheRange(t *testing.T) {
 	t.Parallel()
 	_, l, _ := newOpenLane(t)

@@ -35,6 +35,7 @@ func TestQueue_WaitEndsWithItsContext(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestBudget_RoomComesBackWithTheLastReference(t *testing.T) {
 	t.Parallel()
 	b := NewBudget(100)

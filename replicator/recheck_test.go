@@ -14,6 +14,8 @@ import (
 )
 
 // The mirror's limit is raised by a sync that fails at first, more often than a lane checks before it stops.
+//
+//lockstep:race
 func TestRecheck_LimitIsSyncedBeforeALaneStops(t *testing.T) {
 	t.Parallel()
 	for name, known := range map[string]string{"the lane knows the low limit": "3000", "only the broker knows it": "100000"} {

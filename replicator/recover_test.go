@@ -135,6 +135,8 @@ func TestMissedFailback(t *testing.T) {
 }
 
 // The state topic has a failback's term, and has lost the opening in which that failback reversed the lane.
+//
+//lockstep:race
 func TestRecover_StopsALaneWhoseReversalIsLost(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -45,6 +45,7 @@ func TestLane_RepairSendsTheSameBytesAgain(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_RepairMeetsWhatItNeverSent(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)
@@ -69,6 +70,8 @@ func TestLane_RepairMeetsWhatItNeverSent(t *testing.T) {
 }
 
 // A slow repair must not acknowledge a batch of a later opening, whose sequence numbers restart and so can match.
+//
+//lockstep:race
 func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)
@@ -96,6 +99,8 @@ func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 }
 
 // While a process was frozen, the target compacted batches whose responses it never read. That is no disagreement.
+//
+//lockstep:race
 func TestLane_RepairMeetsItsOwnBatchesCompacted(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

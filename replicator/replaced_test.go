@@ -57,6 +57,8 @@ func (f *fakes) endsEarlier(at int64, on *atomic.Bool) {
 // The source forgot records and has no newer leader epoch: it was restored from an older copy. The link stops as a whole
 // before anything is written, while it runs and at the next start; once an operator has accepted that, and for ever after,
 // the lane is cut there like one of a truncated source.
+//
+//lockstep:race
 func TestReplaced_RestoredFromAnOlderCopy(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"running", "stopped"} {
@@ -126,6 +128,8 @@ func TestReplaced_RestoredFromAnOlderCopy(t *testing.T) {
 
 // Another cluster responds at the source's address. The link stays up and reports it. Once that is accepted, its topics count
 // as recreated.
+//
+//lockstep:race
 func TestReplaced_OtherCluster(t *testing.T) {
 	t.Parallel()
 	f := newFakes(t, 1, nil)

@@ -16,6 +16,7 @@ func onFollower(t *testing.T) (*lane, time.Time) {
 	return l, now
 }
 
+//lockstep:race
 func TestReplica_LagComesFromTheLeader(t *testing.T) {
 	t.Parallel()
 	l, now := onFollower(t)
@@ -34,6 +35,7 @@ func TestReplica_LagComesFromTheLeader(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReplica_LaneReturnsToTheLeader(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -57,6 +59,7 @@ func TestReplica_LaneReturnsToTheLeader(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReplica_NotUsedOutsideTheISROrUnderAnotherLeader(t *testing.T) {
 	t.Parallel()
 	for leader, held := range map[int32]bool{1: true, 3: false} { // no metadata lists the follower as in sync

@@ -76,6 +76,7 @@ func TestRecover_WithoutSealWaitsForALateBatch(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestRecover_WithoutSealWaitsForUnreplicatedBatches(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -103,6 +104,8 @@ func TestRecover_WithoutSealWaitsForUnreplicatedBatches(t *testing.T) {
 }
 
 // Event Hubs responds with POLICY_VIOLATION when it throttles a request beyond its timeout.
+//
+//lockstep:race
 func TestLane_PolicyViolationIsRetriedAsThrottling(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))

@@ -67,6 +67,8 @@ func TestRestart_AcceptedWhilePaused(t *testing.T) {
 }
 
 // A replaced source is accepted while a stopped lane still has a produce request in flight. The lane resumes after the response.
+//
+//lockstep:race
 func TestRestart_AcceptedBeforeTheLastAnswer(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -84,6 +86,8 @@ func TestRestart_AcceptedBeforeTheLastAnswer(t *testing.T) {
 }
 
 // A topic that vanished and is there again stays paused.
+//
+//lockstep:race
 func TestRestart_BackWhilePaused(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -101,6 +105,8 @@ func TestRestart_BackWhilePaused(t *testing.T) {
 }
 
 // A lane that is offered or resumed while it drains restarts automatically, without a second offer or resume.
+//
+//lockstep:race
 func TestRestart_WantedBeforeItHasLeft(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"resumed", "offered"} {

@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestRetire_KeepsTheLinksCounters(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

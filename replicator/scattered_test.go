@@ -8,6 +8,7 @@ import (
 	"lockstep/replicator/batch"
 )
 
+//lockstep:race
 func TestPrepareSmall(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

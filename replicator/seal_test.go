@@ -100,6 +100,8 @@ func refusedFor(t *testing.T, c kafkatest.Target, p kafka.Part, of model.Term) {
 
 // A coordinator that forgot the link twice leaves terms of three producer ids. A broker believes any id, so two of them are
 // made up here.
+//
+//lockstep:race
 func TestShut_RefusesTermsOfAllIDs(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Shared(t, kafkatest.Kafka4, 1)
@@ -152,6 +154,7 @@ func TestShut_RefusesTermsOfAllIDs(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHeir_IsAboveEveryKnownEpochOfTheOldID(t *testing.T) {
 	t.Parallel()
 	now, old := model.Term{N: 9, PID: 8, Epoch: 0, Owner: "me"}, model.Term{N: 3, PID: 7, Epoch: 12}
@@ -181,6 +184,7 @@ func newEntering(t *testing.T, way term.Way) (*Manager, *entry) {
 	return m, &entry{lane: l, marker: -1, state: offsetsync.LaneState{Opening: offsetsync.Opening{Term: model.Term{N: 1, PID: 7, Epoch: 3}}}}
 }
 
+//lockstep:race
 func TestVerdictOn_WaitsUnlessNoMarkerIsEverAllowed(t *testing.T) {
 	t.Parallel()
 	denied := errors.Join(term.ErrDenied, kerr.ClusterAuthorizationFailed)
@@ -229,6 +233,8 @@ func TestVerdictOn_WaitsUnlessNoMarkerIsEverAllowed(t *testing.T) {
 }
 
 // A lane that stays unsealed shows as retrying after ten seconds, under the same reason.
+//
+//lockstep:race
 func TestUnsealed_ShowsAsRetrying(t *testing.T) {
 	t.Parallel()
 	m, e := newEntering(t, term.WayDirect)
@@ -243,6 +249,7 @@ func TestUnsealed_ShowsAsRetrying(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestDecide_LostMarkerIsSealedAgain(t *testing.T) {
 	t.Parallel()
 	ident := model.Identity{DstTopic: "orders"}

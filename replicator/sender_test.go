@@ -83,6 +83,7 @@ func TestSender_BatchesOfOneNameKeepTheirOwnTopicIDs(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSender_AnswersFindTheirLanesByIDOrName(t *testing.T) {
 	t.Parallel()
 	id := model.TopicID{7}
@@ -140,6 +141,8 @@ func mutedTarget(t *testing.T, m *Manager) {
 
 // A sender is cancelled with batches of one lane in flight, and one more waiting to be sent. They must be retried in their
 // original order.
+//
+//lockstep:race
 func TestSender_GivenUpKeepsTheOrderOfBatches(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)

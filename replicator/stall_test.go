@@ -19,6 +19,7 @@ func clocked(t *testing.T) (*Manager, *lane, func(time.Duration)) {
 	return m, l, func(d time.Duration) { now = now.Add(d) }
 }
 
+//lockstep:race
 func TestLane_HangingTransactionShowsAfterAMinute(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)
@@ -65,6 +66,7 @@ func TestLane_NoHangingTransactionWhereNothingWaits(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOpenTxn_TheOneThatHolds(t *testing.T) {
 	t.Parallel()
 	ps := []kafka.Producer{{PID: 1, TxnStart: -1}, {PID: 2, TxnStart: 150}, {PID: 3, TxnStart: 90}, {PID: 4, TxnStart: 100}}
@@ -76,6 +78,7 @@ func TestOpenTxn_TheOneThatHolds(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_ThrottledIsNoFault(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)
@@ -94,6 +97,7 @@ func TestLane_ThrottledIsNoFault(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_BehindAndQuietIsStuck(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)
@@ -130,6 +134,8 @@ func TestLane_BehindAndQuietIsStuck(t *testing.T) {
 }
 
 // Such a lane has no request of its own that could fail.
+//
+//lockstep:race
 func TestLane_RetriesWhileItCannotSend(t *testing.T) {
 	t.Parallel()
 	for detail, watch := range map[string]func(*Manager, *lane){

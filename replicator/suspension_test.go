@@ -50,6 +50,7 @@ func TestSuspension_EitherClockTellsOfASilence(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSuspension_OpensOnlyForTheNewestSilence(t *testing.T) {
 	t.Parallel()
 	p, clock := handGuard()
@@ -80,6 +81,8 @@ func TestSuspension_AwaitEndsWithItsContext(t *testing.T) {
 }
 
 // Nothing is taken from a lane, and so nothing can be sent, before ownership was looked at.
+//
+//lockstep:race
 func TestSuspension_SenderTakesNothingAfterASilence(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)

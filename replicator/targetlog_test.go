@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/test/linktest"
 )
 
+//lockstep:race
 func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -57,6 +58,8 @@ func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
 }
 
 // A quota throttles the client for longer than the request timeout. The read resumes at the same offset.
+//
+//lockstep:race
 func TestHeaders_ThrottledReadsGetThrough(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 )
 
 // The coordinator rejects every InitProducerId with CONCURRENT_TRANSACTIONS. Lanes that need a term report that and keep retrying.
+//
+//lockstep:race
 func TestTerms_CoordinatorThatNeverGives(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

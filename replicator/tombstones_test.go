@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestTombstones_OneGapPerEpisode(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -67,6 +68,7 @@ func TestTombstones_OneGapPerEpisode(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestTombstones_HowFarALaneIsBehind(t *testing.T) {
 	t.Parallel()
 	const retention = 10 * time.Minute

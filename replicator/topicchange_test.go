@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+//lockstep:race
 func TestDeletionAlarm_AlarmsOncePerWave(t *testing.T) {
 	t.Parallel()
 	var v deletionAlarm

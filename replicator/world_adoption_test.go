@@ -176,6 +176,8 @@ func TestCase_AdoptedMirrorWithoutAnIDIsOpenedAgain(t *testing.T) {
 }
 
 // A lane without a topic id checks each fetch against a batch that it knows. After an adoption it must know one before it fetches.
+//
+//lockstep:race
 func TestCase_SourceWithoutAnIDIsRecreatedAfterAnAdoption(t *testing.T) {
 	t.Parallel()
 	w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{noIDs: true, adoption: true}})
@@ -189,6 +191,8 @@ func TestCase_SourceWithoutAnIDIsRecreatedAfterAnAdoption(t *testing.T) {
 }
 
 // With automatic adoption, a retry of a lane that could not be adopted matches it again.
+//
+//lockstep:race
 func TestCase_RetryOfALaneThatWasNotAdopted(t *testing.T) {
 	t.Parallel()
 	w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{commands: true, adoption: true}})

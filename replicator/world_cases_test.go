@@ -103,6 +103,7 @@ func TestCase_TargetLogBeginsInsideABatch(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase_TargetDeletedWhatARepairWouldRead(t *testing.T) {
 	t.Parallel()
 	w := calmWorld(t)
@@ -118,6 +119,7 @@ func TestCase_TargetDeletedWhatARepairWouldRead(t *testing.T) {
 	w.mustRest(t)
 }
 
+//lockstep:race
 func TestCase_DrainWaitsForARepair(t *testing.T) {
 	t.Parallel()
 	w := calmWorld(t)
@@ -145,6 +147,7 @@ func TestCase_DrainWaitsForARepair(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase_OpeningAppearsWhileTheTargetIsAsked(t *testing.T) {
 	t.Parallel()
 	for name, known := range map[string]bool{"of a lane that was never opened": false, "of a known lane": true} {
@@ -205,6 +208,7 @@ func TestCase_StopIsSeenBeforeANewTermIsUsed(t *testing.T) {
 	w.mustRest(t)
 }
 
+//lockstep:race
 func TestCase_GapOfAReplacedOwnerIsNotBelieved(t *testing.T) {
 	t.Parallel()
 	w := calmWorld(t)
@@ -260,6 +264,7 @@ func TestCase_SourceTakesAnotherBranch(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase_TwoTermsOfANewIDAndALaneOfTheOldOne(t *testing.T) {
 	t.Parallel()
 	w := calmWorld(t)
@@ -338,6 +343,7 @@ func TestCase_CutBehindRecordsOfAnEpochThatWasNotStored(t *testing.T) {
 	w.orphansAre(t, model.Gap{From: 3, To: 7, DstFrom: 3, DstTo: 7})
 }
 
+//lockstep:race
 func TestCase_TruncationIsFoundWithoutOffsetForLeaderEpoch(t *testing.T) {
 	t.Parallel()
 	for _, crash := range []bool{false, true} {
@@ -529,6 +535,7 @@ func TestCase_OlderReplicaHasARecordThatTheLeaderCompacted(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase_StateWipedWhileABatchIsNotReplicated(t *testing.T) {
 	t.Parallel()
 	for name, sent := range map[string]bool{"found while it copies": true, "found by its successor": false} {
@@ -667,6 +674,8 @@ func TestCase_ComparedOnlyWhatTheTargetStillHolds(t *testing.T) {
 
 // A record that compaction removed from the source's leader cannot be compared with its copy. It is recorded as a gap, and
 // copied again if another replica brings it back. Records that both logs hold are not duplicated.
+//
+//lockstep:race
 func TestCase_OtherReplicaBringsBackWhatTheCleanerTook(t *testing.T) {
 	t.Parallel()
 	w := earlierReleaseWorld(t)

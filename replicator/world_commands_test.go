@@ -360,6 +360,8 @@ func TestCase_RebuildOfAMirrorThatLooksEmpty(t *testing.T) {
 }
 
 // A skip keeps the leader epochs, so that a truncation before or after it is found, and a clean election is not taken for one.
+//
+//lockstep:race
 func TestCase_SourceChangesAroundASkip(t *testing.T) {
 	t.Parallel()
 	truncate := func(s *source) { s.truncate(1); s.append(-1, 6) }

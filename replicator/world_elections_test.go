@@ -63,6 +63,8 @@ func TestCase_UncleanedReplicaLeadsWhileAGapIsStored(t *testing.T) {
 
 // The source loses records whose copies the target has deleted, and whose entries the state topic no longer has. Neither cluster has
 // them, so there is no gap to record; the new leader's records are copied from where the logs differ.
+//
+//lockstep:race
 func TestCase_SourceLosesWhatTheTargetHasDeleted(t *testing.T) {
 	t.Parallel()
 	w := calmWorld(t)

@@ -81,6 +81,7 @@ func (leaderlessSource) ReadAt(context.Context, kafka.Part, int64, int32, bool) 
 	return kmsg.FetchResponseTopicPartition{}, kerr.LeaderNotAvailable
 }
 
+//lockstep:race
 func TestCase_RetriedRecoverySealsOnce(t *testing.T) {
 	t.Parallel()
 	w := preservingWorld(newShared(t), traits{}, 0)

@@ -136,6 +136,8 @@ func (s *source) trimEpochs() {
 }
 
 // Only make model reaches these runs.
+//
+//lockstep:race
 func TestWorld_RecoveryTellsARecreatedSourceFromATruncatedOne(t *testing.T) {
 	t.Parallel()
 	noIDsCase().run(t, 6177, 1) // recreated in the middle of a recovery

@@ -183,6 +183,7 @@ func TestCase_SourceStartMovesDuringThePadding(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase_OtherProducerWritesDuringThePadding(t *testing.T) {
 	t.Parallel()
 	w := preservingWorld(newShared(t), traits{}, 8)
@@ -197,6 +198,7 @@ func TestCase_OtherProducerWritesDuringThePadding(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase_BrokerForgetsThatThePaddingWasDeleted(t *testing.T) {
 	t.Parallel()
 	for name, next := range map[string]func(*testing.T, *proc){
@@ -222,6 +224,7 @@ func TestCase_BrokerForgetsThatThePaddingWasDeleted(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase_CausesOfAShift(t *testing.T) {
 	t.Parallel()
 	commit := func(w *world, p *proc) {

@@ -21,6 +21,7 @@ func (c Comparison) lines() string {
 	return strings.Join(out, "\n")
 }
 
+//lockstep:race
 func TestCompare(t *testing.T) {
 	t.Parallel()
 	off := func(n int64) *int64 { return &n }

@@ -89,6 +89,8 @@ func TestKeeper_TakesAndRemoves(t *testing.T) {
 }
 
 // A failure is told once, shows in the metrics, and ends.
+//
+//lockstep:race
 func TestKeeper_FailureIsToldOnce(t *testing.T) {
 	t.Parallel()
 	dir, c := t.TempDir(), kafkatest.NewFake(t)

@@ -76,6 +76,7 @@ func stores(t *testing.T) map[string]*Store {
 	return out
 }
 
+//lockstep:race
 func TestStore_KeepsWhatItIsGiven(t *testing.T) {
 	t.Parallel()
 	for kind, s := range stores(t) {
@@ -138,6 +139,8 @@ func wantList(t *testing.T, s *Store, cluster string, want ...string) {
 }
 
 // Credentials come from where Amazon's tools look for them, and every request is signed, also without TLS.
+//
+//lockstep:race
 func TestStore_SignsWithTheEnvironmentsCredentials(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIDLOCKSTEP")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "hunter2")
@@ -200,6 +203,8 @@ func TestStore_FilesAreTheOwnersAlone(t *testing.T) {
 }
 
 // Whatever is left of a file that was being written, or changes in it, is seen.
+//
+//lockstep:race
 func TestStore_DamagedFilesAreNeverGood(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -269,6 +274,7 @@ func TestFormat_IsGzipOfOneDocument(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFormat_SummaryIsBounded(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("\x01", 1000)
@@ -308,6 +314,7 @@ func document(t *testing.T, s *Snapshot) []byte {
 	return text
 }
 
+//lockstep:race
 func TestStore_RejectsFilesOverTheLimit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -334,6 +341,7 @@ func TestStore_RejectsFilesOverTheLimit(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFormat_GzipWithoutASummary(t *testing.T) {
 	t.Parallel()
 	var file bytes.Buffer

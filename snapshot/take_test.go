@@ -46,6 +46,7 @@ func commit(t testing.TB, c kafkatest.Target, group string, os ...kadm.Offset) {
 	}
 }
 
+//lockstep:race
 func TestTake_HoldsEverything(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)
@@ -91,6 +92,8 @@ func TestTake_HoldsEverything(t *testing.T) {
 }
 
 // A part that may not be read, or does not answer, is null and says why; the others are there.
+//
+//lockstep:race
 func TestTake_MissingPartsSayWhy(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -160,6 +163,8 @@ func TestTake_MissingPartsSayWhy(t *testing.T) {
 }
 
 // A position that a transaction is about to change was true a moment ago, and is again a moment later.
+//
+//lockstep:race
 func TestSettled_JoinsLooks(t *testing.T) {
 	t.Parallel()
 	k := func(p int32) checkpoint.Key { return checkpoint.Key{Topic: "t", Partition: p} }

@@ -65,6 +65,7 @@ func picky(c *kafkatest.Fake, judge func(*kmsg.CreateTopicsRequest, kmsg.CreateT
 	return &n
 }
 
+//lockstep:race
 func TestApply_ChunkIsHalvedWhenRefused(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)
@@ -107,6 +108,8 @@ func refuses(err *kerr.Error, format string, keys ...string) func(*kmsg.CreateTo
 }
 
 // The search for the configs that the target knows takes as many requests for twenty topics as for one.
+//
+//lockstep:race
 func TestApply_UnknownSettingsAreLeftOut(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)
@@ -152,6 +155,7 @@ func TestApply_RefusedSettingsAreFoundOneByOne(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestApply_RefusedForAnotherReason(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)
@@ -173,6 +177,7 @@ func TestApply_RefusedForAnotherReason(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestApply_DeniedNamesTheGrant(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)
@@ -185,6 +190,7 @@ func TestApply_DeniedNamesTheGrant(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestApply_TwoInstancesAtOnce(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)

@@ -73,6 +73,7 @@ func TestCase62_AcceptedSubset(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCase62_StrictRefusesWithTheFullList(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -151,6 +152,8 @@ func TestSyncer_NotesBeforeAndAfter(t *testing.T) {
 }
 
 // A topic whose creation cannot be noted is not created; it is when it can.
+//
+//lockstep:race
 func TestSyncer_NothingIsCreatedWithoutANote(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -68,6 +68,8 @@ func awaitPasses(t *testing.T, c *counting, want int) {
 }
 
 // A pass is made at the beginning and when it is woken, not more often, and orders go one after the other.
+//
+//lockstep:race
 func TestKeeper_PassesAndOrders(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -99,6 +101,8 @@ func TestKeeper_PassesAndOrders(t *testing.T) {
 }
 
 // While writes are suspended, nothing is written, but comparisons still work.
+//
+//lockstep:race
 func TestKeeper_Held(t *testing.T) {
 	t.Parallel()
 	c := &counting{}
@@ -125,6 +129,7 @@ func TestKeeper_Held(t *testing.T) {
 	awaitPasses(t, c, 2)
 }
 
+//lockstep:race
 func TestKeeper_BeforeTheTopicsWereSeen(t *testing.T) {
 	t.Parallel()
 	c := &counting{}

@@ -13,6 +13,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
+//lockstep:race
 func TestCollector_CountsByState(t *testing.T) {
 	t.Parallel()
 	report := Report{At: time.UnixMilli(1_500), Took: 250 * time.Millisecond, Outcomes: map[drift.Kind]drift.Outcome{

@@ -8,6 +8,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
+//lockstep:race
 func TestPassFailures_HoldsBackOnlyShortTransientOnes(t *testing.T) {
 	t.Parallel()
 	ok, refused := drift.Outcome{Condition: drift.OK}, drift.Outcome{Condition: drift.Unreachable, Why: "connection refused"}

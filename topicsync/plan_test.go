@@ -39,6 +39,7 @@ func bounds() []Setting {
 	return []Setting{{configs.KeyAfterMax, unbounded}, {configs.KeyBeforeMax, unbounded}}
 }
 
+//lockstep:race
 func TestPlan(t *testing.T) {
 	t.Parallel()
 	denied := topicMeta("orders", 0, 0)
@@ -109,6 +110,7 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPlanReplication(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -131,6 +133,7 @@ func TestPlanReplication(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPlanSettings(t *testing.T) {
 	t.Parallel()
 	explicit := map[string]string{

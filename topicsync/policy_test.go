@@ -34,6 +34,7 @@ func without(key kmsg.Key) kfake.Opt {
 
 func opening(o *Options) { o.Link.Configs.Retention, o.Open = "open", func() bool { return true } }
 
+//lockstep:race
 func TestSyncer_CreatesWhatThePolicyAllows(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -77,6 +78,8 @@ func TestApply_RequestsDoNotGrowWithRejectedTopics(t *testing.T) {
 }
 
 // Some services allow no change of cleanup.policy later.
+//
+//lockstep:race
 func TestSyncer_CompactedByDefaultIsSetAtCreation(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewFake(t), kafkatest.NewFake(t)
@@ -94,6 +97,7 @@ func TestSyncer_CompactedByDefaultIsSetAtCreation(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSyncer_RequestsThatAreNotOffered(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -25,6 +25,8 @@ func itself(topics ...string) func(*Options) {
 }
 
 // From the moment that a new topic's lane is offered, produce is taken, and the topic has the source's settings.
+//
+//lockstep:race
 func TestTopics_NewTopicIsOffered(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {
@@ -99,6 +101,8 @@ func TestTopics_DeletedOnTheSource(t *testing.T) {
 }
 
 // Two instances that both see a new topic: one creates it, both offer its lanes, nothing is an error.
+//
+//lockstep:race
 func TestTopics_TwoInstancesCreateAtOnce(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {

@@ -53,6 +53,8 @@ func TestSyncer_SetLink(t *testing.T) {
 }
 
 // A topic that moves from one link to another must have ended in the first before the second begins.
+//
+//lockstep:race
 func TestSyncer_NarrowEndsLanesAndTakesNoNewOnes(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -127,6 +129,8 @@ func TestSyncer_CollisionsFollowTheLinks(t *testing.T) {
 }
 
 // Excluding a topic with a lost mirror clears its status. If it is selected again, the mirror is still not recreated automatically.
+//
+//lockstep:race
 func TestSyncer_LostTopicIsLeft(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -33,6 +33,8 @@ func withFencedBroker(t *testing.T) *kafkatest.Fake {
 }
 
 // A target that cannot place all replicas now gets no topic with fewer, nor one with its default factor.
+//
+//lockstep:race
 func TestSyncer_WaitsForBrokersThatAreDown(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewFake(t), withFencedBroker(t)
@@ -56,6 +58,7 @@ func TestSyncer_WaitsForBrokersThatAreDown(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSizes_ReportsTooFewReplicas(t *testing.T) {
 	t.Parallel()
 	dst := withFencedBroker(t)
@@ -81,6 +84,8 @@ func TestSizes_ReportsTooFewReplicas(t *testing.T) {
 }
 
 // One node that does not list fenced brokers, and accepts any factor in a validate-only request, as Redpanda does.
+//
+//lockstep:race
 func TestSyncer_TargetValidatesAnyFactor(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewFake(t), kafkatest.NewFake(t, kfake.NumBrokers(1), kfake.ClusterID("fake-target"))
@@ -100,6 +105,8 @@ func TestSyncer_TargetValidatesAnyFactor(t *testing.T) {
 }
 
 // A KRaft target of which one broker is left, and two are still registered.
+//
+//lockstep:race
 func TestScaledDownTarget_GetsNoTopicThatRejectsWrites(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewFake(t), kafkatest.NewFake(t, kfake.NumBrokers(1), kfake.ClusterID("fake-target"))
@@ -144,6 +151,8 @@ func TestScaledDownTarget_GetsNoTopicThatRejectsWrites(t *testing.T) {
 }
 
 // A service that shows one replica, and has no request to add any, as WarpStream.
+//
+//lockstep:race
 func TestSizes_ReplicasThatCannotBeAdded(t *testing.T) {
 	t.Parallel()
 	dst := kafkatest.NewFake(t)
@@ -156,6 +165,8 @@ func TestSizes_ReplicasThatCannotBeAdded(t *testing.T) {
 }
 
 // The source's only replica is moving from broker 0 to broker 1, so that its metadata lists both.
+//
+//lockstep:race
 func TestSyncer_SourceIsBeingReassigned(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewFake(t), kafkatest.NewFake(t, kfake.ClusterID("fake-target"))

@@ -64,6 +64,7 @@ func TestSyncer_OffersOnceEach(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSyncer_RefusedOfferIsRepeated(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -124,6 +125,7 @@ func TestSyncer_NewTopicWithinFiveSeconds(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestSyncer_LargerTargetIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -208,6 +210,8 @@ func hide(c *kafkatest.Fake, id string) {
 }
 
 // A target topic that vanishes is never created again silently, neither by this process nor by the next one.
+//
+//lockstep:race
 func TestSyncer_TargetLost(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -254,6 +258,8 @@ func TestSyncer_TargetLost(t *testing.T) {
 }
 
 // Another client recreates the mirror. Its lanes are offered with the new topic id, and decide themselves how to continue.
+//
+//lockstep:race
 func TestSyncer_TargetMadeAgainIsOfferedAnew(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -296,6 +302,7 @@ func TestSyncer_TargetMadeAgainIsOfferedAnew(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSyncer_OtherClusterAnswers(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -310,6 +317,7 @@ func TestSyncer_OtherClusterAnswers(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSyncer_CollisionsAreNotCopied(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -328,6 +336,8 @@ func TestSyncer_CollisionsAreNotCopied(t *testing.T) {
 }
 
 // A lane is offered only once its target leader responds.
+//
+//lockstep:race
 func TestSyncer_WaitsForTheLeader(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -379,6 +389,8 @@ func TestSyncer_NeverWritesToTheSource(t *testing.T) {
 }
 
 // A target that takes a topic and shows it only later: it is neither created twice nor taken for failed.
+//
+//lockstep:race
 func TestSyncer_TopicIsVisibleLate(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

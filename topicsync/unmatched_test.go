@@ -38,6 +38,8 @@ func TestSyncer_PatternThatMatchesNothing(t *testing.T) {
 }
 
 // A link that copies nothing says why at its first pass, which is the only one of run --once, and does not repeat it.
+//
+//lockstep:race
 func TestSyncer_WarnsOfAnEmptySelection(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

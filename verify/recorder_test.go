@@ -101,6 +101,7 @@ func changedAt(from, to int64) Finding {
 	return Finding{Kind: Changed, Source: Range{from, to}, Target: Range{from + 1000, to + 1000}, Records: to - from, Fields: []string{"value"}}
 }
 
+//lockstep:race
 func TestRecorder_CleanRunClearsOnlyWhatItRead(t *testing.T) {
 	t.Parallel()
 	with := func(l Lane, change func(*Lane)) Lane { change(&l); return l }
@@ -150,6 +151,7 @@ func TestRecorder_AcknowledgedStaysAcknowledged(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRecorder_StoresLittleOfManyFindings(t *testing.T) {
 	t.Parallel()
 	p, _ := openedState(t)
@@ -201,6 +203,7 @@ func TestRecorder_GrowingMismatchIsCountedOnce(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRecorder_TwoWritersAtOnce(t *testing.T) {
 	t.Parallel()
 	service, target := openedState(t)
@@ -252,6 +255,7 @@ func TestResults_VoidAfterARebuildOrARecreatedTopic(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestResults_MismatchExpiresWithTheTargetsRecords(t *testing.T) {
 	t.Parallel()
 	p, _ := openedState(t)
@@ -292,6 +296,7 @@ func TestRecorder_LastRunIsOfAllLanes(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestResults_UnreadableMismatchIsOpen(t *testing.T) {
 	t.Parallel()
 	p, _ := openedState(t)

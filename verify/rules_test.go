@@ -67,6 +67,8 @@ func person(i int, keep bool) rec {
 }
 
 // Each case starts from 30 source records, of which the even ones were copied.
+//
+//lockstep:race
 func TestRules_Cases(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -120,6 +122,7 @@ func TestRules_Cases(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRules_ByteLimitHoldsWhereNothingIsCopied(t *testing.T) {
 	t.Parallel()
 	m := newMemLink(t)
@@ -151,6 +154,7 @@ func (r *registry) Target(_ context.Context, _ string, id int32) (int32, error) 
 	return id + 100, r.err
 }
 
+//lockstep:race
 func TestRules_RewrittenIDsAndARegistryThatIsDown(t *testing.T) {
 	t.Parallel()
 	m, ids := newMemLink(t), &registry{}

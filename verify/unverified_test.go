@@ -7,6 +7,7 @@ import (
 	"lockstep/offsetsync"
 )
 
+//lockstep:race
 func TestStoreForeign_CountsEachRecordOnce(t *testing.T) {
 	t.Parallel()
 	p, _ := openedState(t)
@@ -27,6 +28,8 @@ func TestStoreForeign_CountsEachRecordOnce(t *testing.T) {
 }
 
 // The gap has no count of records, like those that the first release stored.
+//
+//lockstep:race
 func TestHole_CountsWhileTheSourceCanFillIt(t *testing.T) {
 	t.Parallel()
 	p, _ := openedState(t)

@@ -41,6 +41,8 @@ func (m *memLink) rebuiltFrom(offset int64) {
 }
 
 // Each case starts from an exact copy of 100 records.
+//
+//lockstep:race
 func TestRun_Cases(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -205,6 +207,7 @@ func TestRun_EmptyTopicIsEqual(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRun_PartitionWithoutALaneIsIncomplete(t *testing.T) {
 	t.Parallel()
 	m := newMemLink(t)
@@ -220,6 +223,7 @@ func TestRun_PartitionWithoutALaneIsIncomplete(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRun_CapsTheListAndCountsTheRest(t *testing.T) {
 	t.Parallel()
 	m := newMemLink(t)
@@ -250,6 +254,7 @@ func TestRun_RangesLongerThanTheWindow(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRun_SinceSampleAndTopics(t *testing.T) {
 	t.Parallel()
 	m := newMemLink(t)

@@ -10,6 +10,7 @@ func at(up, down int64, opening uint64) storedCheckpoint {
 	return storedCheckpoint{Checkpoint{Group: "g", Key: orders3, Upstream: up, Downstream: down}, opening}
 }
 
+//lockstep:race
 func TestDue(t *testing.T) {
 	t.Parallel()
 	stands := func(w storedCheckpoint) *storedCheckpoint { return &w }
@@ -40,6 +41,8 @@ func TestDue(t *testing.T) {
 }
 
 // A row without a reliable source offset leaves the previous checkpoint in place.
+//
+//lockstep:race
 func TestCheckpointOf_OnlyWhatHolds(t *testing.T) {
 	t.Parallel()
 	want := map[checkpoint.State]bool{

@@ -71,6 +71,7 @@ func TestFormats_BytesBehindTheLastFieldAreLeftAlone(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFormats_ShortNullAndOtherVersionsAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, s := range samples() {
@@ -100,6 +101,7 @@ func TestFormats_ShortNullAndOtherVersionsAreRefused(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFormats_TooLongTextsAreRefused(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", maxString+1)

@@ -26,6 +26,7 @@ func mapOf(t interface{ Fatal(...any) }, src, dst int64, spans ...model.Span) *o
 
 func pair(u, d int64) OffsetSync { return OffsetSync{orders3, u, d} }
 
+//lockstep:race
 func TestPairs(t *testing.T) {
 	t.Parallel()
 	dense := mapOf(t, 0, 0, model.Span{Src: 0, Dst: 0, N: 101})

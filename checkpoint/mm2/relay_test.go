@@ -51,6 +51,7 @@ func awaitHeartbeats(t *testing.T, c kafkatest.Target, topic string, want ...str
 	})
 }
 
+//lockstep:race
 func TestRelay_CopiesHeartbeatsOfAChain(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -81,6 +82,7 @@ func TestRelay_CopiesHeartbeatsOfAChain(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestWriter_WritesOnlyWhatIsNotSkipped(t *testing.T) {
 	t.Parallel()
 	parts := []string{config.Checkpoints, config.OffsetSyncs, config.Heartbeats, config.SourceHeartbeats, config.HeartbeatCopies}

@@ -138,6 +138,7 @@ func TestWriter_TopicsAndFirstRecords(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestWriter_OffsetSyncsOnTheSource(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -157,6 +158,8 @@ func TestWriter_OffsetSyncsOnTheSource(t *testing.T) {
 }
 
 // A restart loads the topics, including other producers' records: tombstones, unknown versions and MirrorMaker's checkpoints.
+//
+//lockstep:race
 func TestWriter_RestartUsesExistingCheckpoints(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -194,6 +197,8 @@ func TestWriter_RestartUsesExistingCheckpoints(t *testing.T) {
 }
 
 // Nothing is written before the topic has been loaded.
+//
+//lockstep:race
 func TestWriter_NothingBeforeLoaded(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -243,6 +248,8 @@ func refuseFetch(req *kmsg.FetchRequest) *kmsg.FetchResponse {
 }
 
 // A failed write shows in the status, is logged once, and is retried with the newest pass.
+//
+//lockstep:race
 func TestWriter_RefusedWritesAreRepeated(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -296,6 +303,8 @@ func refuseProduce(req *kmsg.ProduceRequest) *kmsg.ProduceResponse {
 }
 
 // A position that the format cannot hold shows, holds up no other, and does not have the topic read again at each pass.
+//
+//lockstep:race
 func TestWriter_WhatCannotBeToldHoldsUpNothing(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -398,6 +407,8 @@ func TestWriter_TopicThatIsNotCompacted(t *testing.T) {
 }
 
 // put never blocks, and the newest pass wins.
+//
+//lockstep:race
 func TestInbox_NewestWins(t *testing.T) {
 	t.Parallel()
 	in := newInbox()

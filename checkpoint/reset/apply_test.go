@@ -129,6 +129,7 @@ func TestApply_KeepsWritesAndReadsBack(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestApply_LeavesOutWhatChangedSinceThePlan(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -178,6 +179,7 @@ func TestApply_GroupsMoveAsAWhole(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestApply_WritesNothingWhenNothingIsKept(t *testing.T) {
 	t.Parallel()
 	s := newStore(group("g", 5, 6))
@@ -189,6 +191,7 @@ func TestApply_WritesNothingWhenNothingIsKept(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestApply_SaysWhatWasNotWritten(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -220,6 +223,8 @@ func TestApply_SaysWhatWasNotWritten(t *testing.T) {
 }
 
 // The coordinator rejects the commit if a member joins after Apply's check.
+//
+//lockstep:race
 func TestApply_GroupBecomesActiveAtTheLastMoment(t *testing.T) {
 	t.Parallel()
 	s := newStore(group("g", 5, 6))

@@ -12,6 +12,8 @@ import (
 )
 
 // On a cluster that never had a group, the first request creates __consumer_offsets and fails with COORDINATOR_NOT_AVAILABLE.
+//
+//lockstep:race
 func TestCluster_RereadWaitsForTheFirstCoordinator(t *testing.T) {
 	t.Parallel()
 	fake := kafkatest.NewFake(t)

@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestParseFile_EmptyGroupCells(t *testing.T) {
 	t.Parallel()
 	const header, empty, named = "group,topic,partition,offset\n", ",orders,0,1\n,orders,1,2\n", "g,orders,2,3\n"

@@ -67,6 +67,7 @@ func savedForms() map[string]string {
 	return forms
 }
 
+//lockstep:race
 func TestParseFile_SavedAndPastedFormsGiveTheCleanResult(t *testing.T) {
 	t.Parallel()
 	want := []Position{pos("billing", "orders", 0, 1020), pos("WARN", "shop.carts", 1, 17)}
@@ -99,6 +100,7 @@ func TestParseFile_SkippedLinesAreNamed(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestParseFile_AmbiguousOrCutOffNamesTheLine(t *testing.T) {
 	t.Parallel()
 	cutAfter := func(text, end string) string { return text[:strings.Index(text, end)+len(end)] }

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/test/linktest"
 )
 
+//lockstep:race
 func TestMake_NamesTheMembersOfAnActiveGroup(t *testing.T) {
 	t.Parallel()
 	fake := kafkatest.NewFake(t)
@@ -26,6 +27,7 @@ func TestMake_NamesTheMembersOfAnActiveGroup(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWatch_ReportsCommitsWithoutMembership(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

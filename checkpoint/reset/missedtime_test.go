@@ -49,6 +49,7 @@ func TestLogs_BrokerMissesATime(t *testing.T) {
 	check("behind a reserve")
 }
 
+//lockstep:race
 func TestLogs_MissedTimeInAnUnreadableLog(t *testing.T) {
 	t.Parallel()
 	for unreadableBelow, refused := range map[int64]bool{1: true, 10: false} { // only the last records are evidence

@@ -68,6 +68,7 @@ func TestParse_WhatTheToolPrints(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestParse_OneGroupOfSeveral(t *testing.T) {
 	t.Parallel()
 	got, err := Parse(fixture(t, "describe-"+kafkatest.Kafka4), `g"3`)
@@ -82,6 +83,7 @@ func TestParse_OneGroupOfSeveral(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestParse_RefusesStateAndMembers(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"state", "members"} {
@@ -94,6 +96,7 @@ func TestParse_RefusesStateAndMembers(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestParse_Shapes(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -124,6 +127,7 @@ func TestParse_Shapes(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestParse_ErrorsNameTheLine(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
@@ -164,6 +168,7 @@ func TestParse_ErrorsNameTheLine(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWrite_RoundTrip(t *testing.T) {
 	t.Parallel()
 	all := world()

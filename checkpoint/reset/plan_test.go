@@ -36,6 +36,7 @@ func picture(gs ...checkpoint.Group) checkpoint.Picture {
 	return p
 }
 
+//lockstep:race
 func TestMake_Forms(t *testing.T) {
 	t.Parallel()
 	log := Log{Start: 10, Stable: 90, End: 100, AtTime: 50}
@@ -94,6 +95,7 @@ func TestMake_Metadata(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMake_RefusesWhoMayHaveMembers(t *testing.T) {
 	t.Parallel()
 	with := func(change func(*checkpoint.Group)) checkpoint.Picture {
@@ -133,6 +135,7 @@ func TestMake_RefusesWhoMayHaveMembers(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMake_PartitionsThatAreMissing(t *testing.T) {
 	t.Parallel()
 	targets := []Target{
@@ -186,6 +189,8 @@ func TestMake_WarnsOfPartitionsThatStay(t *testing.T) {
 }
 
 // "All groups" does not silently mean all but some.
+//
+//lockstep:race
 func TestMake_SaysWhichGroupsAreLeftOut(t *testing.T) {
 	t.Parallel()
 	share, streams := group("s"), group("t")
@@ -197,6 +202,7 @@ func TestMake_SaysWhichGroupsAreLeftOut(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMake_SaysWhichGroupsItMakes(t *testing.T) {
 	t.Parallel()
 	in := Input{Cluster: "backup", Groups: picture(group("g", 1)), Logs: map[checkpoint.Key]Log{key("orders", 0): {End: 10}}}
@@ -209,6 +215,7 @@ func TestMake_SaysWhichGroupsItMakes(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestParseTopics(t *testing.T) {
 	t.Parallel()
 	got, err := ParseTopics([]string{"orders:2,0", "payments", "orders:1,2", "payments:3", "audit:1,0,1"})

@@ -115,6 +115,8 @@ func TestKeep_NewestTwenty(t *testing.T) {
 }
 
 // A process that dies while it keeps has not committed anything: what it left behind is no change.
+//
+//lockstep:race
 func TestKeep_CutShort(t *testing.T) {
 	t.Parallel()
 	for cut := range 3 {
@@ -176,6 +178,7 @@ func TestKept_GoldenFormat(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestKept_WhatItCannotReadIsAnError(t *testing.T) {
 	t.Parallel()
 	for value, says := range map[string]string{`{"v":2,"parts":1}`: "newer lockstep", `{}`: "not what lockstep writes", `x`: "not what lockstep writes"} {

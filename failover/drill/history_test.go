@@ -79,6 +79,8 @@ func TestReports_Golden(t *testing.T) {
 }
 
 // The last good one stays, however old it is: its age is an alarm.
+//
+//lockstep:race
 func TestReports_KeepTheNewest(t *testing.T) {
 	t.Parallel()
 	for good, want := range map[int]int{20: KeepNewest, 2: KeepNewest + 1} {
@@ -101,6 +103,8 @@ func TestReports_KeepTheNewest(t *testing.T) {
 }
 
 // A report that cannot be read must not end the link that meets it.
+//
+//lockstep:race
 func TestReports_OfANewerRelease(t *testing.T) {
 	t.Parallel()
 	m := newMemory()
@@ -113,6 +117,8 @@ func TestReports_OfANewerRelease(t *testing.T) {
 }
 
 // The worst report fits into a record: brokers take a megabyte.
+//
+//lockstep:race
 func TestReport_IsBounded(t *testing.T) {
 	t.Parallel()
 	long := string(make([]byte, 30_000))
@@ -133,6 +139,7 @@ func TestReport_IsBounded(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCollector(t *testing.T) {
 	t.Parallel()
 	good := Report{ID: "a", At: time.Unix(1_700_000_000, 0), Result: OK}

@@ -7,6 +7,7 @@ import (
 	"lockstep/offsetsync"
 )
 
+//lockstep:race
 func TestSourceAt_CountsNoHoleMarkerAsARecord(t *testing.T) {
 	t.Parallel()
 	// Source offsets 10 to 14 are a hole, and the mirror has their markers and two records.

@@ -40,6 +40,7 @@ func numbered(off int64, n int) *kgo.Record {
 		Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{byte(n)}}}}
 }
 
+//lockstep:race
 func TestLane_Agree(t *testing.T) {
 	t.Parallel()
 	// Source offsets 10 to 13 are at target offsets 0 to 3, and 16 to 19 at 5 to 8. Target offset 4 is a marker.
@@ -93,6 +94,7 @@ func TestLane_Agree(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestDifference(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*kgo.Record){

@@ -37,6 +37,7 @@ func mapUnder(t *testing.T, fingerprint uint64) *offsetsync.Map {
 	return m
 }
 
+//lockstep:race
 func TestLane_AgreeUnderRewrittenIDs(t *testing.T) {
 	t.Parallel()
 	set, err := rules.New(config.Link{}, rules.Options{IDs: nextID{}})

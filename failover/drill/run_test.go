@@ -59,6 +59,8 @@ func TestRun_AllIsWell(t *testing.T) {
 }
 
 // Each thing that can be wrong makes the drill end otherwise than ok, and says what it is about.
+//
+//lockstep:race
 func TestRun_SaysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	key := func(p int32) checkpoint.Key { return checkpoint.Key{Topic: "orders", Partition: p} }
@@ -122,6 +124,8 @@ func TestRun_SaysWhatIsWrong(t *testing.T) {
 }
 
 // A link that syncs no groups can pass a drill: the last records of its lanes are compared.
+//
+//lockstep:race
 func TestRun_WithoutGroups(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -132,6 +136,8 @@ func TestRun_WithoutGroups(t *testing.T) {
 }
 
 // Whenever it is interrupted, everything is removed.
+//
+//lockstep:race
 func TestRun_InterruptedLeavesNothing(t *testing.T) {
 	t.Parallel()
 	for _, s := range newDrill(nil, nil, Options{}, time.Now()).steps() {
@@ -151,6 +157,8 @@ func TestRun_InterruptedLeavesNothing(t *testing.T) {
 }
 
 // What a killed drill left behind is removed by a later one, but not what another one uses now, nor what only looks like it.
+//
+//lockstep:race
 func TestRun_RemovesLeftovers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -163,6 +171,7 @@ func TestRun_RemovesLeftovers(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRun_NamesWhatItCouldNotRemove(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -175,6 +184,8 @@ func TestRun_NamesWhatItCouldNotRemove(t *testing.T) {
 }
 
 // A sample of many offsets covers every group if it can, and is the same for the same seed.
+//
+//lockstep:race
 func TestChoose(t *testing.T) {
 	t.Parallel()
 	var ps []groupOffset

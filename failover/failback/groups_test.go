@@ -9,6 +9,8 @@ import (
 )
 
 // The group had committed 110 on the old source, which the failover translated to 10.
+//
+//lockstep:race
 func TestGroupHandover_MembersBlockOnlyNewerOffsets(t *testing.T) {
 	t.Parallel()
 	oldKey, newKey := checkpoint.Key{Topic: "orders"}, checkpoint.Key{Topic: "primary.orders"}

@@ -9,6 +9,8 @@ import (
 )
 
 // Neither the offset map nor another attempt builds on records that the restored topic's configs have changed or removed.
+//
+//lockstep:race
 func TestAppender_RestoreThatIsNotExact(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, kc *kafkatest.Cluster) {

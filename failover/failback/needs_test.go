@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
+//lockstep:race
 func TestFindings_OnlyCertainFailuresBlock(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

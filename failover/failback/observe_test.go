@@ -28,6 +28,7 @@ func failedOverLane(t *testing.T, change func(*lane)) *lane {
 	return l
 }
 
+//lockstep:race
 func TestLane_DivergesAfterTheLastCommonRecord(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

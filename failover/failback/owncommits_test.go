@@ -6,6 +6,7 @@ import (
 	"lockstep/checkpoint"
 )
 
+//lockstep:race
 func TestSkipRewinds_OnlyForCommitsSinceTheFirstAttempt(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

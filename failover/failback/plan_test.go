@@ -8,6 +8,7 @@ import (
 	"lockstep/offsetsync"
 )
 
+//lockstep:race
 func TestBlockingLanes_UnsettledOrRecreated(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -33,6 +34,7 @@ func TestBlockingLanes_UnsettledOrRecreated(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLaterFailover_OnlyAfterTheApplicationsReturned(t *testing.T) {
 	t.Parallel()
 	at, later := time.Unix(1000, 0), time.Unix(1001, 0)

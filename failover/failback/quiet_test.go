@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
+//lockstep:race
 func TestQuietState_QuietOnlyWithoutWrites(t *testing.T) {
 	t.Parallel()
 	poll := func(second, end int64) endsPoll {

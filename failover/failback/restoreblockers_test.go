@@ -12,6 +12,7 @@ import (
 	"lockstep/topicsync"
 )
 
+//lockstep:race
 func TestRestoreFacts_BlockedByRunsStopsAndMissingMirrors(t *testing.T) {
 	t.Parallel()
 	wave := offsetsync.Stop{ID: "run", Topics: []string{"orders"}}
@@ -40,6 +41,7 @@ func TestRestoreFacts_BlockedByRunsStopsAndMissingMirrors(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCompactionBlocker_CompactedOrUnknown(t *testing.T) {
 	t.Parallel()
 	topic := restoredTopic{name: "orders", mirror: kafka.TopicMeta{Name: "primary.orders"}}

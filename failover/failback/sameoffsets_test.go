@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestOffsetWarnings_ReverseLinkAndTail(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -39,6 +40,7 @@ func TestOffsetWarnings_ReverseLinkAndTail(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMissingError_ReverseLinkPreservesOffsetsToo(t *testing.T) {
 	t.Parallel()
 	for offsets, want := range map[string]string{"map": "reverse_of: dr, topics", "preserve": "reverse_of: dr, offsets: preserve, topics"} {

@@ -21,6 +21,7 @@ func noise(n int) []byte {
 	return b
 }
 
+//lockstep:race
 func TestTailWriter_KeepsBatchesWithinTheLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 20_000

@@ -10,6 +10,8 @@ import (
 )
 
 // Storing the current end offset instead would hide the exported records from the next attempt, which would duplicate them.
+//
+//lockstep:race
 func TestFindExported_UnreadableStartIsNotOverwritten(t *testing.T) {
 	t.Parallel()
 	ctx, fake := t.Context(), kafkatest.NewFake(t)

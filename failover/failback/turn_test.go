@@ -7,6 +7,7 @@ import (
 	"lockstep/topicsync"
 )
 
+//lockstep:race
 func TestLane_WhereTheReverseLinkStarts(t *testing.T) {
 	t.Parallel()
 	id := model.Lane{Link: "dr-back", Topic: "primary.orders"}

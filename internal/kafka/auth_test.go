@@ -188,6 +188,7 @@ func TestAuth_PlainTextAgainstTLSAndTheOtherWayRound(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestAuth_MutualTLSReadsItsFilesForEachConnection(t *testing.T) {
 	t.Parallel()
 	ca, stranger := newAuthority(t), newAuthority(t)

@@ -10,6 +10,8 @@ import (
 )
 
 // The broker responds only once it has all fetches, which it never gets on one connection.
+//
+//lockstep:race
 func TestBulk_ReadsDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	const reads = 3

@@ -23,6 +23,7 @@ func TestDial_OpensNoConnection(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestDial_RefusesSettingsThatCannotWork(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -116,6 +117,7 @@ func TestCluster_BrokerComesBackUnderAnotherAddress(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestCluster_Versions(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(3))

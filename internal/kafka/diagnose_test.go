@@ -108,6 +108,7 @@ func TestConnectError_NamesTheCauseAndTheKey(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestUnreachable_NamesTheBroker(t *testing.T) {
 	t.Parallel()
 	cut := newCutter()

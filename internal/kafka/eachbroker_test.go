@@ -44,6 +44,7 @@ func askEach(t *testing.T, patience time.Duration, pauses map[int32][]time.Durat
 
 const hangs = -1
 
+//lockstep:race
 func TestEachBroker_GivesUpTheSilent(t *testing.T) {
 	t.Parallel()
 	near := func(d, want time.Duration) bool { return d >= want && d < want+2*time.Second }

@@ -89,6 +89,7 @@ func wrap(err error) error {
 	return fmt.Errorf("read t/0: %w", err)
 }
 
+//lockstep:race
 func TestClassify_KnowsEveryCode(t *testing.T) {
 	t.Parallel()
 	for code := int16(-1); code < 200; code++ {
@@ -112,6 +113,7 @@ func answered(e *kerr.Error, base int64) error {
 	return ProduceError(&p)
 }
 
+//lockstep:race
 func TestOutcome(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -156,6 +158,7 @@ func TestOutcome(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestProduceError_SaysWhatTheBrokerSaid(t *testing.T) {
 	t.Parallel()
 	p := kmsg.NewProduceResponseTopicPartition()

@@ -56,6 +56,7 @@ func TestFit_FindsWhatAPolicyAllows(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFit_TimeoutDropsNoConfig(t *testing.T) {
 	t.Parallel()
 	spec := TopicSpec{NewTopic: NewTopic{Name: "t", Replication: 1, Configs: map[string]string{"a": "1"}}}
@@ -70,6 +71,7 @@ func TestFit_TimeoutDropsNoConfig(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestAlterTopics_AlterConfigsKeepsTheOtherConfigs(t *testing.T) {
 	t.Parallel()
 	versions := kversion.Stable()
@@ -96,6 +98,7 @@ func TestAlterTopics_AlterConfigsKeepsTheOtherConfigs(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReplacement_KeepsSensitiveConfigs(t *testing.T) {
 	t.Parallel()
 	d := Configs{Entries: []kmsg.DescribeConfigsResponseResourceConfig{{Name: "secret", IsSensitive: true, Source: kmsg.ConfigSourceDynamicTopicConfig}}}

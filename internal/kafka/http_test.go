@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestHTTPClient_KeepsItsTLSSettingsThroughAProxy(t *testing.T) {
 	t.Parallel()
 	certs, err := kafkatest.NewCerts(t.TempDir())

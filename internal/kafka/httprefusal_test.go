@@ -41,6 +41,7 @@ func exchange(ctx context.Context, c *http.Client, method, target string) string
 	return fmt.Sprintf("%d %s proxied=%t %v; %v", resp.StatusCode, body, ViaOf(resp) != nil, err, ProxyRefusal(resp))
 }
 
+//lockstep:race
 func TestHTTPClient_TriesARefusalThroughTheProxy(t *testing.T) {
 	t.Parallel()
 	const json, html, direct403 = "application/vnd.schemaregistry.v1+json", "text/html", "403 schema proxied=false <nil>; through the proxy 127.0.0.1:"

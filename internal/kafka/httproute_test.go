@@ -152,6 +152,7 @@ func TestHTTPClient_SendsNoRequestTwice(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHTTPClient_WaitsForASlowServerIfTheProxyRefuses(t *testing.T) {
 	t.Parallel()
 	refused := make(chan struct{})
@@ -179,6 +180,7 @@ func TestHTTPClient_WaitsForASlowServerIfTheProxyRefuses(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestDirectRoute_LeavesAShortDeadlineItsTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -195,6 +197,8 @@ func TestDirectRoute_LeavesAShortDeadlineItsTime(t *testing.T) {
 }
 
 // Without a tunnel, the proxy's refusal is a response like any other.
+//
+//lockstep:race
 func TestHTTPClient_ReadsFromASlowPlainServerIfTheProxyRefuses(t *testing.T) {
 	t.Parallel()
 	refused := make(chan struct{})

@@ -111,6 +111,7 @@ func TestLeaders_StaleHoldsUntilAnAnswerAskedForLater(t *testing.T) {
 	l.check(t, "moved", Leader{2, 6}, true)
 }
 
+//lockstep:race
 func TestLeaders_ChangedFiresOncePerChange(t *testing.T) {
 	t.Parallel()
 	l := deaf(t)

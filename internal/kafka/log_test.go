@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/test/simnet"
 )
 
+//lockstep:race
 func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
 	t.Parallel()
 	out := &lockedBuffer{}
@@ -45,6 +46,8 @@ func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
 }
 
 // A broker that is starting accepts connections and closes them.
+//
+//lockstep:race
 func TestLogAdapter_ClosedConnectionsAreNotBlamedOnTLSOrSASL(t *testing.T) {
 	t.Parallel()
 	listener, err := simnet.Listen(t.Context(), "127.0.0.1:0")

@@ -74,6 +74,7 @@ func describeAssertion(text string, rsaKey *rsa.PublicKey, ecKey *ecdsa.PublicKe
 	return fmt.Sprintf("%s %s %s %s %d %d", parts[0], claims.Iss, claims.Sub, claims.Aud, claims.Nbf-claims.Iat, claims.Exp-claims.Iat)
 }
 
+//lockstep:race
 func TestOAuth_SignsAssertions(t *testing.T) {
 	t.Parallel()
 	dir, ecKey := t.TempDir(), newKey(t)
@@ -117,6 +118,7 @@ func TestOAuth_SignsAssertions(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOAuth_AssertionFileIsReadForEachToken(t *testing.T) {
 	t.Parallel()
 	dir, valid := t.TempDir(), kafkatest.Token("pod", "", time.Hour)
@@ -131,6 +133,7 @@ func TestOAuth_AssertionFileIsReadForEachToken(t *testing.T) {
 	kafkatest.Eventually(t, time.Minute, func() (bool, string) { err := logIn(t, c); return err == nil, fmt.Sprint(err) })
 }
 
+//lockstep:race
 func TestOAuth_ClientCertificate(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)

@@ -90,6 +90,7 @@ func mskBroker(t *testing.T, key *atomic.Pointer[awsKey], region string) []strin
 	})
 }
 
+//lockstep:race
 func TestIAM_SignsWithTheCredentialChain(t *testing.T) {
 	dir := withoutAWS(t, func(http.ResponseWriter, *http.Request) { t.Error("STS was called") })
 	var key atomic.Pointer[awsKey]
@@ -140,6 +141,7 @@ func TestIAM_SignsWithTheCredentialChain(t *testing.T) {
 	failsSaying(t, cfg, `AWS profile "broken"`, "credential_process")
 }
 
+//lockstep:race
 func TestIAM_AssumesARoleOnceForAllConnections(t *testing.T) {
 	const role = "arn:aws:iam::123456789012:role/dr"
 	var key atomic.Pointer[awsKey]
@@ -173,6 +175,8 @@ func TestIAM_AssumesARoleOnceForAllConnections(t *testing.T) {
 }
 
 // MSK rejects a second login on a connection if the principal, which contains the session name, has changed.
+//
+//lockstep:race
 func TestIAM_SessionNameOfTheCredentialChainIsStable(t *testing.T) {
 	const (
 		role    = "arn:aws:iam::123456789012:role/dr"

@@ -39,6 +39,7 @@ func aliasOf(brokers []string) []string {
 	return []string{strings.Replace(brokers[0], "127.0.0.1", "alias.test", 1)}
 }
 
+//lockstep:race
 func TestKerberos_BootstrapAlias(t *testing.T) {
 	t.Parallel()
 	kdc := kafkatest.StartKDC(t, kafkatest.KDCOptions{})

@@ -102,6 +102,7 @@ func (b *tokenBroker) lastMessage() string {
 	return b.last
 }
 
+//lockstep:race
 func TestOAuth_ConnectionsShareATokenUntilItIsRejected(t *testing.T) {
 	t.Parallel()
 	server, broker, log := kafkatest.NewTokenServer(t, time.Hour), &tokenBroker{}, &lockedBuffer{}
@@ -136,6 +137,7 @@ func TestOAuth_ConnectionsShareATokenUntilItIsRejected(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOAuth_TokenFileIsReadForEachLogin(t *testing.T) {
 	t.Parallel()
 	broker, dir := &tokenBroker{}, t.TempDir()
@@ -152,6 +154,7 @@ func TestOAuth_TokenFileIsReadForEachLogin(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOAuth_FailureNamesTheCauseAndNoSecret(t *testing.T) {
 	t.Parallel()
 	server, brokers := kafkatest.NewTokenServer(t, time.Hour), saslBroker(t, "OAUTHBEARER", (&tokenBroker{}).check)
@@ -189,6 +192,7 @@ func TestOAuth_FailureNamesTheCauseAndNoSecret(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestAuth_ChainWithoutHostName(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)

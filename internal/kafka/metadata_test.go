@@ -131,6 +131,7 @@ func TestMeta_LeaderOf(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSortParts(t *testing.T) {
 	t.Parallel()
 	for _, numbers := range [][]int32{{}, {0}, {3, 1, 0, 2}, {1, 2, 3, 0}, {5, 0, 1}, {1, 1, 0}, {1, -1, 0}} {

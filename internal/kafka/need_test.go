@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestSupports_NamesWhatAnOldBrokerLacks(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -47,6 +48,7 @@ func TestSupports_NamesWhatAnOldBrokerLacks(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestUse_MissingIn(t *testing.T) {
 	t.Parallel()
 	key := kmsg.Fetch
@@ -79,6 +81,7 @@ func dialWithout(t *testing.T, cfg config.Cluster, hidden ...kmsg.Key) *Cluster 
 	return c
 }
 
+//lockstep:race
 func TestCheckRequests_DependsOnSideAndLink(t *testing.T) {
 	t.Parallel()
 	groups := config.Link{Groups: config.Groups{Sync: true}}

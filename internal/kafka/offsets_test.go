@@ -178,6 +178,7 @@ func TestDescribeProducers_AnswersPerPartition(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReadPartProducers_KeepsEveryField(t *testing.T) {
 	t.Parallel()
 	in := kmsg.NewDescribeProducersResponseTopicPartition()

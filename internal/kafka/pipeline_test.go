@@ -106,6 +106,7 @@ func TestPipeline_ThousandsOutstandingKeepTheirOrder(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPipeline_ManySenders(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
@@ -252,6 +253,7 @@ func TestPipeline_BrokerThatCannotBeReached(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestPipeline_EndGivesEveryRequestItsDone(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
@@ -291,6 +293,7 @@ func TestPipeline_EndGivesEveryRequestItsDone(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPipeline_LeavesNoGoroutine(t *testing.T) {
 	// Not parallel: it counts the goroutines of the whole process.
 	before := goleak.IgnoreCurrent()
@@ -400,6 +403,8 @@ func TestPipeline_RefusedByTheBroker(t *testing.T) {
 }
 
 // A client forgets a broker that is down. When that one is back, the library would look it up at a single broker, which may hang.
+//
+//lockstep:race
 func TestPipeline_FindsABrokerThatIsBackWhileAnotherHangs(t *testing.T) {
 	t.Parallel()
 	fake, ctx := newFake(t, kfake.NumBrokers(2)), testContext(t)

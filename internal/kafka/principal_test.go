@@ -52,6 +52,7 @@ func subjects(t *testing.T) map[string][]byte {
 	return out
 }
 
+//lockstep:race
 func TestDistinguishedName(t *testing.T) {
 	t.Parallel()
 	for want, raw := range subjects(t) {
@@ -84,6 +85,7 @@ func TestDistinguishedName_EqualsJavas(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPrincipal(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//lockstep:race
 func TestLacksController(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

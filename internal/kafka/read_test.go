@@ -91,6 +91,7 @@ func TestReadAt_FormerLeaderIsBehind(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReadAt_TopicCreatedAgain(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
@@ -162,6 +163,7 @@ func (c tooSlowConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
+//lockstep:race
 func TestReadAt_RequestsLessAfterATimeout(t *testing.T) {
 	t.Parallel()
 	c := dialFake(t, newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t")), Options{Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {

@@ -60,6 +60,7 @@ func TestRoundTripAndSocketBuffer_SkipADeadBroker(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRoundTripAndSocketBuffer_UnreachableCluster(t *testing.T) {
 	t.Parallel()
 	proxy := kafkatest.NewProxy(t, newFake(t).ListenAddrs()[0])
@@ -73,6 +74,7 @@ func TestRoundTripAndSocketBuffer_UnreachableCluster(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSocketBuffer_Values(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]struct {

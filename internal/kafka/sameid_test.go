@@ -7,6 +7,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestExplainSameID(t *testing.T) {
 	t.Parallel()
 	meta := func(broker string, topics map[string]byte) Meta {

@@ -133,6 +133,7 @@ func TestSession_ErrorsDoNotSpin(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSession_ConnectionCutUnderALongPoll(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
@@ -164,6 +165,7 @@ func TestSession_ConnectionCutUnderALongPoll(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSession_TopicDeletedAndCreatedAgain(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"), kfake.SeedTopics(1, "u"))
@@ -190,6 +192,7 @@ func TestSession_TopicDeletedAndCreatedAgain(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSession_PlaceGivenAway(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"),
@@ -210,6 +213,7 @@ func TestSession_PlaceGivenAway(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSession_EndOnABroker(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))

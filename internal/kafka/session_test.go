@@ -247,6 +247,7 @@ func TestSession_NoPlaceMeansFullRequests(t *testing.T) {
 	checkAsked(t, "the broker gave our place away", next(s), asked{0, 0, []setPart{{partA, at(0)}, {partB, at(0)}}, nil})
 }
 
+//lockstep:race
 func TestSession_AnswerOfAnotherSession(t *testing.T) {
 	t.Parallel()
 	s := NewSession()
@@ -258,6 +259,7 @@ func TestSession_AnswerOfAnotherSession(t *testing.T) {
 	checkAsked(t, "next", next(s), asked{9, 0, []setPart{{partA, at(0)}}, nil})
 }
 
+//lockstep:race
 func TestSession_EpochWraps(t *testing.T) {
 	t.Parallel()
 	s := NewSession()
@@ -311,6 +313,7 @@ func TestSession_PartitionsOfOneNameKeepTheirOwnTopicIDs(t *testing.T) {
 	checkAsked(t, "both forgotten", next(s), asked{ID: 7, Epoch: 2, Forgotten: []Part{partB, recreated}})
 }
 
+//lockstep:race
 func TestSession_NamesWhereAnIDIsMissing(t *testing.T) {
 	t.Parallel()
 	s := NewSession()
@@ -335,6 +338,7 @@ func TestSession_NamesWhereAnIDIsMissing(t *testing.T) {
 	checkAsked(t, "by ids again", next(s), asked{10, 0, []setPart{{partA, at(0)}}, nil})
 }
 
+//lockstep:race
 func TestSession_PartsFindsByIDOrName(t *testing.T) {
 	t.Parallel()
 	s := NewSession()

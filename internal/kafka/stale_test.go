@@ -86,6 +86,7 @@ func leaderOfT(t *testing.T, c *Cluster) int32 {
 	return meta.Topics["t"].Parts[0].Leader
 }
 
+//lockstep:race
 func TestMetadata_FencedBrokerIsNotBelieved(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
@@ -140,6 +141,7 @@ func TestMetadata_NeverReturnsToAnOlderEpoch(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMetadata_RestoredClusterIsBelieved(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
@@ -170,6 +172,7 @@ func (f splitCluster) hang(t *testing.T, key kmsg.Key) (asked func() bool) {
 	return got.Load
 }
 
+//lockstep:race
 func TestReadAt_LeavesAHungLeaderWhenItIsReplaced(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -193,6 +196,7 @@ func TestReadAt_LeavesAHungLeaderWhenItIsReplaced(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestDial_GivesUpOnlyAFencedBrokerEarly(t *testing.T) {
 	t.Parallel()
 	const timeout = 9 * time.Second
@@ -267,6 +271,7 @@ func TestWhileLeader_LooksUpFewTopicsAtATime(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestReadAt_EmptyResponseOfAFormerLeaderIsNoProof(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
@@ -288,6 +293,7 @@ func TestReadAt_EmptyResponseOfAFormerLeaderIsNoProof(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSkipSilent_NamesTheBrokerAndFailsAtOnceAfterwards(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -305,6 +311,7 @@ func TestSkipSilent_NamesTheBrokerAndFailsAtOnceAfterwards(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestLeaders_MissingSaysWhy(t *testing.T) {
 	t.Parallel()
 	l, p := deaf(t), Part{Topic: "t"}
@@ -373,6 +380,8 @@ func (f splitCluster) ignoreBrokerIDs() {
 }
 
 // A balancer sends the connections for two brokers to one of them, which hides the other's groups.
+//
+//lockstep:race
 func TestWrongAddresses_SharedOneHidesGroups(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -390,6 +399,7 @@ func TestWrongAddresses_SharedOneHidesGroups(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestWrongAddresses_SameIDInAnotherCluster(t *testing.T) {
 	t.Parallel()
 	f, other := newSplitCluster(t), splitCluster{Fake: newFake(t, kfake.NumBrokers(3), kfake.ClusterID("other"))}

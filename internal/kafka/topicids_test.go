@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestHasTopicIDs(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -43,6 +44,8 @@ func TestMetadata_BrokerThatHasJustStarted(t *testing.T) {
 }
 
 // A cluster on ZooKeeper that restarts lists no broker, then brokers without topics, then everything.
+//
+//lockstep:race
 func TestMetadata_TopicsAreNotDeletedByARestart(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+//lockstep:race
 func TestOpenTransaction_HangsOnlyIfItsCoordinatorHasDroppedThePartition(t *testing.T) {
 	t.Parallel()
 	type topics = []kmsg.DescribeTransactionsResponseTransactionStateTopic

@@ -2,6 +2,7 @@ package kafka
 
 import "testing"
 
+//lockstep:race
 func TestDescribeUnavailable(t *testing.T) {
 	t.Parallel()
 	all := []int32{1, 2, 3}

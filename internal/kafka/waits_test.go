@@ -48,6 +48,8 @@ func TestUnresponsive_DoesNotBlameALeaderThatWaitsForReplicas(t *testing.T) {
 }
 
 // A coordinator holds commits and stable reads of committed offsets back while a dead follower is still in the ISR.
+//
+//lockstep:race
 func TestCommittedOffsets_WaitForReplicasAndHoldUpNoOthers(t *testing.T) {
 	t.Parallel()
 	for key, send := range map[kmsg.Key]func(context.Context, *Cluster){
@@ -82,6 +84,8 @@ func TestCommittedOffsets_WaitForReplicasAndHoldUpNoOthers(t *testing.T) {
 }
 
 // A broker serves one request of a connection at a time, and one that it forwards may take half a minute.
+//
+//lockstep:race
 func TestController_ForwardedRequestsHoldUpNoOthers(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

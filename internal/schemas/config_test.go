@@ -23,6 +23,7 @@ func lookUpBody(s kafkatest.RegistrySchema) string {
 	return string(body)
 }
 
+//lockstep:race
 func TestSync_CopiesWholeConfigs(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{RuleSets: true}), kafkatest.NewRegistry(t, kafkatest.RegistryOptions{RuleSets: true})
@@ -55,6 +56,7 @@ func TestSync_CopiesWholeConfigs(t *testing.T) {
 	check()
 }
 
+//lockstep:race
 func TestSync_CopiesAliases(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -93,6 +95,7 @@ func TestSync_CopiesAliases(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_TheTargetsConfigAltersNoSchema(t *testing.T) {
 	t.Parallel()
 	const altering = `{"normalize":true,"overrideMetadata":{"properties":{"owner":"ops"}}}`
@@ -115,6 +118,7 @@ func TestSync_TheTargetsConfigAltersNoSchema(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_WarnsOfAConfigThatTheTargetDoesNotKeep(t *testing.T) {
 	t.Parallel()
 	for want, rejects := range map[string]bool{`ignores defaultRuleSet of subject "dr.a-value"`: false, "HTTP 422": true} {

@@ -76,6 +76,8 @@ func TestOpenRules_MasksUnderTheSchemaOfTheRecordsContext(t *testing.T) {
 }
 
 // Both contexts have the same schema with the same id and GUID. They differ only in the reference of its reference.
+//
+//lockstep:race
 func TestSchema_ReferencesAreThoseOfItsContext(t *testing.T) {
 	t.Parallel()
 	order := avro("Order", nil, ref("User", "user", 1))
@@ -105,6 +107,7 @@ func TestSchema_ReferencesAreThoseOfItsContext(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSchema_WithoutTheVersionsOfItsID(t *testing.T) {
 	t.Parallel()
 	src := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{Before8: true})
@@ -161,6 +164,7 @@ func TestSchema_IsHeldOnceForManyTopics(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSchema_IsReadAgainAfterItsEviction(t *testing.T) {
 	t.Parallel()
 	src := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})
@@ -173,6 +177,7 @@ func TestSchema_IsReadAgainAfterItsEviction(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRewrite_RejectsTheIDOfAnotherContext(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{ImmutableModes: true})

@@ -46,6 +46,7 @@ func TestSync_WithoutTheSourcesRegistryRecordsShowNewerSchemas(t *testing.T) {
 	f.inSync(3) // with the old id, which a record has
 }
 
+//lockstep:race
 func TestSync_AContextThatTheTargetCannotTakeIsRefusedOnlyIfNeeded(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -92,6 +93,7 @@ func TestSync_AContextThatTheTargetCannotTakeIsRefusedOnlyIfNeeded(t *testing.T)
 	}
 }
 
+//lockstep:race
 func TestSync_WithoutTheSourcesRegistryNewerSchemasNeedNoSubjectOfTheTopic(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})

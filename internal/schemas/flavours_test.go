@@ -90,6 +90,7 @@ func asTarget(t *testing.T, dst kafkatest.RegistryClient, imports bool) {
 	}
 }
 
+//lockstep:race
 func TestSync_EachRegistryAsSourceAndTarget(t *testing.T) {
 	t.Parallel()
 	for _, flavour := range flavours {
@@ -101,6 +102,7 @@ func TestSync_EachRegistryAsSourceAndTarget(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_FollowsTheNumbersOfATargetThatIgnoresImports(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{Flavour: kafkatest.Apicurio3})
@@ -210,6 +212,7 @@ func TestCheck_AnOutageKeepsWhatWasNotUnderstood(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_ALongOutageOfTheTargetIsUnknown(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -226,6 +229,7 @@ func TestSync_ALongOutageOfTheTargetIsUnknown(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_ReadsTheSubjectsThatTheListOfSchemasLacks(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -249,6 +253,7 @@ func fillContexts(src kafkatest.RegistryClient) {
 	}
 }
 
+//lockstep:race
 func TestSync_CopiesEveryContext(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -310,6 +315,7 @@ func TestSync_RefusesContextsThatTheTargetCannotTake(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_BetweenContextsInURLs(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{FirstID: 10})

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestSync_LeavesNoSubjectInImportMode(t *testing.T) {
 	t.Parallel()
 	for _, by := range []string{"next sync", "failover"} {
@@ -147,6 +148,7 @@ func TestSync_RetriesTransientErrors(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_FollowsTheModeOfAContext(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})

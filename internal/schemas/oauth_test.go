@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestClient_OAuth(t *testing.T) {
 	t.Parallel()
 	tokens, registry := kafkatest.NewTokenServer(t, 3*time.Second), kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})

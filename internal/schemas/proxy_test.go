@@ -28,6 +28,7 @@ func behindProxy(t *testing.T, registry string, status int) (*client, string) {
 	return c, via.Host
 }
 
+//lockstep:race
 func TestClient_ErrorsNameTheProxy(t *testing.T) {
 	t.Parallel()
 	for status, want := range map[int]string{
@@ -47,6 +48,7 @@ func TestClient_ErrorsNameTheProxy(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClient_ARefusalOnBothWaysNamesTheProxy(t *testing.T) {
 	t.Parallel()
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
@@ -60,6 +62,7 @@ func TestClient_ARefusalOnBothWaysNamesTheProxy(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClient_TakesNoProxyForARegistryThatIsDown(t *testing.T) {
 	t.Parallel()
 	front := kafkatest.NewProxy(t, strings.TrimPrefix(kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}).URL, "http://"))

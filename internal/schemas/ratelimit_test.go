@@ -92,6 +92,7 @@ func TestRateLimit_PausesAllRequestsOfAKind(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestRateLimit_ThatNeverEndsIsAnError(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -129,6 +130,7 @@ func TestCheck_WaitsForARateLimitButNotForAnOutage(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestPromote_IsBoundedBehindARateLimit(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{Limit: kafkatest.RegistryLimit{Reads: 15, Writes: 5}, Delay: time.Millisecond})
@@ -142,6 +144,7 @@ func TestPromote_IsBoundedBehindARateLimit(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestRequestedDelay(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)

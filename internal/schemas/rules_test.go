@@ -55,6 +55,7 @@ func isUnreadable(err error) bool {
 
 const rewriting = renaming + "schemas: {sync: true, rewrite_values: ['.*'], rewrite_keys: ['prod.orders']}"
 
+//lockstep:race
 func TestRewrite_WaitsForTheSchemaThenUsesTheTargetsID(t *testing.T) {
 	t.Parallel()
 	for _, target := range []kafkatest.RegistryOptions{{ImmutableModes: true}, {FirstID: 11}} {
@@ -103,6 +104,7 @@ func sourceOf(t *testing.T, r config.SchemaRegistry) *sourceSchemas {
 	return newSourceSchemas(c)
 }
 
+//lockstep:race
 func TestSchema_IsReadOnceWithItsReferences(t *testing.T) {
 	t.Parallel()
 	src := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})
@@ -143,6 +145,7 @@ func TestCache_StaysWithinItsLimit(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClient_Logins(t *testing.T) {
 	t.Parallel()
 	certs, err := kafkatest.NewCerts(t.TempDir())
@@ -180,6 +183,7 @@ func TestClient_Logins(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSplitSubject(t *testing.T) {
 	t.Parallel()
 	proto := content{Type: format.TypeProtobuf, Schema: "syntax = \"proto3\";\npackage a.b;\nmessage M {\n  enum E { X = 0; }\n  message N {}\n}\nmessage O{}"}

@@ -104,6 +104,7 @@ const (
 	staging  = `purpose: staging, topics: {include: ['prod\..*']}, rules: [{topics: ['.*'], format: avro, mask: [{field: value.a, with: remove}]}], `
 )
 
+//lockstep:race
 func TestSync_StagingGetsTheSubjectsThatItsRecordsUse(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -144,6 +145,7 @@ func TestSync_StagingGetsTheSubjectsThatItsRecordsUse(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCheck_WithoutSyncNamesWhatRecordsLack(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{FirstID: 10})
@@ -210,6 +212,7 @@ func TestCheck_ForgetsDeletedRecordsAndTrustsACopiedSchemasTopic(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCheck_ResolvesIDsWhateverTheListingsSay(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -233,6 +236,7 @@ func TestCheck_ResolvesIDsWhateverTheListingsSay(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCheck_ReadsIDsAndGUIDsInHeaders(t *testing.T) {
 	t.Parallel()
 	src, order := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}), avro("Order", []string{"a"})
@@ -249,6 +253,7 @@ func TestCheck_ReadsIDsAndGUIDsInHeaders(t *testing.T) {
 	wantProblem(t, to(kafkatest.RegistryOptions{ImmutableModes: true, FirstID: 50}, "{sync: true, rewrite_values: ['.*']}").pass(), "headers are not rewritten")
 }
 
+//lockstep:race
 func TestCheck_BinaryDataAndAbortedRecordsNeedNoSchema(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}), kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})
@@ -273,6 +278,7 @@ func TestCheck_BinaryDataAndAbortedRecordsNeedNoSchema(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSample_ReadsBothEndsWithinItsBytes(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t)

@@ -201,6 +201,7 @@ func TestSync_FollowsSoftDeletes(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_Refusals(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -242,6 +243,7 @@ func TestSync_Refusals(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSync_FollowsASchemaThatIsRegisteredAgain(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
@@ -265,6 +267,7 @@ func TestSync_FollowsASchemaThatIsRegisteredAgain(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCheck_CountsMissingSchemasWithoutTheSource(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})

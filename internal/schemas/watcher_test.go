@@ -71,6 +71,7 @@ func (w *watched) restore(versions int) *kafkatest.Registry {
 	return dst
 }
 
+//lockstep:race
 func TestBackup_RestoresWhatALinkCopies(t *testing.T) {
 	t.Parallel()
 	src := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{FirstID: 10, PageLimit: 3})
@@ -121,6 +122,7 @@ func TestBackup_RestoresWhatALinkCopies(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestBackup_KeepsTheIDsOfDeletedSchemas(t *testing.T) {
 	t.Parallel()
 	for _, flavour := range []kafkatest.Flavour{kafkatest.Confluent, kafkatest.Apicurio3} {
@@ -151,6 +153,7 @@ func TestBackup_KeepsTheIDsOfDeletedSchemas(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWatcher_PollsALargeRegistry(t *testing.T) {
 	t.Parallel()
 	src := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})

@@ -74,6 +74,7 @@ func TestEnsure_OneBrokerHasOneReplica(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestEnsure_ManyAtOnce(t *testing.T) {
 	t.Parallel()
 	l, _ := newLog(t)
@@ -88,6 +89,7 @@ func TestEnsure_ManyAtOnce(t *testing.T) {
 	wg.Wait()
 }
 
+//lockstep:race
 func TestEnsure_RefusesWhatWouldLoseState(t *testing.T) {
 	t.Parallel()
 	line := "kafka-configs.sh --bootstrap-server b:9092 --entity-type topics --entity-name lockstep.dr.state --alter --add-config cleanup.policy=compact"
@@ -142,6 +144,7 @@ func TestEnsure_RepairsWhatOnlyCostsTime(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestEnsure_MayNotRepair(t *testing.T) {
 	t.Parallel()
 	l, fake := newLog(t)
@@ -159,6 +162,7 @@ func TestEnsure_MayNotRepair(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestEnsure_MayNotCreate(t *testing.T) {
 	t.Parallel()
 	l, fake := newLog(t)

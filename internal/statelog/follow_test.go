@@ -54,6 +54,7 @@ func TestFollow_TombstoneAndEmptyValueDiffer(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPut_ManyCallersKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	l, _ := ready(t)
@@ -112,6 +113,7 @@ func TestQueue_OrderIsThatOfTheCalls(t *testing.T) {
 	equal(t, "partition 5", f.keys(5), want)
 }
 
+//lockstep:race
 func TestPut_Refusals(t *testing.T) {
 	t.Parallel()
 	l, _ := ready(t)
@@ -306,6 +308,7 @@ func refuseFetch(r *kmsg.FetchRequest, e *kerr.Error) kmsg.Response {
 	return resp
 }
 
+//lockstep:race
 func TestFollow_EndsWithWhatDoesNotPass(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -355,6 +358,7 @@ func TestFollow_EndsWithWhatDoesNotPass(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFollow_WithoutTopic(t *testing.T) {
 	t.Parallel()
 	l, _ := newLog(t)
@@ -363,6 +367,7 @@ func TestFollow_WithoutTopic(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFollow_OnceAtATime(t *testing.T) {
 	t.Parallel()
 	l, _ := ready(t)
@@ -455,6 +460,7 @@ func TestBarrier_CoversEveryPutBefore(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLastEpoch_CountsEmptyBatches(t *testing.T) {
 	t.Parallel()
 	raw := func(epoch int32, cut int) []byte {

@@ -14,6 +14,8 @@ import (
 )
 
 // A frozen broker accepts connections and responds to nothing. Writes to it pile up until Kafka moves its partitions.
+//
+//lockstep:race
 func TestPut_FollowsTheLeadersOfAFrozenBroker(t *testing.T) {
 	t.Parallel()
 	for movedAfter := 9 * time.Second; movedAfter < 20*time.Second; movedAfter += 1300 * time.Millisecond {

@@ -17,6 +17,8 @@ import (
 )
 
 // The brokers get a new password before Lockstep does, and close their connections meanwhile.
+//
+//lockstep:race
 func TestFollow_OutlivesRejectedLogins(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -68,6 +68,7 @@ func TestPreview_IsAsDurableAsTheMirrors(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestEnsure_CreatesWhatThePolicyAllows(t *testing.T) {
 	t.Parallel()
 	l, fake := newLog(t)
@@ -88,6 +89,7 @@ func TestEnsure_CreatesWhatThePolicyAllows(t *testing.T) {
 	quietAfterOneCheck(t, l, alters)
 }
 
+//lockstep:race
 func TestWatch_IgnoredChangeIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	l, fake := newLog(t)
@@ -105,6 +107,7 @@ func TestWatch_IgnoredChangeIsNotRepeated(t *testing.T) {
 	quietAfterOneCheck(t, l, &alters)
 }
 
+//lockstep:race
 func TestEnsure_NeverWithoutCompaction(t *testing.T) {
 	t.Parallel()
 	l, fake := newLog(t)
@@ -119,6 +122,7 @@ func TestEnsure_NeverWithoutCompaction(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestEnsure_WithoutAdminRequests(t *testing.T) {
 	t.Parallel()
 	versions := kversion.Stable()

@@ -30,6 +30,7 @@ func TestLost(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRemembered_HasTheNewestValuesInLogOrder(t *testing.T) {
 	t.Parallel()
 	l, _ := ready(t)

@@ -88,6 +88,7 @@ func TestTable_IgnoresOtherKeys(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTable_UnreadableRecordStopsOrIsSkipped(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{
@@ -112,6 +113,7 @@ func TestTable_UnreadableRecordStopsOrIsSkipped(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCommit_Errors(t *testing.T) {
 	t.Parallel()
 	table, topic := strictTable(), &slowTopic{}

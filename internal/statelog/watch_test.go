@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestWatch_ReportsWhatItMayNotRepair(t *testing.T) {
 	t.Parallel()
 	l, fake := ready(t)
@@ -54,6 +55,7 @@ func TestWatch_ReportsWhatItMayNotRepair(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWatch_DeletedAndCreatedAgain(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -47,6 +47,7 @@ func TestSeal_WithoutMarkersUsesNoTransaction(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSeal_WithoutMarkersByTransactionOnRequest(t *testing.T) {
 	t.Parallel()
 	relay := kafkatest.NewRelay(t, kafkatest.NewFake(t, kfake.SeedTopics(2, "t")), kmsg.WriteTxnMarkers)
@@ -63,6 +64,8 @@ func TestSeal_WithoutMarkersByTransactionOnRequest(t *testing.T) {
 }
 
 // A transaction that cannot be ended would block every later term.
+//
+//lockstep:race
 func TestSeal_NoTransactionWithoutEndTxn(t *testing.T) {
 	t.Parallel()
 	fake := kafkatest.NewFake(t, kfake.SeedTopics(1, "t"))

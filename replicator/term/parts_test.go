@@ -44,6 +44,7 @@ func TestMarkerRequest_OneEntryPerIDEpochAndCoordinator(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMarkerError_WhatAnswersMean(t *testing.T) {
 	t.Parallel()
 	for code, want := range map[int16]error{
@@ -74,6 +75,7 @@ func TestAgain_OnlyWhatMayPass(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRefuse_LeavesOutWhatTheCoordinatorNames(t *testing.T) {
 	t.Parallel()
 	jobs := makeJobs(model.Term{N: 1}, targets("t", 4))
@@ -91,6 +93,7 @@ func TestRefuse_LeavesOutWhatTheCoordinatorNames(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRefuse_WhatConcernsTheWhole(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

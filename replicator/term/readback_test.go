@@ -50,6 +50,7 @@ func log(base int64, es ...entry) []byte {
 	return raw
 }
 
+//lockstep:race
 func TestScan(t *testing.T) {
 	t.Parallel()
 	const pid, epoch = 7, 3
@@ -86,6 +87,8 @@ func TestScan(t *testing.T) {
 }
 
 // A leader that moves between the marker and reading it back is found again.
+//
+//lockstep:race
 func TestSeal_FakeLeaderMovesBeforeReadingBack(t *testing.T) {
 	t.Parallel()
 	c, dst, old, now, ts := fakeSeal(t, 3)
@@ -108,6 +111,8 @@ func TestSeal_FakeLeaderMovesBeforeReadingBack(t *testing.T) {
 }
 
 // A stale owner's writes between ListOffsets and the marker are below the marker, however large they are.
+//
+//lockstep:race
 func TestSeal_StaleOwnerWritesUpToTheMarker(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {

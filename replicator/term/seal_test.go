@@ -44,6 +44,7 @@ func TestMakeJobs_OldIDIsEndedForGood(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOutcomes_WithoutMarkerIsNeverSealed(t *testing.T) {
 	t.Parallel()
 	jobs := makeJobs(model.Term{N: 1, PID: 1}, targets("t", 1))
@@ -164,6 +165,7 @@ func markerAnswer(kreq kmsg.Request, code int16) kmsg.Response {
 	return resp
 }
 
+//lockstep:race
 func TestSeal_FakeNeitherWay(t *testing.T) {
 	t.Parallel()
 	c, dst, _, now, ts := fakeSeal(t, 2)
@@ -193,6 +195,7 @@ func TestSeal_FakeNeitherWay(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSeal_FakeStoredWayIsKept(t *testing.T) {
 	t.Parallel()
 	c, dst, _, now, ts := fakeSeal(t, 2)
@@ -240,6 +243,7 @@ func TestSeal_FakeMovedLeaderIsFollowed(t *testing.T) {
 	checkSealed(t, c, got[ts[0].Part], ts[0].Part, old, now, 4)
 }
 
+//lockstep:race
 func TestSeal_FakeUnknownPartitionAndOtherTopicID(t *testing.T) {
 	t.Parallel()
 	c, dst, old, now, ts := fakeSeal(t, 1)
@@ -256,6 +260,7 @@ func TestSeal_FakeUnknownPartitionAndOtherTopicID(t *testing.T) {
 	checkSealed(t, c, got[ts[0].Part], ts[0].Part, old, now, 4)
 }
 
+//lockstep:race
 func TestSeal_FakeNothingToSeal(t *testing.T) {
 	t.Parallel()
 	dst := dial(t, kafkatest.NewFake(t))
@@ -266,6 +271,8 @@ func TestSeal_FakeNothingToSeal(t *testing.T) {
 }
 
 // A leader that says "written" is believed only when the marker can be read.
+//
+//lockstep:race
 func TestSeal_FakeAnswerWithoutMarker(t *testing.T) {
 	t.Parallel()
 	c, dst, _, now, ts := fakeSeal(t, 1)
@@ -289,6 +296,7 @@ func TestSeal_FakeAnswerWithoutMarker(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSeal_FakeClusterGone(t *testing.T) {
 	t.Parallel()
 	c, dst, _, now, ts := fakeSeal(t, 2)

@@ -25,6 +25,7 @@ func script(calls *int, ps ...producer) func(context.Context) (producer, error) 
 	}
 }
 
+//lockstep:race
 func TestTake_WhatCanBeATerm(t *testing.T) {
 	t.Parallel()
 	last := model.Term{N: 4, PID: 7, Epoch: 10}
@@ -101,6 +102,7 @@ func TestTake_ErrorsAreReturned(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOtherID(t *testing.T) {
 	t.Parallel()
 	if OtherID(model.Term{}, model.Term{N: 1, PID: 3}) {
@@ -111,6 +113,7 @@ func TestOtherID(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTake_FakeRepeatsConcurrentTransactions(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)
@@ -130,6 +133,7 @@ func TestTake_FakeRepeatsConcurrentTransactions(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTake_FakeEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)
@@ -151,6 +155,7 @@ func TestTake_FakeEndsWithItsContext(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTake_FakeDenied(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.NewFake(t)

@@ -101,6 +101,7 @@ func TestJudge_RingNeverCloses(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestJudge_Cases(t *testing.T) {
 	t.Parallel()
 	now := time.UnixMilli(1e12)

@@ -59,6 +59,7 @@ func TestDeclared_RevertedConfigsNeedNoOperator(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestDeclared_LogAppendTimeIsOverwrittenOnce(t *testing.T) {
 	t.Parallel()
 	definition := map[string]string{KeyTimestampType: logAppendTime}
@@ -88,6 +89,7 @@ func TestDeclared_DefinitionChangesToLogAppendTime(t *testing.T) {
 	r.mirrorHas(KeyTimestampType, createTime)
 }
 
+//lockstep:race
 func TestDeclared_TopicOfOtherProducersKeepsLogAppendTime(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -112,6 +114,7 @@ func TestDeclared_LimitIsRaisedAgainForARejectedRecord(t *testing.T) {
 	r.mirrorHas(KeyBeforeMax, unbounded)
 }
 
+//lockstep:race
 func TestDeclared_BrokerDefaultsDiffer(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, kafkatest.NewFake(t, kfake.BrokerConfigs(map[string]string{KeyMinISR: "2"})), kafkatest.NewFake(t))
@@ -128,6 +131,8 @@ func TestDeclared_BrokerDefaultsDiffer(t *testing.T) {
 }
 
 // A pass that started before the tool recreated the mirror does not discard what was written to the new one.
+//
+//lockstep:race
 func TestDeclared_MirrorIsRecreatedDuringAPass(t *testing.T) {
 	t.Parallel()
 	r, _ := fakeRig(t)

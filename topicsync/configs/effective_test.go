@@ -56,6 +56,8 @@ func (r *rig) plans(want map[string]string) {
 }
 
 // An ordinary pass and, without the source, a failover plan name the same differences.
+//
+//lockstep:race
 func TestPart_NamesWhatAPromotionLeaves(t *testing.T) {
 	t.Parallel()
 	type configs = map[string]string
@@ -103,6 +105,8 @@ func TestPart_NamesWhatAPromotionLeaves(t *testing.T) {
 }
 
 // A process that has never tried a write learns from the target what it rejects.
+//
+//lockstep:race
 func TestPart_PlanNamesWhatTheTargetRejects(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -128,6 +132,8 @@ func TestPart_PlanNamesWhatTheTargetRejects(t *testing.T) {
 }
 
 // The released version stored no broker defaults. Without the source its mirrors stay unlimited; with it they are completed.
+//
+//lockstep:race
 func TestPart_RecordOfTheReleasedVersion(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -156,6 +162,8 @@ func TestPart_RecordOfTheReleasedVersion(t *testing.T) {
 }
 
 // A source topic with a standby's configs whose link cannot be found is named.
+//
+//lockstep:race
 func TestPart_UpstreamNotVisible(t *testing.T) {
 	t.Parallel()
 	r, _ := fakeRig(t)
@@ -168,6 +176,7 @@ func TestPart_UpstreamNotVisible(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestValues_ForTarget(t *testing.T) {
 	t.Parallel()
 	old, both, modern := values{keyDifferenceMax: "1"}, values{keyDifferenceMax: "1", KeyBeforeMax: "1", KeyAfterMax: "1"}, values{KeyBeforeMax: "1", KeyAfterMax: "1"}
@@ -185,6 +194,8 @@ func TestValues_ForTarget(t *testing.T) {
 }
 
 // Only what the upstream link wrote, or holds back, is replaced by its source's value.
+//
+//lockstep:race
 func TestObserved_Origin(t *testing.T) {
 	t.Parallel()
 	b := sourceConfigs{explicit: with(map[string]string{KeyRetentionBytes: "1000"}), inherited: map[string]string{keyMaxMessage: "9", "segment.ms": week}}

@@ -8,6 +8,8 @@ import (
 )
 
 // The old source gets a shorter retention only if both clusters had the same at the failover.
+//
+//lockstep:race
 func TestHandOver_Retention(t *testing.T) {
 	t.Parallel()
 	retention := func(ms string) map[string]string { return map[string]string{KeyRetention: ms} }

@@ -18,6 +18,8 @@ func mustPut(t *testing.T, err error) {
 }
 
 // A topic whose creation a crash interrupted is Lockstep's if it has exactly the intended configs.
+//
+//lockstep:race
 func TestJournal_CreationThatDied(t *testing.T) {
 	t.Parallel()
 	asked := map[string]string{"retention.ms": "-1", "segment.ms": "5"}

@@ -11,6 +11,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
+//lockstep:race
 func TestPart_MinISRFollowsTheSourcesDefault(t *testing.T) {
 	t.Parallel()
 	src := kafkatest.NewFake(t, kfake.BrokerConfigs(map[string]string{KeyMinISR: "2"}))
@@ -50,6 +51,8 @@ func TestPart_MinISRFollowsTheSourcesDefault(t *testing.T) {
 }
 
 // A mirror with one replica has min.insync.replicas=1 under any default. That stays until its new replicas have caught up.
+//
+//lockstep:race
 func TestPart_MinISRWaitsForNewReplicas(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t, kfake.BrokerConfigs(map[string]string{KeyMinISR: "2"}))

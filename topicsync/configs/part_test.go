@@ -102,6 +102,8 @@ func TestPart_UnchangedPassWritesNothing(t *testing.T) {
 }
 
 // Without a topic id, changed configs may be those of another topic. They are applied only after its records were compared.
+//
+//lockstep:race
 func TestPart_ChangedConfigsOfATopicWithoutAnID(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -135,6 +137,8 @@ func TestPart_ChangedConfigsOfATopicWithoutAnID(t *testing.T) {
 }
 
 // A key that the target does not know costs one more request, not one per topic.
+//
+//lockstep:race
 func TestPart_UnknownKeyIsLearntOnce(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -214,6 +218,8 @@ func TestPart_RefusedKeyIsFoundAlone(t *testing.T) {
 }
 
 // A request that is rejected as a whole is halved.
+//
+//lockstep:race
 func TestPart_TargetLimitsTopics(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -231,6 +237,7 @@ func TestPart_TargetLimitsTopics(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPart_WithoutAnyAlterRequest(t *testing.T) {
 	t.Parallel()
 	old := kversion.Stable()
@@ -255,6 +262,8 @@ func TestPart_WithoutAnyAlterRequest(t *testing.T) {
 }
 
 // A missing ACL is reported, nothing is journalled in vain, and sync resumes automatically once the ACL exists.
+//
+//lockstep:race
 func TestPart_MayNotAlter(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -287,6 +296,8 @@ func TestPart_MayNotAlter(t *testing.T) {
 }
 
 // A change that cannot be journalled is not sent.
+//
+//lockstep:race
 func TestPart_StateTopicComesFirst(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
@@ -407,6 +418,8 @@ func TestPart_FiveThousandTopics(t *testing.T) {
 
 // If Lockstep may not delete records, a mirror keeps the source's retention instead of growing for ever, and the outcome names
 // the missing ACL.
+//
+//lockstep:race
 func TestPart_MirrorThatMayNotBeTrimmed(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -435,6 +448,8 @@ func TestPart_MirrorThatMayNotBeTrimmed(t *testing.T) {
 }
 
 // Unlimited retention that an operator set is not Lockstep's to trim, until the operator hands it over.
+//
+//lockstep:race
 func TestPart_UnlimitedRetentionByHand(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -472,6 +487,8 @@ func TestPart_OneRetentionConfigExcluded(t *testing.T) {
 }
 
 // A write that may have been applied stays pending. It is sent again until the target accepts or rejects it.
+//
+//lockstep:race
 func TestPart_SendsAPendingWriteAgain(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -14,6 +14,8 @@ import (
 func text(s string) *string { return &s }
 
 // TestPlan_ThreeWays covers every way in which the written, the current and the wanted value can differ.
+//
+//lockstep:race
 func TestPlan_ThreeWays(t *testing.T) {
 	t.Parallel()
 	const key = "segment.ms"
@@ -144,6 +146,8 @@ func (w *world) pass(t *rapid.T, crash int) int {
 
 // After any changes on both clusters, and any crash of a pass, another client's config is overwritten only by force and is
 // never deleted, and a second pass in a row has nothing to do.
+//
+//lockstep:race
 func TestPlan_Random(t *testing.T) {
 	t.Parallel()
 	names := []string{KeyRetention, KeyRetentionBytes, KeyCleanup, KeyMinISR, KeyTimestampType, KeyBeforeMax, KeyAfterMax, "segment.ms", "follower.replication.throttled.replicas"}

@@ -85,6 +85,8 @@ func TestPart_TargetWithoutDeleteRecords(t *testing.T) {
 }
 
 // A failover plan runs in another process than the link, and sends nothing that the policy would reject.
+//
+//lockstep:race
 func TestPart_PlanReportsWhatThePolicyForbids(t *testing.T) {
 	t.Parallel()
 	for want, arrange := range map[string]func(*rig, *kafkatest.Fake){

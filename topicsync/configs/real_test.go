@@ -46,6 +46,8 @@ func (r *rig) settled() drift.Outcome {
 }
 
 // TestReal_SettingsFollow goes through create, alter and drop on the source, a change by hand on the target, and back.
+//
+//lockstep:race
 func TestReal_SettingsFollow(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {

@@ -2,6 +2,7 @@ package configs
 
 import "testing"
 
+//lockstep:race
 func TestWanted_DefaultOfDecompressedLimit(t *testing.T) {
 	t.Parallel()
 	const key, none = "max.decompressed.message.bytes", "2147483639"

@@ -48,6 +48,7 @@ func TestPart_FirstPassAfterAnAdoptionOwnsStandbyConfigs(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPart_AdoptedMirrorThatWasUnlimitedBeforeIsAWarning(t *testing.T) {
 	t.Parallel()
 	r, _ := fakeRig(t)

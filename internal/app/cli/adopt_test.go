@@ -40,6 +40,7 @@ func (b *matchBackend) Order(_ context.Context, _ string, o model.Order) (steps 
 	return steps, nil
 }
 
+//lockstep:race
 func TestAdopt_WaitsForMatchesAndAdoptsThoseShown(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -37,6 +37,8 @@ func awaitLink(t *testing.T, c *servicetest.Node, state string, at func([]api.La
 }
 
 // The commands against a service that really copies.
+//
+//lockstep:race
 func TestCare_PauseAndResumeARunningLink(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -89,6 +89,7 @@ func TestExternalSinks_EqualOffsetsWarnOnlyWithoutTheSource(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestExternalSinks_PreservedOffsetsNeedNoTranslation(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -111,6 +112,7 @@ func TestExternalSinks_PreservedOffsetsNeedNoTranslation(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestExternalSinks_FailedSearchIsANote(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -42,6 +42,7 @@ func TestConnectOffsets_PlanWarnsIfTheyMayBeAhead(t *testing.T) {
 	g.run(ui.ExitOK, "failover run dr --yes", "topic progress", "complete up to about", "lockstep runbook connect")
 }
 
+//lockstep:race
 func TestConnectOffsets_OldOnesAreNotAhead(t *testing.T) {
 	t.Parallel()
 	g := withSourceOffset(t, 24*time.Hour)

@@ -25,6 +25,7 @@ func TestConnectSinks_FailedSearchIsAWarningInAFailback(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestConnectSinks_FailedSearchIsAWarningInRunOnce(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -76,6 +76,7 @@ func TestLink_ArgumentFlagAndDefaultAreTheSame(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCommandLine_MistakesNameTheRemedy(t *testing.T) {
 	t.Parallel()
 	url := serveBackend(t, twoLinks{})
@@ -121,6 +122,7 @@ func (b awkwardGroups) Group(ctx context.Context, link, name string) (api.GroupD
 	return api.GroupDetail{Group: groups[slices.Index(awkwardNames, name)]}, err
 }
 
+//lockstep:race
 func TestNames_StayTextInEveryFormat(t *testing.T) {
 	t.Parallel()
 	url := serveBackend(t, awkwardGroups{&orderBackend{}})

@@ -14,6 +14,8 @@ import (
 )
 
 // Kafka's response to a compressed record above max.decompressed.message.bytes is INVALID_RECORD, without a message.
+//
+//lockstep:race
 func TestLane_StoppedByTheDecompressedLimitNamesIt(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

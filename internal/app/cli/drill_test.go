@@ -75,6 +75,8 @@ func TestDrill_OfARunningLink(t *testing.T) {
 }
 
 // What is not the link's any more is no part of a drill, and of a link that was failed over there is none.
+//
+//lockstep:race
 func TestDrill_AfterAFailover(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -207,6 +207,8 @@ func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
 }
 
 // The plan names what the reverse link would leave behind, and does not guess when the names have changed since the copy.
+//
+//lockstep:race
 func TestFailback_PlanChecksNames(t *testing.T) {
 	t.Parallel()
 	links := "  - {name: dr, source: a, target: b, topics: {include: ['.*'], rename: 'a.{topic}'}}\n" +
@@ -231,6 +233,7 @@ func TestFailback_PlanChecksNames(t *testing.T) {
 	says("copied topic orders to a.orders, but the configuration now names it old.orders")
 }
 
+//lockstep:race
 func TestNoState_DependsOnTheTargetsTopics(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.NewFake(t, kfake.ClusterID("a")), kafkatest.NewFake(t, kfake.ClusterID("b"))

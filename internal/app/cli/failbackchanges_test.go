@@ -163,6 +163,7 @@ func onOrders(verb, grant string) string {
 	return verb + " allow User:" + grant + " topic orders (literal) from *"
 }
 
+//lockstep:race
 func TestFailback_ChangesComeHome(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

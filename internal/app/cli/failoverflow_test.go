@@ -91,6 +91,7 @@ func TestFailover_EachNextStepWorks(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestActiveLink_OnlyForCommandsThatRead(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

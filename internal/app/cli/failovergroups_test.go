@@ -95,6 +95,7 @@ func rejectCommits(c *kafkatest.Fake, err *kerr.Error) (stop func()) {
 
 const plannedRun = "failover run dr --yes --planned --quiet 10ms"
 
+//lockstep:race
 func TestGroupOffsets_ResumeCommitsThoseOfEveryWave(t *testing.T) {
 	t.Parallel()
 	for name, meanwhile := range map[string]func(sharedGroup){
@@ -170,6 +171,7 @@ func TestGroupOffsets_RejectedCommit(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestGroupOffsets_ReadAhead(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -41,6 +41,8 @@ func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
 }
 
 // No node runs after the restore, so the last stored report of the lane is that it has stopped.
+//
+//lockstep:race
 func TestFailover_PlanAfterARestore(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

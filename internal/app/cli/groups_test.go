@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/app/ui"
 )
 
+//lockstep:race
 func TestGroups_ListFits80Columns(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
@@ -31,6 +32,7 @@ func TestGroups_ListFits80Columns(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestGroups_ListChoosesAndSorts(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
@@ -70,6 +72,7 @@ func TestGroups_ListChoosesAndSorts(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestGroups_NoneIsExplained(t *testing.T) {
 	t.Parallel()
 	out, errs, code := lockstep(t).Run("groups", "list", "--state", "lane_held", "--server", cannedService(t))
@@ -78,6 +81,7 @@ func TestGroups_NoneIsExplained(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestGroups_ShowAndHistory(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
@@ -128,6 +132,8 @@ func TestGroups_ShowTellsOnce(t *testing.T) {
 }
 
 // Names of groups are chosen by anybody who may commit: none reaches the terminal as a command to it, nor breaks a table.
+//
+//lockstep:race
 func TestTables_NamesCannotSteerTheTerminal(t *testing.T) {
 	t.Parallel()
 	const name = "a\tb\nc\x1b[2J\u009b31m"
@@ -149,6 +155,8 @@ func TestTables_NamesCannotSteerTheTerminal(t *testing.T) {
 }
 
 // Without a service a position that was not followed is shown as that, and not as the last good one.
+//
+//lockstep:race
 func TestOffline_ShowsWhatIsNotBelieved(t *testing.T) {
 	t.Parallel()
 	row := checkpoint.Row{Source: 14000, Translated: 13999, State: checkpoint.StateSynced}

@@ -47,6 +47,7 @@ func TestHelp_EveryCommandFitsAndHasExamplesThatParse(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHelp_GroupsTheCommands(t *testing.T) {
 	t.Parallel()
 	out, _, _ := lockstep(t).Run("--help")

@@ -59,6 +59,7 @@ func deafLane() api.Lane {
 	return api.Lane{Link: "dr", Topic: "deaf", State: "retrying", Reason: "not_authorized"}
 }
 
+//lockstep:race
 func TestLag_WorstFirstAndUnknownBeforeIt(t *testing.T) {
 	t.Parallel()
 	alarmed := groupBehind("billing", 20_000, 75)
@@ -104,6 +105,8 @@ dr    billing  orders  0          synced  0        0.0s
 }
 
 // What a monitoring system sees: one line first, and its exit code.
+//
+//lockstep:race
 func TestLagCheck_LineAndExitCode(t *testing.T) {
 	t.Parallel()
 	dr := api.Link{Name: "dr", State: "copying"}
@@ -234,6 +237,8 @@ func TestStatus_ShowsTheWorstAlarms(t *testing.T) {
 }
 
 // An idle consumer group says nothing about replication.
+//
+//lockstep:race
 func TestLagCheck_LanesAlone(t *testing.T) {
 	t.Parallel()
 	b := lagBackend{link: api.Link{Name: "dr", GroupsUnread: "the coordinator is loading"}, lanes: []api.Lane{laneBehind("orders", 0, 0)},

@@ -41,6 +41,7 @@ func (r *literalRig) run(line string, want int, texts ...string) string {
 	return lockstep(r.T).With("-c", r.file).Line(want, line, texts...).Text()
 }
 
+//lockstep:race
 func TestMisreadName_NothingIsCreated(t *testing.T) {
 	r := newLiteralRig(t)
 	vault := t.TempDir()
@@ -97,6 +98,7 @@ func TestMisreadName_ArchiveDoesNotStartOnAnotherNode(t *testing.T) {
 		"warning:", "its url looks like a reference")
 }
 
+//lockstep:race
 func TestMisreadName_SecretsInItAreNotPrinted(t *testing.T) {
 	r := newLiteralRig(t)
 	const key = "AGE-SECRET-KEY-PQ-1HUNTER2"

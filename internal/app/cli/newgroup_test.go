@@ -16,6 +16,8 @@ import (
 )
 
 // The coordinators of a new target are still loading when a link reads its first group.
+//
+//lockstep:race
 func TestFailover_CommitsAGroupWhoseTargetCoordinatorWasLoading(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

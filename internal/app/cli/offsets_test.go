@@ -180,6 +180,8 @@ func TestOffsetsReset_Forms(t *testing.T) {
 }
 
 // An offset that no record has is refused, and nothing of the group is moved: another offset is another record.
+//
+//lockstep:race
 func TestOffsetsReset_OutsideOfTheLog(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
@@ -208,6 +210,7 @@ func deleteOffset(t *testing.T, c kafkatest.Target, group, topic string, partiti
 	}
 }
 
+//lockstep:race
 func TestOffsetsReset_PlanShowsTheRecords(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
@@ -236,6 +239,7 @@ warning: only some partitions of orders change: group billing keeps its offsets 
 	}
 }
 
+//lockstep:race
 func TestOffsetsReset_Refusals(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
@@ -360,6 +364,8 @@ func TestOffsetsUndo_ReadsOnlyWhatIsThere(t *testing.T) {
 
 // A process that dies after it kept the old positions, and before it wrote, leaves a change that leads to where everything
 // is anyway.
+//
+//lockstep:race
 func TestOffsetsUndo_OfWhatWasOnlyKept(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
@@ -459,6 +465,7 @@ func TestOffsetsExport_ImportBringsBack(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOffsetsImport_ErrorsWriteNothing(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
@@ -482,6 +489,7 @@ func TestOffsetsImport_ErrorsWriteNothing(t *testing.T) {
 	mustContain(t, errs, "absent: no such file")
 }
 
+//lockstep:race
 func TestOffsetsList_BothSides(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)

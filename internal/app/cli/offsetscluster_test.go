@@ -44,6 +44,8 @@ func TestOffsetsImport_FileWithoutClusterWarns(t *testing.T) {
 }
 
 // Input that lost offsets on its way must not make a group or a job start earlier without a word.
+//
+//lockstep:race
 func TestOffsetsImport_DescribeLosesNoOffsetSilently(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)

@@ -21,6 +21,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestOffsets_EveryCommandReadsAPastedFile(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
@@ -73,6 +74,7 @@ func TestOffsetsReset_OffsetsAreDecimal(t *testing.T) {
 	w.wantPositions(w.dst, "g", "orders/0=1")
 }
 
+//lockstep:race
 func TestOffsetsExport_DefaultIsCSVAndEveryNameRoundTrips(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
@@ -97,6 +99,7 @@ func TestOffsetsExport_DefaultIsCSVAndEveryNameRoundTrips(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOffsetsReset_FailsWhenAClientWithoutMembershipOverwritesIt(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -201,6 +201,7 @@ func TestOnCall_HealthyThenFailedOver(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestOnCall_SplitBrain(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -263,6 +264,7 @@ func TestOnCall_StoppedLane(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOnCall_TargetDown(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -344,6 +346,8 @@ func TestOnCall_StartedWithoutTheSource(t *testing.T) {
 }
 
 // Neither link has a state topic yet, from which it could read its direction.
+//
+//lockstep:race
 func TestOnCall_FirstStartWithoutTheTarget(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -35,6 +35,7 @@ func (s *lossScene) failbackLine() string {
 	return "failback run dr --yes --quiet 10ms --export " + filepath.Join(s.TempDir(), "tail")
 }
 
+//lockstep:race
 func TestHangingTransaction_IsNamedAtOnce(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

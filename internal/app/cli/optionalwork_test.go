@@ -76,6 +76,7 @@ func TestOptionalWork_FailsNoFailover(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOptionalWork_FailsNoFailoverOfAService(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

@@ -112,6 +112,7 @@ func isFailed(s *model.OrderStep)  { s.Error = "no leader answers" }
 func isRefused(s *model.OrderStep) { s.Refused = "it copies" }
 func isPending(*model.OrderStep)   {}
 
+//lockstep:race
 func TestChange_PlanAndResult(t *testing.T) {
 	t.Parallel()
 	rebuild := model.OrderStep{Subject: "dr:orders/2", State: "stopped: diverged", Does: "deletes what the target partition holds and copies from source offset 0",
@@ -136,6 +137,7 @@ func TestChange_PlanAndResult(t *testing.T) {
 	goldenText(t, "result.txt", result)
 }
 
+//lockstep:race
 func TestChange_ExitCodes(t *testing.T) {
 	t.Parallel()
 	ends := func(fs ...func(*model.OrderStep)) (out []model.OrderStep) {
@@ -175,6 +177,7 @@ func TestChange_ExitCodes(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestChange_AsksAndTakesOnlyAYes(t *testing.T) {
 	t.Parallel()
 	for answer, want := range map[string]int{"y\n": ui.ExitOK, "YES\n": ui.ExitOK, "yes": ui.ExitOK, "n\n": ui.ExitFailed, "\n": ui.ExitFailed, "": ui.ExitFailed, "yess\n": ui.ExitFailed} {
@@ -190,6 +193,8 @@ func TestChange_AsksAndTakesOnlyAYes(t *testing.T) {
 }
 
 // A person who is asked and presses Ctrl-C has changed nothing.
+//
+//lockstep:race
 func TestChange_InterruptedWhileAsking(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -259,6 +264,8 @@ func TestOrders_AsTheyAreSent(t *testing.T) {
 }
 
 // Two links take two orders; once the first was carried out, the second's failure is one of its steps.
+//
+//lockstep:race
 func TestOrders_SecondLinkFails(t *testing.T) {
 	t.Parallel()
 	b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}, err: errors.New("no owner"), later: true}
@@ -333,6 +340,7 @@ func TestStatus_ManyLanesOfOneReasonAreToldOnce(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCompletion_NamesOfARunningService(t *testing.T) {
 	t.Parallel()
 	url := (&orderBackend{}).serve(t)

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestUnsecuredCluster_StatusAndValidateWarn(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -50,6 +50,7 @@ func (c slowConn) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
+//lockstep:race
 func TestVerify_ShowsProgressFromADistantSource(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"lockstep/api"
 )
 
+//lockstep:race
 func TestQuorumWarning(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

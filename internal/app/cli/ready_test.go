@@ -20,6 +20,7 @@ func (waitingBackend) Ready(context.Context) error {
 	return errors.New("link dr has not started yet: its state and topics are being read")
 }
 
+//lockstep:race
 func TestReady_SaysWhatIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

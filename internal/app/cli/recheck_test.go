@@ -42,6 +42,7 @@ func confirmedWhileItChanges(t *testing.T, line string, shown, then []model.Orde
 	return b.done(), stderr, code
 }
 
+//lockstep:race
 func TestConfirmed_AllMeansTheLanesShown(t *testing.T) {
 	t.Parallel()
 	shown := model.OrderStep{Subject: "dr:orders/2", Does: "deletes target offsets 0 to 9", Deletes: 10, Done: true}
@@ -57,6 +58,7 @@ func TestConfirmed_AllMeansTheLanesShown(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestConfirmed_ChangedPlanIsNotExecuted(t *testing.T) {
 	t.Parallel()
 	type steps = []model.OrderStep

@@ -100,6 +100,7 @@ func TestRemove_DeletesOnlyTheStateTopic(t *testing.T) {
 	mustContain(t, lockstep(t).Want(ui.ExitRefused, append(args, "--yes")...).Stderr, "has no topic lockstep.dr.state")
 }
 
+//lockstep:race
 func TestRemove_LastLink(t *testing.T) {
 	t.Parallel()
 	s := newStoredLink(t, true)
@@ -152,6 +153,7 @@ func TestRemove_SilentOwnerIsWaitedFor(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRemove_OwnerThatBeatsIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	s := newStoredLink(t, false)
@@ -189,6 +191,7 @@ func TestRemove_OwnerThatComesBackAfterThePlan(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOffline_TakesNoOrders(t *testing.T) {
 	t.Parallel()
 	o := standby.NewOffline(t.Context(), &config.Config{}, slog.New(slog.DiscardHandler))

@@ -55,6 +55,7 @@ func TestRepartition_MergesPartitionsThatAreOfferedLater(t *testing.T) {
 	wantUsersInOrder(t, dst)
 }
 
+//lockstep:race
 func TestRepartition_LosesNothingThatTheTargetRejects(t *testing.T) {
 	t.Parallel()
 	for rejection, stops := range map[*kerr.Error]bool{kerr.InvalidRecord: true, kerr.TopicAuthorizationFailed: false} {

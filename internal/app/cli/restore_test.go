@@ -36,6 +36,7 @@ func lostOrders(t *testing.T) (*servicetest.Node, []string) {
 	return p, names
 }
 
+//lockstep:race
 func TestRestore_IntoARecreatedCompactedTopic(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -52,6 +53,8 @@ func TestRestore_IntoARecreatedCompactedTopic(t *testing.T) {
 }
 
 // A tool reverts the configs that a restore has set, and retention deletes records before their offsets are mapped.
+//
+//lockstep:race
 func TestRestore_MirrorLosesRecordsMeanwhile(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

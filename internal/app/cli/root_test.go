@@ -50,6 +50,7 @@ func TestRun_KeepsNothingInMemory(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestExitCodes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -190,6 +191,7 @@ func (cannedBackend) Order(context.Context, string, model.Order) ([]model.OrderS
 
 func (cannedBackend) Ready(context.Context) error { return nil }
 
+//lockstep:race
 func TestTables_FitATerminalAndNameWhatToDo(t *testing.T) {
 	t.Parallel()
 	url := cannedService(t)
@@ -239,6 +241,7 @@ func TestTranslate_WithoutAnswerIsSeen(t *testing.T) {
 	mustContain(t, lockstep(t).Want(ui.ExitFailed, "translate", "--link", "dr", "--topic", "none", "--partition", "0", "--offset", "1", "--server", cannedService(t)).Stderr, "no translation")
 }
 
+//lockstep:race
 func TestStatus_TellsAConfigurationThatIsNotInForce(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)

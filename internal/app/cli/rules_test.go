@@ -90,6 +90,7 @@ func TestRulesTest_ShowsOnlyWhatWouldArrive(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRulesTest_ShowsAvroAndProtobufDecoded(t *testing.T) {
 	t.Parallel()
 	src, registry := kafkatest.NewFake(t), kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})
@@ -166,6 +167,7 @@ func TestFailoverPlan_MaskedMirrorsAreNotSafe(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestDemoStaging_HoldsEveryCheck(t *testing.T) {
 	t.Parallel()
 	mustContain(t, lockstep(t).Want(ui.ExitOK, "demo", "staging", "--once").Stdout, "2 kept, 1 filtered", "Every check held")

@@ -186,6 +186,7 @@ func TestRulesSuggest_Schemas(t *testing.T) {
 		"format: protobuf allow: - value.n", "value.zip string name remove: a hash does not fit", "value.note string hash: its schema needs a value")
 }
 
+//lockstep:race
 func TestRulesSuggest_SaysWhereNoRuleWorks(t *testing.T) {
 	t.Parallel()
 	p := newProduction(t)

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestArchiveWithoutLinks_ValidateAndRunOnce(t *testing.T) {
 	t.Parallel()
 	src, dir := kafkatest.NewFake(t), filepath.Join(t.TempDir(), "vault")

@@ -7,6 +7,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestRunOnce_ReportsDroppedRecords(t *testing.T) {
 	t.Parallel()
 	const (

@@ -43,6 +43,7 @@ func (s *lossScene) wantGroupOnTarget(groupType, state string) {
 	}
 }
 
+//lockstep:race
 func TestGroupProtocol_IsGivenWithoutTheSource(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -74,6 +75,7 @@ func TestGroupProtocol_FailureOnlyWarns(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestGroupProtocol_LeavesClassicMembersAlone(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -188,6 +190,8 @@ func (s *lossScene) withdrawCleanEnd(topic string) (restore func()) {
 }
 
 // The clean end of topic two arrives while the run fences topic one.
+//
+//lockstep:race
 func TestSharedProducerID_IsFencedInALaneThatStopsLate(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -211,6 +215,7 @@ func TestSharedProducerID_IsFencedInALaneThatStopsLate(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestProducerIDs_OutliveTheirLane(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestCommands_TellOneClusterFromTwoWithOneID(t *testing.T) {
 	t.Parallel()
 	start := func() string {

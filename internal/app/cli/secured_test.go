@@ -28,6 +28,7 @@ func (planningBackend) Order(_ context.Context, link string, o model.Order) ([]m
 	return []model.OrderStep{{Subject: link, Does: string(o.Kind), CanUndo: true, Done: !o.DryRun}}, nil
 }
 
+//lockstep:race
 func TestCommands_ReachASecuredService(t *testing.T) {
 	t.Parallel()
 	const token = "planted-token-of-a-viewer"

@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestConfigShow_HidesArgumentsOfHooks(t *testing.T) {
 	t.Parallel()
 	out, _, _ := lockstep(t).Run("config", "show", "-c", clitest.TempFile(t, "lockstep.yaml", `
@@ -21,6 +22,7 @@ links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`))
 	}
 }
 
+//lockstep:race
 func TestImport_OffersTheReverseLink(t *testing.T) {
 	t.Parallel()
 	out, errs, _ := lockstep(t).Run("import", "mm2", clitest.TempFile(t, "mm2.properties", "clusters=a,b\na.bootstrap.servers=a:1\nb.bootstrap.servers=b:1\na->b.enabled=true"))

@@ -207,6 +207,8 @@ func (w *offsetsWorld) beyond(name, group string, offset int64) {
 }
 
 // What show prints, offsets import reads, in both forms.
+//
+//lockstep:race
 func TestSnapshotShow_ImportBringsBack(t *testing.T) {
 	t.Parallel()
 	w := snapshotWorld(t)
@@ -244,6 +246,7 @@ func TestSnapshotShow_ImportBringsBack(t *testing.T) {
 	mustContain(t, errs, "there is no such snapshot", "lockstep snapshot list")
 }
 
+//lockstep:race
 func TestSnapshotDiff_TellsWhatAsksForALookFirst(t *testing.T) {
 	t.Parallel()
 	w := snapshotWorld(t)
@@ -293,6 +296,7 @@ groups,on in orders,3 positions,5 further in 2 of 3 partitions
 	w.snapshot(2, "diff", a, b, "--what", "records")
 }
 
+//lockstep:race
 func TestSnapshotRestore_SettingsPermissionsQuotas(t *testing.T) {
 	t.Parallel()
 	w := snapshotWorld(t)
@@ -367,6 +371,7 @@ func TestSnapshotRestore_SettingsPermissionsQuotas(t *testing.T) {
 	equal(was, 0)
 }
 
+//lockstep:race
 func TestSnapshot_SaysWhatToDo(t *testing.T) {
 	t.Parallel()
 	w := snapshotWorld(t)

@@ -71,6 +71,7 @@ func TestLoss_OutlastsTheRecordsOnTheOldSource(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLoss_OfADeletedMirrorThroughTheServiceAndTheFailback(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

@@ -105,6 +105,7 @@ func TestLoss_IgnoresAMirrorLostAfterTheFailover(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLoss_WaitsForTheLeaderOfAMirror(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

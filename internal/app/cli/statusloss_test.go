@@ -105,6 +105,7 @@ func TestLoss_IsToldOnceItIsKnown(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestLoss_InAResumedFailback(t *testing.T) {
 	t.Parallel()
 	for _, choice := range []string{"keep", "forward", "rebuild"} {

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestMaskLines_SumPartitionsAndStayShort(t *testing.T) {
 	t.Parallel()
 	var sent, lanes []model.LaneStatus

@@ -67,6 +67,7 @@ func TestStatus_RoundTripsAndBottlenecks(t *testing.T) {
 	goldenText(t, "status_bottlenecks.txt", out)
 }
 
+//lockstep:race
 func TestBottlenecks_InOtherCommands(t *testing.T) {
 	t.Parallel()
 	url := serveLimited(t)

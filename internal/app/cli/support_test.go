@@ -108,6 +108,7 @@ func (stuck) Links(ctx context.Context) ([]api.Link, error) {
 	return nil, ctx.Err()
 }
 
+//lockstep:race
 func TestSupportBundle_HasProfilesWhenServiceAndClustersHang(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -119,6 +120,7 @@ func TestSupportBundle_HasProfilesWhenServiceAndClustersHang(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestSupportBundle_QuotesNoInputFile(t *testing.T) {
 	t.Parallel()
 	broker, server := kafkatest.Address(t), "http://ann:"+planted+"@"+kafkatest.Address(t)
@@ -163,6 +165,8 @@ links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`, kafkatest.Ad
 }
 
 // A program that writes the configuration to a pipe may ask for a password first.
+//
+//lockstep:race
 func TestSupportBundle_LimitStartsAfterTheConfiguration(t *testing.T) {
 	t.Parallel()
 	const limit = 8 * time.Second
@@ -189,6 +193,7 @@ links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`, kafkatest.Ad
 	}
 }
 
+//lockstep:race
 func TestSupportBundle_WritesOnlyANewPrivateFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "bundle.tar.gz")

@@ -45,6 +45,7 @@ func (topicsBackend) Diff(_ context.Context, link string, topics []string) (api.
 	return d, nil
 }
 
+//lockstep:race
 func TestTopics_ListDiffAndStatus(t *testing.T) {
 	t.Parallel()
 	srv := kafkatest.ServeHTTP(t, api.Handler(topicsBackend{}, nil, nil))

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestStateTopic_HasTheMinISROfTheSourcesTopics(t *testing.T) {
 	t.Parallel()
 	const state, key = "lockstep.dr.state", "min.insync.replicas"

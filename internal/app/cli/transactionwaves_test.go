@@ -164,6 +164,7 @@ func TestWave_WhoseUncopiedRecordsAreGone(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestWave_WhoseRecordsAtRiskAreGone(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -196,6 +197,7 @@ func TestWave_WithOnlyPlainRecordsMissingLeavesNonePartial(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestWave_DuringTheFirstTransactionOfALink(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -231,6 +233,7 @@ func TestWave_WhoseLateWritesOnlyANodeHasSeen(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWave_SuggestsAMistypedTopic(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

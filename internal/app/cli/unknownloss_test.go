@@ -78,6 +78,7 @@ func (s *lossScene) checkLossAfterTidying(rest string, lost int, deselect bool) 
 	}
 }
 
+//lockstep:race
 func TestLoss_OfAWaveOutlastsARecreatedSourceTopic(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

@@ -240,6 +240,7 @@ func TestValidate_OnlyTheProbeWrites(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestValidate_TopicRecreatedWithoutIDs(t *testing.T) {
 	t.Parallel()
 	for side, reason := range []string{"recreated", "target_lost"} {

@@ -42,6 +42,8 @@ links:
 }
 
 // A proxy is never used for a loopback address.
+//
+//lockstep:race
 func TestValidate_ProxyAlwaysWithoutAProxy(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)

@@ -30,6 +30,7 @@ func TestFailback_LeavesTheLinkIdleAndItsFailoverVisible(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestLag_ExplainsAnEmptyTable(t *testing.T) {
 	t.Parallel()
 	_, errs, _ := lockstep(t).Run("lag", "--server", lagBackend{link: api.Link{Name: "dr"}}.serve(t))

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//lockstep:race
 func TestDemo_ComparisonFindsWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	log := func(numbers ...int) (out []*kgo.Record) {
@@ -43,6 +44,7 @@ func TestDemo_ComparisonFindsWhatIsWrong(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestArchiveDemo_ComparisonFindsWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	// Each partition has these payments at every step-th offset. A negative committed offset is none.
@@ -71,6 +73,7 @@ func TestArchiveDemo_ComparisonFindsWhatIsWrong(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTalk_WaitsForEnter(t *testing.T) {
 	t.Parallel()
 	in, keys := io.Pipe()

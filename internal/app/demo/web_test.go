@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestWebAddress_IsFreeLoopbackAndNotTheServicePort(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", loopback(0))

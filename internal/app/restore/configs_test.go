@@ -8,6 +8,7 @@ import (
 	"lockstep/topicsync/configs"
 )
 
+//lockstep:race
 func TestOverrides_LiftsRetentionBytesBelowTheArchivedSize(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -29,6 +30,7 @@ func TestOverrides_LiftsRetentionBytesBelowTheArchivedSize(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRelaxConfigs_RetriesOncePerReason(t *testing.T) {
 	t.Parallel()
 	var r Restore

@@ -9,6 +9,8 @@ import (
 )
 
 // The link's name follows from this text, and with another name the restores of earlier releases would not resume.
+//
+//lockstep:race
 func TestOptions_OnlyPreservedOffsetsChangeTheLink(t *testing.T) {
 	t.Parallel()
 	for offsets, want := range map[string]string{"": "", "map": "", "preserve": " offsets preserve"} {
@@ -18,6 +20,7 @@ func TestOptions_OnlyPreservedOffsetsChangeTheLink(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOptions_PreservedOffsetsExcludeRules(t *testing.T) {
 	t.Parallel()
 	_, err := New(t.Context(), Options{Offsets: "preserve", Rules: &config.Link{}})

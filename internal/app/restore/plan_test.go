@@ -6,6 +6,7 @@ import (
 	"lockstep/config"
 )
 
+//lockstep:race
 func TestOnLoss_NeedsForceUnlessUnaffected(t *testing.T) {
 	t.Parallel()
 	named := []string{"orders"}

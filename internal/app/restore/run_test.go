@@ -6,6 +6,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestAddFindings_ProblemWarningOrIgnored(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {

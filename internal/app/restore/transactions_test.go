@@ -7,6 +7,7 @@ import (
 	"lockstep/internal/feature/archive"
 )
 
+//lockstep:race
 func TestPlanTransactions_AnOldCutNeedsAChoice(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

@@ -39,6 +39,7 @@ func awaitCommit(t *testing.T, p *servicetest.Node, topics int) api.Status {
 	})
 }
 
+//lockstep:race
 func TestArchives_FollowTheConfiguration(t *testing.T) {
 	t.Parallel()
 	dir, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "vault.key")

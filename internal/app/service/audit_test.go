@@ -78,6 +78,7 @@ func TestAudit_ListsEachRunOnce(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestAudit_AfterARestartInAnOutage(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

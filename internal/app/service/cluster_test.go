@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestPlacement_OneNode(t *testing.T) {
 	t.Parallel()
 	checkPlacement(t, 1)

@@ -174,6 +174,7 @@ func awaitTruncationWarning(t *testing.T, p *servicetest.Node, want bool) {
 	})
 }
 
+//lockstep:race
 func TestLink_WarnsOfATruncatedStateTopicUntilItIsVerified(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -23,6 +23,7 @@ func linkThat(name string, isReady, ended bool, err error) *running {
 	return r
 }
 
+//lockstep:race
 func TestLinks_Judge(t *testing.T) {
 	t.Parallel()
 	refusal := model.Refused(errors.New("not ours"))
@@ -66,6 +67,7 @@ func closed() chan struct{} {
 	return c
 }
 
+//lockstep:race
 func TestRunning_AStoppedLinkTellsWhy(t *testing.T) {
 	t.Parallel()
 	r := &running{cfg: config.Link{Name: "dr", Source: "a", Target: "b"}, done: closed(), err: errors.New("no such certificate"), at: time.Now()}
@@ -78,6 +80,7 @@ func TestRunning_AStoppedLinkTellsWhy(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRunning_ALinkTakenAwayNamesItsOwner(t *testing.T) {
 	t.Parallel()
 	r := &running{cfg: config.Link{Name: "dr"}, done: closed(), err: model.Refused(&replicator.OwnedError{Link: "dr", Owner: "other", Why: "another instance took it over"})}
@@ -87,6 +90,8 @@ func TestRunning_ALinkTakenAwayNamesItsOwner(t *testing.T) {
 }
 
 // A member joins its cluster, and serves the API, before it creates its links.
+//
+//lockstep:race
 func TestReady_NotBeforeTheLinksExist(t *testing.T) {
 	t.Parallel()
 	b := &nodeBackend{n: &Node{links: &links{}}}

@@ -50,6 +50,8 @@ func TestMirror_TopicsByTheConfiguration(t *testing.T) {
 }
 
 // What cannot be written shows as a problem of the link, once it lasts.
+//
+//lockstep:race
 func TestMirror_ProblemsShow(t *testing.T) {
 	t.Parallel()
 	dead := linktest.DialWith(t, config.Cluster{Name: "backup", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{Timeout: time.Second})

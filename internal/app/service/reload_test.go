@@ -94,6 +94,8 @@ func (w *watched) failures() float64 {
 func with(base string, lines ...string) string { return base + strings.Join(lines, "\n") + "\n" }
 
 // An API key and its secret change together, in the properties file or in a file that it names.
+//
+//lockstep:race
 func TestReloader_WatchesPropertiesFiles(t *testing.T) {
 	t.Parallel()
 	file, secrets := filepath.Join(t.TempDir(), "client.properties"), filepath.Join(t.TempDir(), "secrets.properties")
@@ -225,6 +227,8 @@ func TestReloader_FaultsLeaveTheOldInForce(t *testing.T) {
 }
 
 // What was missing may be a file that the configuration names: its own content does not change when that one appears.
+//
+//lockstep:race
 func TestReloader_TriesAgainWhileItFails(t *testing.T) {
 	t.Parallel()
 	w := newWatched(t, config.Source{}, reloadBase)
@@ -245,6 +249,7 @@ func TestReloader_TriesAgainWhileItFails(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReloader_RestartKeysWait(t *testing.T) {
 	t.Parallel()
 	w := newWatched(t, config.Source{}, reloadBase)
@@ -285,6 +290,7 @@ func TestReloader_FlagsAndVariablesWin(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReloader_Asked(t *testing.T) {
 	t.Parallel()
 	w := newWatched(t, config.Source{}, reloadBase)
@@ -310,6 +316,8 @@ func TestReloader_Asked(t *testing.T) {
 }
 
 // A pipe can be read once: reading it again would wait for ever.
+//
+//lockstep:race
 func TestReloader_PipeIsNotReadAgain(t *testing.T) {
 	t.Parallel()
 	w := newWatched(t, config.Source{}, reloadBase)

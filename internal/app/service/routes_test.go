@@ -93,6 +93,7 @@ func TestOverview_WithoutALeaderIsUnknown(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRoutes_OneNode(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -161,6 +162,7 @@ func checkRoutes(t *testing.T, p *servicetest.Node, lanes int) {
 	}
 }
 
+//lockstep:race
 func TestTraffic_IsRecordedWithoutAConsole(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -210,6 +212,7 @@ func TestTopics_ShowTheirLanes(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestMismatch_IsRepairedByARebuild(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -269,6 +272,7 @@ func TestActions_AreAccepted(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestDrill_OverHTTP(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -304,6 +308,7 @@ func TestDrill_OverHTTP(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestVerification_OverHTTP(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -347,6 +352,7 @@ func TestVerification_OverHTTP(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestVerification_IsLimitedAndOneAtATime(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

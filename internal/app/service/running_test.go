@@ -16,6 +16,8 @@ import (
 )
 
 // What a service does from time to time is the same drill, and every node knows of it.
+//
+//lockstep:race
 func TestDrill_ByTheService(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -37,6 +39,8 @@ func TestDrill_ByTheService(t *testing.T) {
 }
 
 // A link that cannot read its state topic any more stops and says so: copying on, it would not see who takes it away.
+//
+//lockstep:race
 func TestLinks_StopWithoutTheirStateTopic(t *testing.T) {
 	t.Parallel()
 	p := servicetest.Start(t, servicetest.LinkLine("steady", "orders")+servicetest.LinkLine("blind", "x"))

@@ -85,6 +85,7 @@ func TestFailback_AtAFollower(t *testing.T) {
 	await(t, p, "/links/dr-back", func(l api.LinkStatus) bool { return l.Link.Lanes.ByState["copying"] == 3 })
 }
 
+//lockstep:race
 func TestFailback_RejectedRequests(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 )
 
 // One lane has a batch in flight, and the other has a clean end that cannot be stored.
+//
+//lockstep:race
 func TestShutdown_DoesNotWaitForATargetThatIsDown(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]func(*kafkatest.Proxy, bool){

@@ -15,6 +15,8 @@ import (
 )
 
 // A running service takes snapshots as soon as its file says so, of the clusters that it names, and ends when it does not.
+//
+//lockstep:race
 func TestSnapshots_ServiceFollowsItsFile(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

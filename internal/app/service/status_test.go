@@ -14,6 +14,7 @@ import (
 	"lockstep/replicator"
 )
 
+//lockstep:race
 func TestLinkStatus_Precedence(t *testing.T) {
 	t.Parallel()
 	stop := &offsetsync.Stop{By: "ops", At: time.Unix(1_700_000_000, 0)}

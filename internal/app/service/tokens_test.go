@@ -56,6 +56,7 @@ func withTokens(more string, tokens ...string) string {
 	return with(reloadBase, fmt.Sprintf("api: {tokens: [%s]%s}", strings.Join(tokens, ", "), more))
 }
 
+//lockstep:race
 func TestTokens_FileRotatesAndFailsClosedAlone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -87,6 +88,7 @@ func TestTokens_FileRotatesAndFailsClosedAlone(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestTokens_ApplyWithoutTheOtherNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestTraffic_Rates(t *testing.T) {
 	t.Parallel()
 	type report struct{ second, records float64 }

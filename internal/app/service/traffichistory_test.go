@@ -9,6 +9,7 @@ import (
 	"lockstep/api"
 )
 
+//lockstep:race
 func TestTrafficHistory_MeanRatesAndHighestLag(t *testing.T) {
 	t.Parallel()
 	at := func(second int64, rate float64, lag int64) api.Traffic {

@@ -21,6 +21,7 @@ func (s shiftedMaps) Lanes(context.Context) (map[model.Lane]trim.Lane, error) {
 	return out, nil
 }
 
+//lockstep:race
 func TestHeldMaps_TrimmingStopsAtHeldOffsets(t *testing.T) {
 	t.Parallel()
 	held, free := model.Lane{Topic: "app-x-repartition"}, model.Lane{Topic: "orders"}

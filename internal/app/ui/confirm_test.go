@@ -34,6 +34,7 @@ func TestChange_NotDoneInTime(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestPlanTable_ManyStepsAreCounted(t *testing.T) {
 	t.Parallel()
 	steps := make([]model.OrderStep, 2000)

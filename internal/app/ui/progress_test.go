@@ -6,6 +6,7 @@ import (
 	"time"
 )
 
+//lockstep:race
 func TestMeter_RateAndTimeLeft(t *testing.T) {
 	t.Parallel()
 	lanes := func(second int64) Work {

@@ -15,6 +15,7 @@ func written(t *testing.T, table *Table, width int) string {
 	return b.String()
 }
 
+//lockstep:race
 func TestTable_FitsEveryWidthAndSplitsNoName(t *testing.T) {
 	t.Parallel()
 	const name, remedy = "a-consumer-group-with-a-very-long-name.v2", "lockstep groups accept 'a  b' --link dr"

@@ -188,6 +188,7 @@ func TestDirectory_TempFilesAreNotListed(t *testing.T) {
 	wantList(t, b, "", "", Object{"log/1", 0})
 }
 
+//lockstep:race
 func TestDirectory_MissingIsNotEmpty(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "archive")

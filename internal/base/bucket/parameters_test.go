@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestAzure_AddressOfTheContainer(t *testing.T) {
 	for _, c := range []struct{ query, env, want string }{
 		{"storage_account=vault", "", "https://vault.blob.core.windows.net/backups"},
@@ -47,6 +48,7 @@ func TestAzure_AddressOfTheContainer(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestS3_ParametersReachTheClient(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{
@@ -84,6 +86,7 @@ func TestGoogle_EscapesTheKey(t *testing.T) {
 	wantRead(t, b, "log/a b+c&é", 0, 99, "/storage/v1/b/backups/o/kafka%2Flog%2Fa%20b%2Bc%26%C3%A9?alt=media")
 }
 
+//lockstep:race
 func TestGoogle_PageOfAProxyConfirmsNoWrite(t *testing.T) {
 	t.Parallel()
 	b := open(t, googleURL(serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "<html>Please log in") })))

@@ -55,6 +55,7 @@ func failing(status int, code, message string) http.HandlerFunc {
 	}
 }
 
+//lockstep:race
 func TestClouds_ErrorsNameTheCause(t *testing.T) {
 	t.Parallel()
 	var wg sync.WaitGroup // each waits for retries
@@ -73,6 +74,7 @@ func TestClouds_ErrorsNameTheCause(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClouds_DeleteOfALockedObjectFails(t *testing.T) {
 	t.Parallel()
 	for _, place := range []string{
@@ -85,6 +87,7 @@ func TestClouds_DeleteOfALockedObjectFails(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClouds_SilentStoreTimesOut(t *testing.T) {
 	t.Parallel()
 	for _, place := range clouds {
@@ -124,6 +127,7 @@ func TestClouds_CreateIsSentAgainWithConditionAndChecksum(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClouds_ListStartsAtTheKeyAndFollowsPages(t *testing.T) {
 	t.Parallel()
 	const item = "<Blob><Name>kafka/log/%s</Name><Properties><Content-Length>6</Content-Length><ResourceType>%s</ResourceType></Properties></Blob>"
@@ -151,6 +155,7 @@ func TestClouds_ListStartsAtTheKeyAndFollowsPages(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestClouds_OpenRejectsBadURLsWithoutRepeatingSecrets(t *testing.T) {
 	t.Parallel()
 	endpoint := "http://" + kafkatest.Address(t)
@@ -173,6 +178,7 @@ func TestClouds_OpenRejectsBadURLsWithoutRepeatingSecrets(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestAzure_RejectsBadCredentialsWithoutRepeatingThem(t *testing.T) {
 	endpoint := "http://" + kafkatest.Address(t)
 	for _, c := range []struct{ variable, value, place string }{
@@ -197,6 +203,7 @@ func (failingEntra) GetToken(context.Context, policy.TokenRequestOptions) (azcor
 	return azcore.AccessToken{}, errors.New("az printed hunter2")
 }
 
+//lockstep:race
 func TestAzure_FailedLoginNamesTheRemedy(t *testing.T) {
 	t.Parallel()
 	addr := kafkatest.Address(t)
@@ -207,6 +214,7 @@ func TestAzure_FailedLoginNamesTheRemedy(t *testing.T) {
 	wantFailure(t, b, "no credentials: set AZURE_STORAGE_KEY")
 }
 
+//lockstep:race
 func TestGoogle_LogsInWithAKeyFile(t *testing.T) {
 	var revoked atomic.Bool
 	var logins atomic.Int32

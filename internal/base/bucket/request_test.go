@@ -14,6 +14,7 @@ import (
 	"time"
 )
 
+//lockstep:race
 func TestRead_TellsAnObjectsFaultFromTheStores(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -151,6 +152,7 @@ func TestRequest_OutlastsBriefFailures(t *testing.T) {
 
 func errorOf[T any](_ T, err error) error { return err }
 
+//lockstep:race
 func TestCreate_KeepsItsConditionWhileItIsThrottled(t *testing.T) {
 	t.Parallel()
 	for earlier, want := range map[string]error{"ours": nil, "theirs": ErrExists} {

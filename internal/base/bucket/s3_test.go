@@ -97,6 +97,7 @@ func TestCreate_SucceedsAfterAFailedAttempt(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestProbe_RejectsUnsafeStores(t *testing.T) {
 	t.Parallel()
 	// ignoring serves one request at a time, and ignores the condition of some PUTs.
@@ -128,6 +129,7 @@ func TestProbe_RejectsUnsafeStores(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestS3_ErrorsNameTheCause(t *testing.T) {
 	t.Parallel()
 	working := fakeS3(t, http.Handler.ServeHTTP)
@@ -159,6 +161,7 @@ func TestS3_SilentStoreTimesOut(t *testing.T) {
 	wantFailure(t, b, "unreachable: no response for 100ms")
 }
 
+//lockstep:race
 func TestRead_RejectsWrongResponses(t *testing.T) {
 	t.Parallel()
 	for cause, length := range map[string]string{"incomplete": "9", "ranged reads": "3"} {
@@ -172,6 +175,7 @@ func TestRead_RejectsWrongResponses(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestOpen_RejectsBadURLsWithoutRepeatingSecrets(t *testing.T) {
 	t.Parallel()
 	addr := kafkatest.Address(t)

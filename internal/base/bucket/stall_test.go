@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+//lockstep:race
 func TestStall_RestartsWhileAnUploadProgresses(t *testing.T) {
 	t.Parallel()
 	const part = 16 << 20 // more than the sockets buffer
@@ -36,6 +37,7 @@ func TestStall_RestartsWhileAnUploadProgresses(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestStall_OutlastsARequestThatTimesOut(t *testing.T) {
 	t.Parallel()
 	stalls := make(chan Stall, 2)

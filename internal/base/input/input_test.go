@@ -38,6 +38,7 @@ func writeFile(t *testing.T, data []byte) string {
 	return path
 }
 
+//lockstep:race
 func TestText_EveryEncodingGivesTheCleanText(t *testing.T) {
 	t.Parallel()
 	const clean = "orders,zähler \U0001f600 \ufffd\n\nsecond\n"
@@ -54,6 +55,7 @@ func TestText_EveryEncodingGivesTheCleanText(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestText_ErrorsNameTheLineAndTheCause(t *testing.T) {
 	t.Parallel()
 	wide := string(inUTF16(binary.LittleEndian, "\ufeffone\ntwo"))
@@ -87,6 +89,7 @@ type endless struct{}
 
 func (endless) Read(p []byte) (int, error) { return len(p), nil }
 
+//lockstep:race
 func TestRead_StopsAtTheLimit(t *testing.T) {
 	t.Parallel()
 	if data, err := ReadFile(writeFile(t, make([]byte, MaxSecret)), MaxSecret); len(data) != MaxSecret || err != nil {
@@ -101,6 +104,7 @@ func TestRead_StopsAtTheLimit(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestAwait_ReturnsWhileTheReadBlocks(t *testing.T) {
 	t.Parallel()
 	r, w := io.Pipe()
@@ -115,6 +119,7 @@ func TestAwait_ReturnsWhileTheReadBlocks(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestReadPEM(t *testing.T) {
 	t.Parallel()
 	clean := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("content")}))

@@ -9,6 +9,7 @@ import (
 	"time"
 )
 
+//lockstep:race
 func TestFor_CallsEachOnceWithinTheLimit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -32,6 +33,7 @@ func TestFor_CallsEachOnceWithinTheLimit(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestStopEndsTheTasksAndWaitsForThem(t *testing.T) {
 	var ended atomic.Int32
 	task := func(ctx context.Context) {
@@ -44,6 +46,7 @@ func TestStopEndsTheTasksAndWaitsForThem(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestMutex_ExcludesAndLetsSimulatedTimePass(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

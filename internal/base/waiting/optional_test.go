@@ -19,6 +19,7 @@ func exhaust(ctx context.Context, limit time.Duration) time.Duration {
 	return time.Since(began)
 }
 
+//lockstep:race
 func TestOptional_Shares(t *testing.T) {
 	t.Parallel()
 	const s = time.Second

@@ -29,6 +29,7 @@ func tracked(t *testing.T, do func(ctx context.Context)) (reports []string, caus
 
 func brokerDown(context.Context) string { return "broker 2 is down" }
 
+//lockstep:race
 func TestTracker_ReportsThenGivesUp(t *testing.T) {
 	t.Parallel()
 	reports, err := tracked(t, func(ctx context.Context) {
@@ -128,6 +129,7 @@ func TestTracker_DoesNotCutOff(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTracker_NamesTheWaitThatADeadlineEnded(t *testing.T) {
 	t.Parallel()
 	var soon, later string

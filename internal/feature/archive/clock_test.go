@@ -80,6 +80,7 @@ func TestClock_Step(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestAt_NamesBothCommitsOfATimeThatCameTwice(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

@@ -81,6 +81,7 @@ func TestCut_AdvancesUnderTransactionsThatOutlastCommits(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCut_KeepsThePurgedInputOfALeftOutTransaction(t *testing.T) {
 	t.Parallel()
 	r := newCutRig(t)
@@ -151,6 +152,7 @@ func TestCut_StartsOver(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestCut_ATopicThatAppearsDuringTheRound(t *testing.T) {
 	t.Parallel()
 	r := newCutRig(t)
@@ -164,6 +166,7 @@ func TestCut_ATopicThatAppearsDuringTheRound(t *testing.T) {
 	r.wantValues(r.cutStep(), "new", "a")
 }
 
+//lockstep:race
 func TestCut_ReportsAnUnknownRecordVersion(t *testing.T) {
 	t.Parallel()
 	r := newCutRig(t)
@@ -231,6 +234,8 @@ func TestCut_AfterARepair(t *testing.T) {
 }
 
 // A busy group nearly always has an open transaction. If that is aborted or of version 1, the cut takes no offset from it.
+//
+//lockstep:race
 func TestCut_HasTheOffsetsThatAStableReadWithholds(t *testing.T) {
 	t.Parallel()
 	r := newCutRig(t)

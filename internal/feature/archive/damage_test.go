@@ -370,6 +370,8 @@ func TestRepair_ServesEarlierTimesBesideARunningWriter(t *testing.T) {
 }
 
 // A patch of the compacted range alone would leave the value that its tombstone deleted.
+//
+//lockstep:race
 func TestRepair_RevivesNoKey(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -388,6 +390,7 @@ func TestRepair_RevivesNoKey(t *testing.T) {
 	r.want(r.at(time.Time{}), "users", [][]string{{"1 kept=a", "3 last=b"}})
 }
 
+//lockstep:race
 func TestRepair_TakesNoRecordsOfARecreatedTopic(t *testing.T) {
 	t.Parallel()
 	for _, opts := range [][]kfake.Opt{nil, {kafkatest.WithoutTopicIDs()}} {
@@ -513,6 +516,7 @@ func TestSkip_UsesNoPatchAcrossItsEnd(t *testing.T) {
 	r.want(s, "orders", [][]string{slices.Delete(r.held("orders")[0], 20, 30)})
 }
 
+//lockstep:race
 func TestCheck_TakesNoExpiryForDamageWhenItsCommitIsLost(t *testing.T) {
 	t.Parallel()
 	r := newExpiringRig(t)
@@ -532,6 +536,7 @@ func TestCheck_TakesNoExpiryForDamageWhenItsCommitIsLost(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRepair_HandsBackToTheRunningWriterAtOnce(t *testing.T) {
 	t.Parallel()
 	r, _ := sixCommits(t)

@@ -142,6 +142,7 @@ func TestProperty_ExpiryKeepsEveryTimeWithinKeepFor(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestExpiry_RemovesErasedRecordsAndDeletedTopics(t *testing.T) {
 	t.Parallel()
 	r := newExpiringRig(t, kfake.SeedTopics(1, "dropped", "short"))
@@ -199,6 +200,7 @@ func TestExpiry_WaitsForWhatCannotBeArchivedAgain(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestExpiry_ReportsNoShortChangeOfLeader(t *testing.T) {
 	t.Parallel()
 	r := newExpiringRig(t)
@@ -279,6 +281,7 @@ func TestExpiry_SlowCopyRevivesNoKey(t *testing.T) {
 	r.want(r.at(time.Time{}), "users", r.held("users"))
 }
 
+//lockstep:race
 func TestExpiry_PausedWriterStandsBy(t *testing.T) {
 	t.Parallel()
 	r := newExpiringRig(t)

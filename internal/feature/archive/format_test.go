@@ -47,6 +47,8 @@ func TestGolden_Version1(t *testing.T) {
 }
 
 // testdata/v2 is not encrypted. Its first commits have expired, and its oldest records are in a copy.
+//
+//lockstep:race
 func TestGolden_Version2(t *testing.T) {
 	t.Parallel()
 	r := newExpiringRig(t, kfake.ClusterID("golden"))

@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestParseKey_SaysWhatIsWrongWithALine(t *testing.T) {
 	t.Parallel()
 	file, public, err := GenerateKey()

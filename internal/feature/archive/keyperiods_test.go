@@ -8,6 +8,7 @@ import (
 	"lockstep/config"
 )
 
+//lockstep:race
 func TestKeys_AddedKeyOpensWhatFollowsAndAllAfterARekey(t *testing.T) {
 	t.Parallel()
 	r, times := sixCommits(t)

@@ -36,6 +36,7 @@ func TestSkip_BringsBackValuesThatCompactionAndExpiryRemoved(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSkip_HidesWhatWasArchivedLate(t *testing.T) {
 	t.Parallel()
 	r := newExpiringRig(t)

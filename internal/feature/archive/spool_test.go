@@ -8,6 +8,7 @@ import (
 	"testing"
 )
 
+//lockstep:race
 func TestSpool_ReturnsWhatItGotFromMemoryAndFile(t *testing.T) { //nolint:paralleltest // it sets the environment
 	const objects = 2 * spoolMemory / firstRead
 	for _, hasFile := range []bool{true, false} {

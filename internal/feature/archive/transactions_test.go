@@ -78,6 +78,7 @@ func TestWriter_OpenTransactionsKeepsCommitsComplete(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWriter_OpenTransactionsNeverLowersTheLimit(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, kfake.SeedTopics(1, "orders"))

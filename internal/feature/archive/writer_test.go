@@ -106,6 +106,7 @@ func TestWriter_ExpiredTombstoneRevivesNoKey(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWriter_UnreadablePartitionHoldsOnlyPipelines(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, kfake.SeedTopics(1, "in", "out"))
@@ -250,6 +251,7 @@ func TestWriter_TenThousandQuietPartitionsCostTwoPUTs(t *testing.T) { //nolint:p
 	}
 }
 
+//lockstep:race
 func TestWriter_RecordsGapsExceptInRepartitionTopics(t *testing.T) {
 	t.Parallel()
 	topics := []string{"orders", "app-by-user-repartition"}

@@ -15,6 +15,8 @@ import (
 )
 
 // Brokers 0 and 2 work. Broker 1 has the fault, and must not hold up the others.
+//
+//lockstep:race
 func TestMoveProducerIDs_WithAFaultyBroker(t *testing.T) {
 	t.Parallel()
 	const highest = 5

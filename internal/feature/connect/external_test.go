@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
+//lockstep:race
 func TestExternalSinks_TopicsByClassAndConfig(t *testing.T) {
 	t.Parallel()
 	const all = "a ab b control-iceberg"

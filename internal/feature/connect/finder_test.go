@@ -50,6 +50,7 @@ func defaultLink() config.Link {
 	return config.Link{Topics: config.Topics{Include: all}, Groups: config.Groups{Include: all, Exclude: []string{"connect-.*"}, ConnectSinks: true}}
 }
 
+//lockstep:race
 func TestFinder_ReadsOnlyNewRecordsOfPossibleConfigTopics(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t)

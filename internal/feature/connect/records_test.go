@@ -42,6 +42,7 @@ func orNull(text string) []byte {
 	return []byte(text)
 }
 
+//lockstep:race
 func TestRecords_AreRecognised(t *testing.T) {
 	t.Parallel()
 	for _, c := range recordCases {

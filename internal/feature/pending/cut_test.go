@@ -34,6 +34,7 @@ const (
 	secondPiece = `{"v":1,"w":"w","t":"a","p":1,"from":2,"to":9,"at":2,"size":3}`
 )
 
+//lockstep:race
 func TestDecode_ReadsVersion1(t *testing.T) {
 	t.Parallel()
 	want := &Cut{At: time.Date(2027, 1, 2, 10, 0, 0, 0, time.UTC), Selection: "s", Ignored: []string{"old"}, Pending: Span{Writer: "w", From: 5, To: 8},
@@ -49,6 +50,7 @@ func TestDecode_ReadsVersion1(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFault_ByPositions(t *testing.T) {
 	t.Parallel()
 	a := cut.Partition{Topic: "a", Number: 1}
@@ -71,6 +73,7 @@ func TestFault_ByPositions(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestJoiner_KeepsWritersApart(t *testing.T) {
 	t.Parallel()
 	var got []string

@@ -74,6 +74,7 @@ func (r *rig) awaitCut(ok func(*Cut) bool) (c *Cut) {
 	return c
 }
 
+//lockstep:race
 func TestKeeper_KeepsRecordsForAStoppedLaneUpToTheBound(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -108,6 +109,7 @@ func TestKeeper_KeepsRecordsForAStoppedLaneUpToTheBound(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLog_AFormerLeaderReplacesNoCut(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

@@ -13,6 +13,7 @@ func quotaOf(user string, rate, window float64) Quota {
 	return Quota{ConsumerRate: quota.ConsumerRate{Entity: "user " + user, Names: []string{user}, Rate: rate}, Window: window}
 }
 
+//lockstep:race
 func TestPolicy_Limit(t *testing.T) {
 	t.Parallel()
 	quotas := func(qs ...Quota) known { return known{quotas: qs} }

@@ -59,6 +59,7 @@ func watch(t *testing.T, source, target *quotaServer) (w *Watcher, await func(by
 	}
 }
 
+//lockstep:race
 func TestWatcher_AppliesChangesAndOutlastsErrors(t *testing.T) {
 	t.Parallel()
 	source, target := newQuotaServer(t, 5000, kerr.ClusterAuthorizationFailed.Code), newQuotaServer(t, 30_000, 0)

@@ -7,6 +7,7 @@ import (
 	"lockstep/replicator/batch"
 )
 
+//lockstep:race
 func TestWriter_StopsAtARecordThatTheMirrorRejects(t *testing.T) {
 	t.Parallel()
 	w := writer{limits: batch.Limits{Compacted: true, AfterMS: 1000}, maxBatch: 100}

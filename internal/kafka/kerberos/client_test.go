@@ -57,6 +57,7 @@ func wantError(t *testing.T, err error, part Part, says string) {
 	}
 }
 
+//lockstep:race
 func TestClient_NamesTheCause(t *testing.T) {
 	t.Parallel()
 	kdc := kafkatest.StartKDC(t, kafkatest.KDCOptions{})

@@ -21,6 +21,8 @@ func parsed(t *testing.T, text string) *conf {
 }
 
 // The layout is that of a RHEL host that has joined a domain, with the nested sections of Debian's file.
+//
+//lockstep:race
 func TestConf_AsDistributionsWriteIt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -65,6 +67,7 @@ func TestConf_AsDistributionsWriteIt(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestConf_ErrorsNameTheLine(t *testing.T) {
 	t.Parallel()
 	for text, says := range map[string]string{
@@ -82,6 +85,7 @@ func TestConf_ErrorsNameTheLine(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestConf_FromTheEnvironment(t *testing.T) {
 	absent := filepath.Join(t.TempDir(), "absent")
 	t.Setenv("KRB5_CONFIG", absent+":"+tempFile(t, "[libdefaults]\na = 1")+":"+tempFile(t, "[libdefaults]\na = 2\nb = 3"))

@@ -27,6 +27,7 @@ func serveSRV(conn net.Conn) {
 	_, _ = conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(response))), response...))
 }
 
+//lockstep:race
 func TestKDCs_FromConfOrDNS(t *testing.T) {
 	t.Parallel()
 	c := &Client{
@@ -46,6 +47,7 @@ func TestKDCs_FromConfOrDNS(t *testing.T) {
 	wantError(t, err, PartConf, "nor DNS names a KDC for the realm C.TEST")
 }
 
+//lockstep:race
 func TestReadFrame_RejectsAnotherProtocol(t *testing.T) {
 	t.Parallel()
 	if _, err := readFrame(strings.NewReader("HTTP/1.1 400 Bad Request\r\n")); !errors.Is(err, errNotKDC) {

@@ -24,6 +24,7 @@ func TestRegionOf(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestTokenServer_NamesItsProxy(t *testing.T) {
 	t.Parallel()
 	for want, proxy := range map[string]*url.URL{
@@ -40,6 +41,7 @@ func jwt(claims string) string {
 	return "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".sig"
 }
 
+//lockstep:race
 func TestParseToken(t *testing.T) {
 	t.Parallel()
 	text := jwt(`{"sub":"pat","exp":2000000000.5}`)

@@ -49,6 +49,7 @@ func (s *issuer) gives(t *testing.T, want int64, wantErr error) {
 	}
 }
 
+//lockstep:race
 func TestRenewer_ConnectionsShareOneFetch(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -102,6 +103,7 @@ func TestRenewer_OutageDoesNotBreakValidCredentials(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestRenewer_ServerThatHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

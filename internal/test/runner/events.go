@@ -26,10 +26,12 @@ type events struct {
 	sawExcused bool
 }
 
+const raceLabel = " (race)"
+
 func (r *report) newRun(race bool) *events {
 	e := &events{report: r, logs: map[testID][]string{}}
 	if race {
-		e.label = " (race)"
+		e.label = raceLabel
 	}
 	return e
 }
@@ -73,11 +75,17 @@ func (e *events) take(next event) {
 			e.report.writeLine(lastLine(log) + e.label)
 		}
 	case "skip":
-		if log := e.endQuietly(id); id.test != "" {
-			e.report.skipTest(id, skipReason(log))
-		}
+		e.skip(id, skipReason(e.endQuietly(id)))
 	case "fail":
 		e.fail(id)
+	}
+}
+
+// skip ignores a test that only stays away from the race detector: another run reports it.
+func (e *events) skip(id testID, why string) {
+	notRaced := e.label == raceLabel && (strings.HasSuffix(why, byTest) || strings.HasSuffix(why, byE2E))
+	if id.test != "" && !notRaced {
+		e.report.skipTest(id, why)
 	}
 }
 

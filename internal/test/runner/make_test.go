@@ -56,8 +56,7 @@ func newBareMachine(t *testing.T) bareMachine {
 		m.dir + "/go.sum":             "",
 		m.dir + "/calls":              "",
 		m.dir + "/serial/a_test.go":   "package a",
-		m.dir + "/threaded/a_test.go": "package a",
-		m.dir + "/threaded/a.go":      "package a\nfunc f() {\n\tgo f()\n}",
+		m.dir + "/threaded/a_test.go": "package a\n" + raceMark + "\nfunc TestKafka(t *testing.T) {}\nfunc TestBulk(t *testing.T) {}",
 		m.dir + "/e2e/a_test.go": `package a
 			func TestCopy_A(t *testing.T) { Long(t) }
 			func TestArchive_A(t *testing.T) { Long(t) }
@@ -176,17 +175,22 @@ func TestMake_CIRunsEachTestInSomePhase(t *testing.T) {
 		[4]string{"skip", "threaded", "TestBulkOnKafka", byTest})
 	m.results(t, "rest", [4]string{"pass", "serial", "TestJava/17"})
 	out, _ := m.run(t, "CC=cc make ci")
-	wantAll(t, m.calls(t), "-race -timeout=15m -p=2 -parallel=3 ./threaded\n", "-run=^(TestBulkOnKafka|TestJava)$")
+	wantAll(t, m.calls(t), "-race -p=2 -parallel=3 -timeout=15m -run=^(TestKafka)$ ./threaded\n", "-run=^(TestBulkOnKafka|TestJava)$")
 	wantAll(t, out, "- TestBulkOnKafka\n", "3 passed, 0 failed, 2 skipped") // it and the linter
 }
 
-func TestMake_CIRacesTheBusiestPackageAlone(t *testing.T) {
+func TestMake_PartRaceRacesEveryTest(t *testing.T) {
 	m := newBareMachine(t)
 	must(t, os.WriteFile(m.bin+"/cc", []byte("#!/bin/sh\n"), 0o755))
-	must(t, os.CopyFS(filepath.Join(m.dir, busiestPackage), os.DirFS(m.dir+"/threaded")))
-	m.run(t, "CC=cc make ci")
-	_, later, _ := strings.Cut(m.calls(t), "-race -timeout=15m -p=2 -parallel=3 ./"+busiestPackage+"\n")
-	wantAll(t, later, "-parallel=3 ./threaded\n", " ./e2e ")
+	m.results(t, "race", [4]string{"pass", "threaded", "TestBulk"}, [4]string{"skip", "threaded", "TestModel", byTest}, [4]string{"skip", "threaded", "TestLong", byE2E})
+	out, _ := m.run(t, "CC=cc make e2e PART=race")
+	wantAll(t, out, "== part race passed in")
+	wantAll(t, m.calls(t), "-run ^(TestKill_AtEachFailPoint)$", "-race -p=2 -parallel=3 -count=1 -timeout=40m -run= ./serial ./threaded\n")
+
+	m.run(t, "CC=cc make e2e PART=race RUN=TestBulk")
+	if calls := m.calls(t); !strings.Contains(calls, "-run=TestBulk ./serial") || strings.Contains(calls, "./e2e") {
+		t.Errorf("want TestBulk, and no scenario:\n%s", calls)
+	}
 }
 
 func TestMake_SkipsFailInCI(t *testing.T) {

@@ -7,60 +7,51 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
-
-// busiestPackage keeps two cores busy for minutes under the race detector. Beside other tests it would run into its timeout.
-const busiestPackage = "internal/app/cli"
 
 var (
 	// scenarioPackages build Lockstep and run it, most of them with other programs.
 	scenarioPackages = []string{"e2e", "internal/test/releasetest", "internal/test/deploytest"}
 	// slowPackages start first, so that they do not run alone at the end.
-	slowPackages = []string{busiestPackage, "cluster", "replicator"}
-
-	startsGoroutine = regexp.MustCompile(`(?m)^\s*go |\.Go\(`)
+	slowPackages = []string{"internal/app/cli", "internal/app/cli/changetest", "cluster", "replicator", "internal/feature/archive"}
 )
 
 // tree is what the runner needs to know of the repository's files. Packages are given as go test takes them.
 type tree struct {
 	inProcess []string // all packages but scenarioPackages
-	// concurrent are those of them that the race detector checks, besides busiestPackage. It makes tests several times slower.
-	concurrent []string
 	// digest changes with every file that is not a test. Go's test cache knows the tests, but not what another process reads.
 	digest string
 }
 
 func readTree(repo fs.FS) (tree, error) {
-	packages, concurrent := map[string]bool{}, map[string]bool{"offsetsync": true} // many goroutines read its view
+	packages := map[string]bool{}
 	digest := sha256.New()
 	err := eachFile(repo, func(name string, text []byte) error {
-		isGo := strings.HasSuffix(name, ".go") && !strings.Contains(name, "testdata/")
-		if isGo {
+		if strings.HasSuffix(name, ".go") && !strings.Contains(name, "testdata/") {
 			packages[path.Dir(name)] = true
 		}
 		if strings.HasSuffix(name, "_test.go") {
 			return nil
-		}
-		if isGo && startsGoroutine.Match(text) {
-			concurrent[path.Dir(name)] = true
 		}
 		fmt.Fprintf(digest, "%s %x\n", name, sha256.Sum256(text))
 		return nil
 	})
 	t := tree{digest: fmt.Sprintf("%x", digest.Sum(nil))}
 	for _, dir := range slowFirst(packages) {
-		if slices.Contains(scenarioPackages, dir) {
-			continue
-		}
-		t.inProcess = append(t.inProcess, "./"+dir)
-		if concurrent[dir] && dir != busiestPackage && dir != "bench" && !strings.HasPrefix(dir, "internal/test/") {
-			t.concurrent = append(t.concurrent, "./"+dir)
+		if !slices.Contains(scenarioPackages, dir) {
+			t.inProcess = append(t.inProcess, "./"+dir)
 		}
 	}
 	return t, err
+}
+
+// withMarks returns the packages that have a test with raceMark.
+func (t tree) withMarks(tests []test) []string {
+	return slices.DeleteFunc(slices.Clone(t.inProcess), func(pkg string) bool {
+		return !slices.ContainsFunc(tests, func(x test) bool { return x.marked && "./"+x.dir == pkg })
+	})
 }
 
 func slowFirst(dirs map[string]bool) []string {

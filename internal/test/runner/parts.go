@@ -15,7 +15,7 @@ type part struct {
 }
 
 const (
-	// racePart repeats some scenarios of the gate. Lockstep is built with the race detector for it.
+	// racePart repeats tests of the gate with the race detector: some scenarios, for which Lockstep is built with it, and all others.
 	racePart = "race"
 	// soakTest is run by `make soak` only, which gives it a seed and a duration.
 	soakTest = "TestSoak_Seed"

@@ -21,7 +21,7 @@ const (
 )
 
 // runPrevious runs the release's scenarios that match, or without a pattern those of previousScenarios.
-func (s *suite) runPrevious(match string) error {
+func (p phase) runPrevious(match string) error {
 	text, err := os.ReadFile(mayFailFile)
 	if err != nil {
 		return err
@@ -53,7 +53,9 @@ func (s *suite) runPrevious(match string) error {
 	packages, run := selectExactly(selected)
 	// As in the gate, a scenario that is not long runs only on the default version of Kafka.
 	skip := pattern(selected, func(t test) bool { return t.versioned && !t.long }) + `/^3\.`
-	s.goTestIn(tree, reasons, []string{"LOCKSTEP_E2E=1", "LOCKSTEP_BINARY=" + binary}, packages, "-count=1", "-timeout=40m", "-run="+run, "-skip="+skip)
+	p.dir = tree
+	p.mayFail = reasons
+	p.with("LOCKSTEP_E2E=1", "LOCKSTEP_BINARY="+binary).goTest(packages, "-count=1", "-timeout=40m", "-run="+run, "-skip="+skip)
 	return nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 )
 
 // kafkatest ends the reason for a skip with one of these if the test belongs to another target.
@@ -36,13 +35,11 @@ type report struct {
 	failed   map[testID]bool
 	skipped  map[testID]string // the last reason
 	failures []string          // their logs
-	// The seconds that each took.
-	packages, tests, phases map[string]float64
+	costs    costs
 }
 
 func newReport(out io.Writer, verbose bool) *report {
-	return &report{verbose: verbose, out: out, passed: map[testID]bool{}, failed: map[testID]bool{}, skipped: map[testID]string{},
-		packages: map[string]float64{}, tests: map[string]float64{}, phases: map[string]float64{}}
+	return &report{verbose: verbose, out: out, passed: map[testID]bool{}, failed: map[testID]bool{}, skipped: map[testID]string{}, costs: newCosts()}
 }
 
 func (r *report) write(text string) {
@@ -53,33 +50,21 @@ func (r *report) write(text string) {
 
 func (r *report) writeLine(text string) { r.write(text + "\n") }
 
-func (r *report) timed(phase string, run func()) time.Duration {
-	began := time.Now()
-	run()
-	took := time.Since(began)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.phases[phase] = took.Seconds()
-	return took
-}
-
 func (r *report) pass(id testID, label string, seconds float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if id.test == "" {
-		r.packages[id.dir+label] = seconds
+		r.costs.packages[id.dir+label] += seconds
 		return
 	}
 	r.passed[id] = true
-	r.tests[id.dir+" "+id.test+label] = seconds
+	r.costs.tests[id.dir+" "+id.test+label] = seconds
 }
 
 func (r *report) skipTest(id testID, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !strings.HasSuffix(why, byTest) || r.skipped[id] == "" { // a test that needs a tool stays left to make ci
-		r.skipped[id] = why
-	}
+	r.skipped[id] = why
 }
 
 // failTest prints the log at once too, in case the run is interrupted.
@@ -145,21 +130,6 @@ func (r *report) count(leftTo ...string) count {
 		}
 	}
 	return c
-}
-
-// printSlowest and the other methods that print a summary are called when all phases have ended.
-func (r *report) printSlowest() {
-	r.printLongest("Slowest packages:", r.packages, 10)
-	r.printLongest("Slowest tests:", r.tests, 20)
-	r.printLongest("Phases (lint and scenarios run beside the others):", r.phases, len(r.phases))
-}
-
-func (r *report) printLongest(title string, seconds map[string]float64, n int) {
-	r.writeLine(title)
-	names := slices.SortedFunc(maps.Keys(seconds), func(a, b string) int { return cmp.Or(cmp.Compare(seconds[b], seconds[a]), cmp.Compare(a, b)) })
-	for _, name := range names[:min(n, len(names))] {
-		r.writeLine(fmt.Sprintf("%7.1f s  %s", seconds[name], name))
-	}
 }
 
 // printResult repeats the failures, lists the skips by their reason, and ends with the count. In CI, a skip is a failure.

@@ -12,7 +12,13 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"lockstep/internal/test/kafkatest"
 )
+
+// raceOptions spare each process a second's sleep at its exit. They also make the race detector overwrite the shadow of a large
+// allocation in place of mapping it again, which interrupts the other cores.
+const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824"
 
 // suite is one run of make test, make ci or make e2e.
 type suite struct {
@@ -31,8 +37,8 @@ func newSuite(flags []string) *suite {
 	}
 	s.env = []string{
 		"RAPID_SEED=" + seed,
-		"LOCKSTEP_TEST_RUN=" + rand.Text(),                           // see kafkatest.CannotRun
-		"GORACE=" + cmp.Or(os.Getenv("GORACE"), "atexit_sleep_ms=0"), // or every process waits a second before it exits
+		"LOCKSTEP_TEST_RUN=" + rand.Text(), // see kafkatest.CannotRun
+		"GORACE=" + cmp.Or(os.Getenv("GORACE"), raceOptions),
 	}
 	return s
 }
@@ -50,8 +56,8 @@ func (s *suite) test() error {
 
 // testWithGoAlone runs more packages and tests than there are cores, since those on the real clock mostly wait.
 func (s *suite) testWithGoAlone(repo tree) {
-	s.phase("test", func() {
-		s.goTest(nil, repo.inProcess, "-short", "-timeout=10m", "-p="+strconv.Itoa(runtime.GOMAXPROCS(0)+1), "-parallel=4")
+	s.phase("test", func(p phase) {
+		p.goTest(repo.inProcess, "-short", "-timeout=10m", "-p="+strconv.Itoa(runtime.GOMAXPROCS(0)+1), "-parallel=4")
 	})
 }
 
@@ -60,38 +66,61 @@ func (s *suite) ci() error {
 	if err != nil {
 		return err
 	}
+	tests, err := findTests(os.DirFS("."))
+	if err != nil {
+		return err
+	}
 	var others sync.WaitGroup
-	s.report.timed("all", func() {
-		others.Go(func() { s.phase("lint", s.lint) })
+	s.report.timed(allPhases, func() {
+		others.Go(func() { s.phase("lint", phase.lint) })
 		s.testWithGoAlone(repo)
-		s.phase("race-cli", func() { s.race("./" + busiestPackage) })
-		others.Go(func() { s.phase("scenarios", func() { s.runScenarios(repo) }) })
-		s.phase("race", func() { s.race(repo.concurrent...) })
-		s.phase("rest", s.runRest)
+		others.Go(func() { s.phase("scenarios", func(p phase) { p.runScenarios(repo) }) })
+		s.withSharedBrokers(func(env ...string) {
+			s.phase("race", func(p phase) {
+				p.with(env...).race(repo.withMarks(tests), "-timeout=15m", "-run="+markedPattern(tests))
+			})
+			s.phase("rest", func(p phase) { p.with(env...).runRest() })
+		})
 		others.Wait()
 	})
-	s.report.printSlowest()
+	s.report.printCosts()
 	return s.report.printResult(s.inCI, byE2E)
 }
 
+// withSharedBrokers gives run the environment in which all packages use one pair of brokers. If that does not start, each package tries
+// to start its own, and its tests report why they cannot.
+func (s *suite) withSharedBrokers(run func(env ...string)) {
+	const name = "shared brokers"
+	s.report.timed(name, func() {
+		loan, err := kafkatest.Lend()
+		if err != nil {
+			s.report.writeLine("== no " + name + ": " + err.Error())
+			run()
+			return
+		}
+		run(loan.Env)
+		s.report.addCPU(name, loan.End(s.report.count().failed > 0))
+	})
+}
+
 // lint has no deadlines, so it gets only the processor time that the tests leave.
-func (s *suite) lint() {
-	if out, err := exec.Command("make", "--silent", "linter").CombinedOutput(); err != nil {
-		s.report.writeLine(string(out))
-		s.report.skip("the linter", "golangci-lint could not be fetched and built; with a network, run: make lint")
+func (p phase) lint() {
+	if out, err := p.output("make", "--silent", "linter"); err != nil {
+		p.report.writeLine(out)
+		p.report.skip("the linter", "golangci-lint could not be fetched and built; with a network, run: make lint")
 		return
 	}
-	if out, err := exec.Command("nice", "-n", "19", "make", "--silent", "--keep-going", "vet", "lint").CombinedOutput(); err != nil {
-		s.report.fail("the linter", string(out))
+	if out, err := p.output("nice", "-n", "19", "make", "--silent", "--keep-going", "vet", "lint"); err != nil {
+		p.report.fail("the linter", out)
 	}
 }
 
 // withBrokers leaves the real brokers of two packages enough of two cores.
-var withBrokers = []string{"-timeout=15m", "-p=2", "-parallel=3"}
+var withBrokers = []string{"-p=2", "-parallel=3"}
 
-func (s *suite) race(packages ...string) {
-	if s.canDetectRaces() {
-		s.goTest([]string{"CGO_ENABLED=1"}, packages, append([]string{"-race"}, withBrokers...)...)
+func (p phase) race(packages []string, flags ...string) {
+	if p.canDetectRaces() && len(packages) > 0 {
+		p.with("CGO_ENABLED=1").goTest(packages, slices.Concat([]string{"-race"}, withBrokers, flags)...)
 	}
 }
 
@@ -107,19 +136,19 @@ func (s *suite) canDetectRaces() bool {
 }
 
 // runScenarios passes the tree's digest as the name of a test to skip. No test has it, but it makes the cache notice changes.
-func (s *suite) runScenarios(repo tree) {
+func (p phase) runScenarios(repo tree) {
 	var packages []string
 	for _, dir := range scenarioPackages {
 		packages = append(packages, "./"+dir)
 	}
-	s.goTest(nil, packages, "-timeout=15m", "-p=1", "-skip=^"+repo.digest+"$")
+	p.goTest(packages, "-timeout=15m", "-p=1", "-skip=^"+repo.digest+"$")
 }
 
 // runRest runs the tests that make test left to make ci, and that did not run with the race detector.
-func (s *suite) runRest() {
-	if left := s.report.leftTo(byCI); len(left) > 0 {
+func (p phase) runRest() {
+	if left := p.report.leftTo(byCI); len(left) > 0 {
 		packages, run := selectExactly(left)
-		s.goTest(nil, packages, append([]string{"-run=" + run}, withBrokers...)...)
+		p.goTest(packages, append([]string{"-run=" + run, "-timeout=15m"}, withBrokers...)...)
 	}
 }
 
@@ -147,16 +176,8 @@ func (s *suite) e2e(names, match string) error {
 // runPart returns a line with the part's result.
 func (s *suite) runPart(selected selection, match string) string {
 	began, before := time.Now(), s.report.count()
-	env := []string{"LOCKSTEP_E2E=1"}
-	if selected.part == racePart {
-		env = append(env, "LOCKSTEP_RACE=1")
-	}
-	if selected.part == previousPart {
-		if err := s.runPrevious(match); err != nil {
-			s.report.fail("the release's scenarios", err.Error()+"\n")
-		}
-	} else if selected.part != racePart && os.Getenv("LOCKSTEP_RACE") != "1" || s.canDetectRaces() {
-		s.goTest(env, selected.args, "-count=1", "-timeout=40m", "-p=2")
+	if err := (phase{suite: s, name: selected.part}).runSelection(selected, match); err != nil {
+		s.report.fail("the part "+selected.part, err.Error()+"\n")
 	}
 	after, result := s.report.count(), "passed"
 	skipped := after.skipped - before.skipped
@@ -173,23 +194,27 @@ func (s *suite) runPart(selected selection, match string) string {
 	return fmt.Sprintf("== part %s %s in %d min %d s", selected.part, result, seconds/60, seconds%60)
 }
 
-func (s *suite) phase(name string, run func()) {
-	took := s.report.timed(name, run)
-	s.report.writeLine(fmt.Sprintf("== phase %s took %.0f s", name, took.Seconds()))
-}
-
-func (s *suite) goTest(env, packages []string, flags ...string) {
-	s.goTestIn("", nil, env, packages, flags...)
-}
-
-// goTestIn leaves go vet to the linter. The compiler and the linker take a quarter less time with rarer garbage collections.
-func (s *suite) goTestIn(dir string, excused mayFail, env, packages []string, flags ...string) {
-	cmd := exec.Command("go", slices.Concat([]string{"test", "-json", "-tags=synctests", "-vet=off", "-toolexec=env GOGC=300"}, flags, packages, s.flags)...)
-	events := s.report.newRun(slices.Contains(flags, "-race"))
-	events.mayFail = excused
-	cmd.Dir = dir
-	cmd.Env, cmd.Stdout, cmd.Stderr = slices.Concat(os.Environ(), s.env, env), events, os.Stderr
-	if err := cmd.Run(); err != nil && !events.sawFailure {
-		s.report.fail("go test", err.Error()+"\n")
+func (p phase) runSelection(selected selection, match string) error {
+	if selected.part == previousPart {
+		return p.runPrevious(match)
 	}
+	long := p.with("LOCKSTEP_E2E=1")
+	if selected.part == racePart {
+		long = long.with("LOCKSTEP_RACE=1")
+	}
+	if (selected.part == racePart || os.Getenv("LOCKSTEP_RACE") == "1") && !p.canDetectRaces() {
+		return nil
+	}
+	if selected.args != nil {
+		long.goTest(selected.args, "-count=1", "-timeout=40m", "-p=2")
+	}
+	if !selected.inProcess {
+		return nil
+	}
+	repo, err := readTree(os.DirFS("."))
+	if err != nil {
+		return err
+	}
+	p.withSharedBrokers(func(env ...string) { p.with(env...).race(repo.inProcess, "-count=1", "-timeout=40m", "-run="+match) })
+	return nil
 }

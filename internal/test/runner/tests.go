@@ -15,7 +15,9 @@ import (
 // selection is a part of make e2e, with the flags and packages for go test that select its tests.
 type selection struct {
 	part string
-	args []string
+	args []string // none if the part has only the tests below, or those of another tree
+	// inProcess adds the tests of the gate that are not scenarios, with the race detector.
+	inProcess bool
 }
 
 // selectParts selects the long tests, and the Kafka 3 half of those that make ci runs on Kafka 4. Empty names or an empty match mean
@@ -39,12 +41,15 @@ func selectParts(tests []test, parts []part, names, match string) ([]selection, 
 	var selections []selection
 	for _, p := range chosen {
 		selected := slices.DeleteFunc(assigned[p.name], func(t test) bool { return !wanted.MatchString(t.name) })
-		if p.name == previousPart && !slices.ContainsFunc(selections, func(s selection) bool { return s.part == previousPart }) {
-			selections = append(selections, selection{part: p.name})
-		} else if len(selected) > 0 {
-			selections = append(selections, selection{p.name, goTestArgs(selected)})
+		next := selection{part: p.name}
+		if len(selected) > 0 {
+			next.args = goTestArgs(selected)
 		}
-		delete(assigned, p.name) // a part that is named twice runs once
+		next.inProcess = p.name == racePart && slices.ContainsFunc(tests, func(t test) bool { return t.inProcess() && wanted.MatchString(t.name) })
+		namedTwice := slices.ContainsFunc(selections, func(s selection) bool { return s.part == p.name })
+		if !namedTwice && (next.args != nil || next.inProcess || p.name == previousPart) {
+			selections = append(selections, next)
+		}
 	}
 	if len(selections) == 0 {
 		return nil, fmt.Errorf("no test of make e2e matches PART=%q RUN=%q", names, match)
@@ -85,10 +90,19 @@ type test struct {
 	dir, name string
 	long      bool // calls Long itself
 	versioned bool // has a subtest for each Kafka version
+	marked    bool // has raceMark
 }
 
-// callGraph holds the functions of one directory's test files and the names that each calls.
-type callGraph map[string][]string
+// inProcess reports whether the gate runs the test, and not as a scenario.
+func (t test) inProcess() bool { return !t.long && !slices.Contains(scenarioPackages, t.dir) }
+
+// callGraph holds the functions of one directory's test files by their names.
+type callGraph map[string]function
+
+type function struct {
+	calls  []string
+	marked bool
+}
 
 // findTests rejects a name that is long in one package and not in another: go test selects by name in all of them.
 func findTests(repo fs.FS) ([]test, error) {
@@ -99,8 +113,11 @@ func findTests(repo fs.FS) ([]test, error) {
 	var tests []test
 	seen := map[string]test{}
 	for dir, g := range graphs {
-		for name, calls := range g {
-			t := test{dir: dir, name: name, long: slices.Contains(calls, "Long"), versioned: g.versioned(name, map[string]bool{})}
+		for name, f := range g {
+			t := test{dir: dir, name: name, long: slices.Contains(f.calls, "Long"), versioned: g.versioned(name, map[string]bool{}), marked: f.marked}
+			if t.marked && (!t.inProcess() || slices.Contains(f.calls, "NoRace")) {
+				return nil, fmt.Errorf("%s in %s has %s, but the gate does not race a scenario or a test that calls Long or NoRace", name, dir, raceMark)
+			}
 			if !strings.HasPrefix(name, "Test") {
 				if t.long {
 					return nil, fmt.Errorf("%s in %s calls Long, so no part would have its tests: call Long in each test", name, dir)
@@ -125,7 +142,7 @@ func (g callGraph) versioned(name string, visited map[string]bool) bool {
 		return false
 	}
 	visited[name] = true
-	return slices.ContainsFunc(g[name], func(callee string) bool { return g.versioned(callee, visited) })
+	return slices.ContainsFunc(g[name].calls, func(callee string) bool { return g.versioned(callee, visited) })
 }
 
 func readCalls(repo fs.FS) (map[string]callGraph, error) {
@@ -134,7 +151,12 @@ func readCalls(repo fs.FS) (map[string]callGraph, error) {
 		if !strings.HasSuffix(name, "_test.go") {
 			return nil
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
+		files := token.NewFileSet()
+		file, err := parser.ParseFile(files, name, text, parser.SkipObjectResolution|parser.ParseComments)
+		if err != nil {
+			return err
+		}
+		marked, err := markedTests(files, file)
 		if err != nil {
 			return err
 		}
@@ -144,7 +166,7 @@ func readCalls(repo fs.FS) (map[string]callGraph, error) {
 		}
 		for _, decl := range file.Decls {
 			if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil {
-				graphs[dir][f.Name.Name] = callees(f)
+				graphs[dir][f.Name.Name] = function{calls: callees(f), marked: marked[f.Name.Name]}
 			}
 		}
 		return nil

@@ -63,6 +63,7 @@ func (l epochLog) common(o epochLog) int64 {
 	return int64(n)
 }
 
+//lockstep:race
 func TestSearch_MeetsWhereFollowersDo(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -110,6 +111,8 @@ func TestSearch_ShortHistoryIsABound(t *testing.T) {
 }
 
 // A leader that knows none of the copied epochs is older than the copy. A request for its current epoch returns its end offset.
+//
+//lockstep:race
 func TestSearch_LeaderThatIsOlder(t *testing.T) {
 	t.Parallel()
 	own := epochLog{3, 3, 3, 6, 6}

@@ -47,6 +47,7 @@ func (cutting) ReadAt(context.Context, kafka.Part, int64, int32, bool) (kmsg.Fet
 	return kmsg.FetchResponseTopicPartition{HighWatermark: 9, RecordBatches: make([]byte, 4)}, nil
 }
 
+//lockstep:race
 func TestHeaderAt_GivesUpWhenNoResponseAdvances(t *testing.T) {
 	t.Parallel()
 	if _, _, err := HeaderAt(t.Context(), cutting{}, kafka.Part{Topic: "orders"}, 7); err == nil || !strings.Contains(err.Error(), "reaches offset 7") {

@@ -28,6 +28,7 @@ func (c *smallResponses) ReadMany(_ context.Context, reads map[kafka.Part]kafka.
 	return out
 }
 
+//lockstep:race
 func TestInRounds(t *testing.T) {
 	t.Parallel()
 	const tasks, readsEach = 300, 3

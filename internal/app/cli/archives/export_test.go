@@ -183,6 +183,7 @@ func TestExport_APlaceKeepsItsTopicColumn(t *testing.T) {
 	v.wantExported("a a a", lines)
 }
 
+//lockstep:race
 func TestExport_FollowsTheUmaskAndTheEarlierFiles(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)
@@ -236,6 +237,7 @@ func TestExport_ToMinIO(t *testing.T) {
 	v.wantExported("a b", filepath.Join(copied, "lake"))
 }
 
+//lockstep:race
 func TestExport_PeriodsAndRepeatsHoldEachRecordOnce(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)
@@ -322,6 +324,7 @@ func TestExport_ResumesWithOtherPeriodsAndLittleMemory(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestExport_AWrongTimestampEmptiesNoLaterPeriod(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)
@@ -392,6 +395,7 @@ func TestExport_HasWhatATopicGainedWhileItWasBehind(t *testing.T) {
 	v.wantExported("a b c", into)
 }
 
+//lockstep:race
 func TestExport_APartitionThatWasArchivedTwiceHasEachRecordOnce(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)
@@ -433,6 +437,7 @@ func TestExport_AfterExpiry(t *testing.T) {
 	v.wantExported("kept new", into)
 }
 
+//lockstep:race
 func TestExport_ReportsGapsAndDamage(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)

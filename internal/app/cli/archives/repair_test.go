@@ -116,6 +116,7 @@ func TestRepair_RekeyLetsAnAddedKeyRestoreEverything(t *testing.T) {
 	v.export(0, t.TempDir()).Contains("wrote 65 records")
 }
 
+//lockstep:race
 func TestRepair_BadInput(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)
@@ -134,6 +135,7 @@ func TestRepair_BadInput(t *testing.T) {
 	v.run(1, "validate", "-c", v.config).Contains("mount its volume")
 }
 
+//lockstep:race
 func TestRepair_SaysThatLostCommitsNamedTopics(t *testing.T) {
 	t.Parallel()
 	v, times := sixCommits(t)

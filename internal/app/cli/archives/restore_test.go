@@ -218,6 +218,7 @@ func TestRestore_NeverSucceedsWithoutItsGroups(t *testing.T) {
 	v.restore(0, "--rename", "d.{topic}", "--no-groups")
 }
 
+//lockstep:race
 func TestRestore_BadInput(t *testing.T) {
 	t.Parallel()
 	v, _, dst := fakeVault(t)
@@ -265,6 +266,8 @@ func TestRestore_BadInput(t *testing.T) {
 }
 
 // A restore that stops before its first record leaves empty topics with unlimited retention.
+//
+//lockstep:race
 func TestRestore_SecondAttemptAppliesRetention(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)
@@ -297,6 +300,7 @@ func TestRestore_VerifiesWhatTheTargetHolds(t *testing.T) {
 	v.restore(5).Contains("orders/0: offsets 0 to 2 could not be compared (target_deleted)")
 }
 
+//lockstep:race
 func TestRestore_OffsetsCanBeTranslated(t *testing.T) {
 	t.Parallel()
 	v, src, dst := fakeVault(t)

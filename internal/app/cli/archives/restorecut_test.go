@@ -18,6 +18,8 @@ func (v *vault) keepTransactionsWhole() {
 }
 
 // Like some services, kfake does not show __consumer_offsets. So its first group ends the cuts.
+//
+//lockstep:race
 func TestRestore_TakesTheLastCommitWithACut(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
@@ -53,6 +55,7 @@ func TestRestore_TakesTheLastCommitWithACut(t *testing.T) {
 	v.restore(5, "--at", beforeDeletion, "--rename", "deleted.{topic}").Contains("orders ends with this commit, and the cut leaves out 5 records")
 }
 
+//lockstep:race
 func TestRestore_WithoutAnyCutIsIncomplete(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)
@@ -92,6 +95,7 @@ func TestRestore_ResumesWithOrWithoutItsCut(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRestore_NamesProducersOfVersion1(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)

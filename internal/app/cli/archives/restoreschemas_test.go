@@ -118,6 +118,7 @@ func TestRestore_SchemasOfThatTime(t *testing.T) {
 	v.wantResponse(dst.RegistryClient, "/schemas/ids/41", "two")
 }
 
+//lockstep:race
 func TestRestore_LeavesOtherSubjectsOfALiveRegistry(t *testing.T) {
 	t.Parallel()
 	v, src, _ := registryVault(t)
@@ -141,6 +142,7 @@ func TestRestore_LeavesOtherSubjectsOfALiveRegistry(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRestore_RegistryDownWhileArchiving(t *testing.T) {
 	t.Parallel()
 	v, src, dst := registryVault(t)
@@ -187,6 +189,7 @@ func (v *vault) wantMasked(topic string, n int) []*kgo.Record {
 	return records
 }
 
+//lockstep:race
 func TestRestore_ThroughRules(t *testing.T) {
 	t.Parallel()
 	v, src, dst := registryVault(t)
@@ -273,6 +276,7 @@ func TestRestore_WithApicurioOnKafka(t *testing.T) {
 	v.restore(0, "--rename", "new.{topic}", "--schema-registry", registry.URL, "--rewrite-values", "people").Contains("20 records copied, 20 verified")
 }
 
+//lockstep:race
 func TestRestore_MasksProtobufAndTaggedJSON(t *testing.T) {
 	t.Parallel()
 	v, src, _ := registryVault(t)

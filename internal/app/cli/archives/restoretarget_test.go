@@ -52,6 +52,7 @@ func TestRestore_RecordsThatTheArchivedConfigsReject(t *testing.T) {
 	v.wantConfigs("large", "max.message.bytes=100")
 }
 
+//lockstep:race
 func TestRestore_TopicConfigNamesItsTopics(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)
@@ -187,6 +188,7 @@ func (v *vault) writer(change func(*config.Archive)) *archive.Writer {
 	return w
 }
 
+//lockstep:race
 func TestWriter_NamesTheRegistryThatHoldsBackExpiry(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)

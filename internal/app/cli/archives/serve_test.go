@@ -93,6 +93,7 @@ func TestServe_JavaAndLibrdkafkaRead(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestServe_ReportsDamageToTheConsumerAndTheOperator(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)
@@ -111,6 +112,7 @@ func TestServe_ReportsDamageToTheConsumerAndTheOperator(t *testing.T) {
 	stop().Contains("orders/0 from offset 0 to 9", "exit code 5")
 }
 
+//lockstep:race
 func TestServe_ShowsATimeAndSomeTopics(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)
@@ -142,6 +144,8 @@ func TestServe_ShowsATimeAndSomeTopics(t *testing.T) {
 }
 
 // There is no archive, so a command that accepted the address would fail before it could listen.
+//
+//lockstep:race
 func TestServe_RefusesOtherAddresses(t *testing.T) {
 	t.Parallel()
 	v := &vault{T: t}

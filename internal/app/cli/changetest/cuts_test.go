@@ -45,6 +45,7 @@ func TestCuts_AllAppendsWhatTheCutLeavesOut(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestCuts_AWaveGetsItsPendingRecords(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 		release := w.interleave()
@@ -127,6 +128,7 @@ func TestCuts_DiscardCopiesTheLeftOutRecords(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestCuts_AppendedRecordsKeepTheirOffsets(t *testing.T) {
 	withCuts(t, linksWith(wholeKey+" offsets: preserve,"), func(w *cutWorld) {
 		w.interleave()
@@ -168,6 +170,7 @@ func TestCuts_PlannedFailoverOutwaitsNoOtherApplication(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestCuts_HeldBatchesLeaveMemoryForPlainTopics(t *testing.T) {
 	withCuts(t, linksWith(wholeKey)+"limits: {buffer_bytes: 16MiB}\n", func(w *cutWorld) {
 		release := w.holdCuts()
@@ -298,6 +301,8 @@ func TestCuts_AFailedAppendIsResumed(t *testing.T) {
 }
 
 // The node dies with a held batch of the cut, which the source then deletes. The lane passes it, so it cannot be appended.
+//
+//lockstep:race
 func TestCuts_ARecordThatTheLaneMissedIsNoticed(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 		w.interleave()
@@ -401,6 +406,7 @@ func TestCuts_AHiddenOffsetsTopicStopsNoCopy(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestCuts_RunOnceEndsWithACut(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 		w.node.Stop()
@@ -484,6 +490,7 @@ func TestCuts_AnUnreadablePendingTopicIsNotWhole(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestCuts_ARestartDeletesALeftPendingTopic(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 		var denied atomic.Bool
@@ -531,6 +538,7 @@ func (w *cutWorld) refuseWrites() (stop func()) {
 	return func() { stopped.Store(true) }
 }
 
+//lockstep:race
 func TestCuts_AWaitingLaneRecoversFromTheStateTopicsOutage(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 		w.holdCuts()

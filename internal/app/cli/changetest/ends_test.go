@@ -136,6 +136,7 @@ func TestEnd_OnThreeNodes(t *testing.T) {
 	w.endsCleanly()
 }
 
+//lockstep:race
 func TestEnd_OnTheSourceOnly(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -203,6 +204,7 @@ func TestEnd_ExcludedAndThenDeleted(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestEnd_RenameGivesTheOldMirrorItsRetention(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -77,6 +77,7 @@ func TestHoles_StayEqualThereAndBack(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestHoles_DeniedMarkersShiftUntilTheyAreAllowed(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -148,6 +149,7 @@ func TestReserve_ResumedBehindAProducer(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestReserve_DeniedFailsNothing(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

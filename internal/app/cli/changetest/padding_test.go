@@ -173,6 +173,7 @@ func TestTrimming_DeniedDoesNotBlockAFailover(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestPadding_IsNoLostHeadWithALateStart(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -225,6 +226,7 @@ func TestPadding_OffsetsStayEqualAfterADiscard(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestPadding_DiscardWarnsOfAShift(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {

@@ -124,6 +124,7 @@ func TestShifts_AcknowledgementOutlastsTransactionsAndRestarts(t *testing.T) {
 	})
 }
 
+//lockstep:race
 func TestShifts_OnEveryNodeOfACluster(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).withoutMarkers()

@@ -108,6 +108,7 @@ func TestWave_KeepsItsCommitsWhenTheOldTopicIsDeleted(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestWave_KeepsItsAccessAndShowsWhatIsHeld(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
@@ -176,6 +177,7 @@ func TestWave_PipelinesDoNotWaitForIt(t *testing.T) {
 	}, orders, input)
 }
 
+//lockstep:race
 func TestWave_SaysThatAPipelineIsHeld(t *testing.T) {
 	const input = "t.a"
 	simulate(t, func(w *world) {
@@ -204,6 +206,7 @@ func TestWave_KeepsAnACLRevokedWhereTheApplicationRuns(t *testing.T) {
 	}, orders)
 }
 
+//lockstep:race
 func TestPlan_IgnoresTheSuspicionOfAnExcludedGroup(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
@@ -270,6 +273,7 @@ func TestPlanned_LaterCommitsAreReportedAndCarriedOver(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRoundTrip_RemembersWhatTheStandbyDeleted(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.src.use(orders)

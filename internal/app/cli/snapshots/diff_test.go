@@ -7,6 +7,7 @@ import (
 	"lockstep/snapshot"
 )
 
+//lockstep:race
 func TestWhat_OffsetsAndGroupsAreTheSame(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"offsets", "groups"} {

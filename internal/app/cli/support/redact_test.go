@@ -17,6 +17,7 @@ func TestPrivateKeys_Exist(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRedactURLs(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{

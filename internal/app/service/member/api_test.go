@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestPlanMember(t *testing.T) {
 	t.Parallel()
 	one := cluster.MemberStatus{Member: cluster.Member{ID: "n1"}, Alive: true, Lanes: 4}
@@ -45,6 +46,8 @@ func TestPlanMember(t *testing.T) {
 }
 
 // A member's worst state is the one that is shown.
+//
+//lockstep:race
 func TestAPIMember_State(t *testing.T) {
 	t.Parallel()
 	alive := func(m cluster.Member, conflict ...string) cluster.MemberStatus {
@@ -71,6 +74,8 @@ func TestAPIMember_State(t *testing.T) {
 }
 
 // The placeholder status of an unreported lane names the lane's owner.
+//
+//lockstep:race
 func TestUnheard_SaysWhoHasTheLane(t *testing.T) {
 	t.Parallel()
 	top := &cluster.Topic{Identity: model.Identity{DstTopic: "copy"}}

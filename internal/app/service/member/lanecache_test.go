@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+//lockstep:race
 func TestLaneCache_OmitsStaleTotals(t *testing.T) {
 	t.Parallel()
 	at := time.Unix(1000, 0)

@@ -18,6 +18,8 @@ func await(t *testing.T, what string, c <-chan struct{}) {
 }
 
 // Leader-only tasks return before leadership is given up, restart with the next leadership, and stop with the link.
+//
+//lockstep:race
 func TestLeadership_TasksHaveReturnedWhenItEnds(t *testing.T) {
 	t.Parallel()
 	o := newLeadership()
@@ -57,6 +59,7 @@ func TestLeadership_TasksHaveReturnedWhenItEnds(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLeadership_ErrorEndsTheTask(t *testing.T) {
 	t.Parallel()
 	o := newLeadership()

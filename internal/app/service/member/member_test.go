@@ -7,6 +7,7 @@ import (
 	"lockstep/cluster"
 )
 
+//lockstep:race
 func TestCheckJoined_NamesTheFirstObstacle(t *testing.T) {
 	t.Parallel()
 	formed := &cluster.View{Cluster: "c", Config: map[string]string{"k": "a"}, Members: map[string]cluster.Member{
@@ -33,6 +34,7 @@ func TestCheckJoined_NamesTheFirstObstacle(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestHasActiveLinkConfig_OnlyTheLinksKeysCount(t *testing.T) {
 	t.Parallel()
 	type digest = map[string]string

@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestSplitLaneOrder_ByOwner(t *testing.T) {
 	t.Parallel()
 	v := ordersView(cluster.Lane{Owner: "n1", Next: "n2"}, cluster.Lane{Owner: "n2"}, cluster.Lane{Owner: "n1"}, cluster.Lane{})
@@ -35,6 +36,7 @@ func TestSplitLaneOrder_ByOwner(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSplitTopicOrder_ByOwner(t *testing.T) {
 	t.Parallel()
 	on := func(topic, node string) model.LaneStatus {
@@ -61,6 +63,7 @@ func TestSplitTopicOrder_ByOwner(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestIsPendingOnOther_ByNodeAndState(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -62,6 +62,7 @@ func TestDecideOffer_StartOfANewLane(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLanesLostWithMirror_OnlyIfItWasRecreated(t *testing.T) {
 	t.Parallel()
 	v := ordersView(cluster.Lane{Offered: true}, cluster.Lane{Offered: true}, cluster.Lane{}, cluster.Lane{Offered: true, Gone: "x"})

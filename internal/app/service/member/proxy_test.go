@@ -7,6 +7,8 @@ import (
 )
 
 // Any node accepts commands, each has its own metrics, and a failover works without a quorum.
+//
+//lockstep:race
 func TestDecideRoute_ByLeaderAndRequest(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

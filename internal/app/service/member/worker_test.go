@@ -7,6 +7,7 @@ import (
 	"lockstep/internal/model"
 )
 
+//lockstep:race
 func TestDecideUpdate_PassesEachChangeOnce(t *testing.T) {
 	t.Parallel()
 	topic := &cluster.Topic{Identity: model.Identity{Dst: model.TopicID{1}}}

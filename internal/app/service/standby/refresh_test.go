@@ -11,6 +11,7 @@ import (
 	"lockstep/topicsync/claims"
 )
 
+//lockstep:race
 func TestMirrorsToRefresh_OnlyCopiedTopics(t *testing.T) {
 	t.Parallel()
 	both := map[string]string{"orders": "staging.orders", "users": "staging.users"}

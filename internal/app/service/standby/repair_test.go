@@ -7,6 +7,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
+//lockstep:race
 func TestAddNeeds_OnlyRaisesMinISR(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -29,6 +29,7 @@ func TestRefuseUnsafe_OnlyNewUnforcedRuns(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestExpandTopics_NeverWidensToTheWholeLink(t *testing.T) {
 	t.Parallel()
 	lanes := []model.Lane{{Topic: "orders.eu"}, {Topic: "orders.eu", Partition: 1}, {Topic: "orders.us"}, {Topic: "users"}}

@@ -9,6 +9,7 @@ import (
 	"lockstep/replicator"
 )
 
+//lockstep:race
 func TestRecreatedTopics_OnePartitionDecides(t *testing.T) {
 	t.Parallel()
 	down := errors.New("down")

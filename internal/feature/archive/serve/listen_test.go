@@ -25,6 +25,7 @@ func TestParseLoopback(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestListen_BoundsRequestsAndConnections(t *testing.T) {
 	t.Parallel()
 	s, _, _ := serveGolden(t, 3)

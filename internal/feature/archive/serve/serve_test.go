@@ -51,6 +51,7 @@ func serveGolden(t testing.TB, commit int64) (_ *Server, _ *kafka.Cluster, dir s
 	return s, c, dir
 }
 
+//lockstep:race
 func TestFetch_EveryOffsetBelowTheEndAdvances(t *testing.T) {
 	t.Parallel()
 	_, c, _ := serveGolden(t, 3)
@@ -68,6 +69,7 @@ func TestFetch_EveryOffsetBelowTheEndAdvances(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestFetch_IsNeverEmptyWhileTheStoreFails(t *testing.T) {
 	t.Parallel()
 	s, c, dir := serveGolden(t, 3)
@@ -90,6 +92,7 @@ func TestFetch_IsNeverEmptyWhileTheStoreFails(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestServer_OffersProduceAndRejectsIt(t *testing.T) {
 	t.Parallel()
 	_, c, _ := serveGolden(t, 3)
