@@ -323,6 +323,7 @@ func TestStore_TrimTellsBehindWhichRecordNothingWasCopied(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestLane_GapIsNeverForgotten(t *testing.T) {
 	t.Parallel()
 	g := model.Gap{Lane: theLane, From: 5, To: 9, Reason: "retention", At: goldenTime}

@@ -30,6 +30,8 @@ func compacted(log []written, n int) []written {
 
 // A reader is somewhere in the log when compaction removes what it has not read: it must find every entry all the same, in
 // the segments that took the place of others.
+//
+//lockstep:race
 func TestLine_ReadsJoinedSegmentsWhileTheLogIsCompacted(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -44,7 +44,6 @@ func TestSegment_GrowsWithoutReadingAgain(t *testing.T) {
 	})
 }
 
-//lockstep:race
 func TestSegment_RewrittenWithOtherEntriesIsRefused(t *testing.T) {
 	t.Parallel()
 	var r segmentReader
@@ -58,6 +57,7 @@ func TestSegment_RewrittenWithOtherEntriesIsRefused(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestSegment_NewerVersionIsRefused(t *testing.T) {
 	t.Parallel()
 	_, err := decodePoints([]byte{9, 0, 1, 1})

@@ -107,6 +107,7 @@ func TestView_UnknownKindsAreCounted(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestView_HandleGivesOtherKindsAway(t *testing.T) {
 	t.Parallel()
 	v := newView(&memLog{}, "dr")
@@ -244,6 +245,7 @@ func TestView_AnotherTopicNeverAnswers(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestView_UnknownLane(t *testing.T) {
 	t.Parallel()
 	v := newView(&memLog{}, "dr")

@@ -17,7 +17,7 @@ const ticksPerSecond = 100
 //
 // go test -exec would give exact figures, but turns the test cache off.
 func watchTestBinaries(goTest int, ended <-chan error) (map[string]float64, error) {
-	seconds, dirs := map[string]float64{}, map[string]string{}
+	seconds := map[string]float64{}
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -27,12 +27,11 @@ func watchTestBinaries(goTest int, ended <-chan error) (map[string]float64, erro
 		case <-tick.C:
 		}
 		for _, pid := range childrenOf(goTest) {
-			name, cpu := parseStat(readProc(pid, "stat"))
-			if dirs[pid+name] == "" && strings.Contains(readProc(pid, "cmdline"), ".test\x00") {
-				dirs[pid+name] = startedIn(pid)
+			if program, _, _ := strings.Cut(readProc(pid, "cmdline"), "\x00"); !strings.HasSuffix(program, ".test") {
+				continue
 			}
-			if dir := dirs[pid+name]; dir != "" {
-				seconds[dir] = cpu
+			if dir := startedIn(pid); dir != "" {
+				seconds[dir] = max(seconds[dir], cpuSeconds(readProc(pid, "stat")))
 			}
 		}
 	}
@@ -62,16 +61,15 @@ func startedIn(pid string) string {
 	return ""
 }
 
-// parseStat returns a process's name and the sum of utime, stime, cutime and cstime. The name may contain spaces and parentheses.
-func parseStat(stat string) (name string, seconds float64) {
-	end := strings.LastIndexByte(stat, ')')
-	fields := strings.Fields(stat[end+1:])
-	if end < 0 || len(fields) < 15 {
-		return "", 0
+// cpuSeconds adds up utime, stime, cutime and cstime. The process's name before them may contain spaces and parentheses.
+func cpuSeconds(stat string) (seconds float64) {
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	if len(fields) < 15 {
+		return 0
 	}
 	for _, field := range fields[11:15] {
 		ticks, _ := strconv.ParseFloat(field, 64) // the kernel writes numbers
 		seconds += ticks / ticksPerSecond
 	}
-	return stat[strings.IndexByte(stat, '(')+1 : end], seconds
+	return seconds
 }

@@ -6,17 +6,11 @@ import (
 	"time"
 )
 
-func TestParseStat_SumsTheProcessAndItsChildren(t *testing.T) {
+func TestCPUSeconds_SumTheProcessAndItsChildren(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		stat, name string
-		seconds    float64
-	}{
-		{"41 (a) b.test) S 40 41 41 0 -1 4194304 900 7 3 1 100 50 200 25 20 0 6 0 1234 99\n", "a) b.test", 3.75},
-		{"", "", 0},
-	} {
-		if name, seconds := parseStat(c.stat); name != c.name || seconds != c.seconds {
-			t.Errorf("%q: got %q with %v seconds, want %q with %v", c.stat, name, seconds, c.name, c.seconds)
+	for stat, want := range map[string]float64{"41 (a) b.test) S 40 41 41 0 -1 4194304 900 7 3 1 100 50 200 25 20 0 6 0 1234 99\n": 3.75, "": 0} {
+		if got := cpuSeconds(stat); got != want {
+			t.Errorf("%q: got %v, want %v", stat, got, want)
 		}
 	}
 }

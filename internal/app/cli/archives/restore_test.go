@@ -84,6 +84,7 @@ func TestRestore_NewTopicsEmptyPartitionsAndOddRecords(t *testing.T) {
 	}
 }
 
+//lockstep:race
 func TestRestore_DamageIsIncompleteAndResumes(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)

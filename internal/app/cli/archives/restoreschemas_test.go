@@ -189,7 +189,6 @@ func (v *vault) wantMasked(topic string, n int) []*kgo.Record {
 	return records
 }
 
-//lockstep:race
 func TestRestore_ThroughRules(t *testing.T) {
 	t.Parallel()
 	v, src, dst := registryVault(t)
