@@ -4,7 +4,8 @@ SHELL := /usr/bin/env bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := build
 
-COMMIT := $(shell git describe --always --dirty --abbrev=8 --exclude '*' 2>/dev/null)
+# Only a build asks git, which touches .git: Go's test cache would repeat the tests that list this directory.
+COMMIT = $(shell git describe --always --dirty --abbrev=8 --exclude '*' 2>/dev/null)
 VERSION ?= $(shell cat cmd/lockstep/VERSION)$(addprefix +,$(COMMIT))
 LDFLAGS = -s -w -X main.version=$(VERSION)
 GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)

@@ -6,10 +6,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -101,20 +99,13 @@ func TestCommandLines_FindWrongOnes(t *testing.T) {
 // pages are the project's pages, with the changelog and the design notes.
 func pages(t *testing.T) []string {
 	t.Helper()
-	var out []string
-	err := filepath.WalkDir("../../..", func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && slices.Contains([]string{".cache", ".git", "testdata"}, filepath.Base(path)) {
-			return fs.SkipDir
-		}
-		if filepath.Ext(path) == ".md" {
-			out = append(out, path)
-		}
-		return err
-	})
+	// If this process listed the repository's root, each git command would make Go's test cache repeat the package.
+	found, err := exec.CommandContext(t.Context(), "find", "../../..",
+		"(", "-name", ".cache", "-o", "-name", ".git", "-o", "-name", "testdata", ")", "-prune", "-o", "-name", "*.md", "-print").Output()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("list the pages: %v", err)
 	}
-	return out
+	return strings.Split(strings.TrimSuffix(string(found), "\n"), "\n")
 }
 
 // commandLine is what a page tells to type after the program's name.
