@@ -13,21 +13,26 @@ import (
 func TestMarks_AreReadOrRejected(t *testing.T) {
 	t.Parallel()
 	const (
-		misplaced = "a/a_test.go:2:1: want exactly //lockstep:race, directly above a test"
-		notRaced  = "the gate does not race"
-		plain     = "\nfunc TestA(t *testing.T) {}"
+		misspelled = "has no effect: write exactly //lockstep:race"
+		misplaced  = `a/a_test.go:2:1: "//lockstep:race" has no effect: put it directly above`
+		plain      = "\nfunc TestA(t *testing.T) {}"
 	)
 	for name, c := range map[string]struct{ dir, text, want string }{
-		"alone":           {"a", raceMark + plain + "\nfunc TestB(t *testing.T) {}", "^(TestA)$"},
-		"after a comment": {"a", "// Why.\n//\n" + raceMark + plain, "^(TestA)$"},
-		"a message":       {"a", "// lockstep: the source is down" + plain, "^()$"},
-		"with a space":    {"a", "// lockstep:race" + plain, misplaced},
-		"misspelled":      {"a", "//lockstep:raced" + plain, misplaced},
-		"apart":           {"a", raceMark + "\n" + plain, misplaced},
-		"on a helper":     {"a", raceMark + "\nfunc helper(t *testing.T) {}", misplaced},
-		"with Long":       {"a", raceMark + "\nfunc TestA(t *testing.T) { kafkatest.Long(t) }", notRaced},
-		"with NoRace":     {"a", raceMark + "\nfunc TestA(t *testing.T) { kafkatest.NoRace(t) }", notRaced},
-		"on a scenario":   {"e2e", raceMark + plain, notRaced},
+		"alone":            {"a", raceMark + plain + "\nfunc TestB(t *testing.T) {}", "^(TestA)$"},
+		"after a comment":  {"a", "// Why.\n//\n" + raceMark + plain, "^(TestA)$"},
+		"a message":        {"a", "// lockstep: the source is down" + plain, "^()$"},
+		"with a space":     {"a", "// lockstep:race" + plain, misspelled},
+		"misspelled":       {"a", "//lockstep:raced" + plain, misspelled},
+		"another name":     {"a", "//locksetp:race" + plain, misspelled},
+		"without a colon":  {"a", "//lockstep_race" + plain, misspelled},
+		"with a reason":    {"a", raceMark + " // why" + plain, misspelled},
+		"after a sentence": {"a", "// Why. " + raceMark + plain, misspelled},
+		"prose":            {"a", "// Two locks race." + plain, "^()$"},
+		"apart":            {"a", raceMark + "\n" + plain, misplaced},
+		"on a helper":      {"a", raceMark + "\nfunc helper(t *testing.T) {}", misplaced},
+		"with Long":        {"a", raceMark + "\nfunc TestA(t *testing.T) { kafkatest.Long(t) }", "calls Long"},
+		"with NoRace":      {"a", raceMark + "\nfunc TestA(t *testing.T) { kafkatest.NoRace(t) }", "calls NoRace"},
+		"on a scenario":    {"e2e", raceMark + plain, "does not race scenarios"},
 	} {
 		tests, err := findTests(fstest.MapFS{c.dir + "/a_test.go": {Data: []byte("package a\n" + c.text)}})
 		got := markedPattern(tests)

@@ -115,9 +115,6 @@ func findTests(repo fs.FS) ([]test, error) {
 	for dir, g := range graphs {
 		for name, f := range g {
 			t := test{dir: dir, name: name, long: slices.Contains(f.calls, "Long"), versioned: g.versioned(name, map[string]bool{}), marked: f.marked}
-			if t.marked && (!t.inProcess() || slices.Contains(f.calls, "NoRace")) {
-				return nil, fmt.Errorf("%s in %s has %s, but the gate does not race a scenario or a test that calls Long or NoRace", name, dir, raceMark)
-			}
 			if !strings.HasPrefix(name, "Test") {
 				if t.long {
 					return nil, fmt.Errorf("%s in %s calls Long, so no part would have its tests: call Long in each test", name, dir)
@@ -156,11 +153,11 @@ func readCalls(repo fs.FS) (map[string]callGraph, error) {
 		if err != nil {
 			return err
 		}
-		marked, err := markedTests(files, file)
+		dir := path.Dir(name)
+		marked, err := markedTests(files, file, dir)
 		if err != nil {
 			return err
 		}
-		dir := path.Dir(name)
 		if graphs[dir] == nil {
 			graphs[dir] = callGraph{}
 		}

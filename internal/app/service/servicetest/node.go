@@ -207,7 +207,7 @@ func (p *Node) Await(want ...string) {
 			}
 		}
 		slices.Sort(got)
-		return err == nil && slices.Equal(got, want), fmt.Sprintf("%v, %v", got, err)
+		return err == nil && slices.Equal(got, want), fmt.Sprintf("%v, %v; want %v, each at offset 20", got, err, want)
 	})
 }
 
