@@ -2,6 +2,7 @@ package changetest
 
 import (
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,6 +13,11 @@ import (
 
 func TestMain(m *testing.M) {
 	servicetest.ShareMemory()
+	// A failback writes a file to find out whether it can export into the working directory. In the package's directory, that would
+	// make Go's test cache repeat the tests that list it.
+	if err := os.Chdir(os.TempDir()); err != nil {
+		panic(err)
+	}
 	kafkatest.Main(m)
 }
 
