@@ -58,11 +58,15 @@ func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) erro
 	defer wg.Wait()
 	defer done()
 	wg.Go(func() { l.placement.Retire(retiring) })
+	known := l.commands()
 	for first := true; ; first = false {
 		read, err := l.watchWithView(ctx, stop)
+		if read { // a view that has not reached the end knows less than the one before it
+			known = l.commands()
+		}
 		if errors.Is(err, statelog.ErrTruncated) {
 			l.logTruncation(err)
-			if err := l.restoreCommands(ctx); err != nil {
+			if err := l.restoreCommands(ctx, known); err != nil {
 				l.log.Error("the failover could not be stored again", "error", err)
 			}
 		}

@@ -202,7 +202,7 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 	err := g.Wait()
 	switch lost := l.stateLost.Load(); {
 	case lost == nil && errors.Is(err, statelog.ErrTruncated):
-		return l.wrap(cmp.Or(l.restoreCommands(ctx), err))
+		return l.wrap(cmp.Or(l.restoreCommands(ctx, l.commands()), err))
 	case lost == nil:
 		return l.wrap(err)
 	case once:

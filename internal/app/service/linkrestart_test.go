@@ -34,11 +34,17 @@ func startTwoLinks(t *testing.T) *servicetest.Node {
 
 // onStateFetch lets respond answer fetches of the first partition of dr's state topic, if it returns true.
 func onStateFetch(p *servicetest.Node, respond func(*kmsg.FetchResponseTopicPartition) bool) {
+	onStateFetchAt(p, func(_ int64, part *kmsg.FetchResponseTopicPartition) bool { return respond(part) })
+}
+
+// onStateFetchAt also passes the offset that is requested.
+func onStateFetchAt(p *servicetest.Node, respond func(int64, *kmsg.FetchResponseTopicPartition) bool) {
 	id := p.Dst.TopicInfo(statelog.Topic("dr")).TopicID
 	p.Dst.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		p.Dst.KeepControl()
 		req, part := r.(*kmsg.FetchRequest), kmsg.NewFetchResponseTopicPartition()
-		if len(req.Topics) == 0 || req.Topics[0].TopicID != id || req.Topics[0].Partitions[0].Partition != 0 || !respond(&part) {
+		if len(req.Topics) == 0 || req.Topics[0].TopicID != id || req.Topics[0].Partitions[0].Partition != 0 ||
+			!respond(req.Topics[0].Partitions[0].FetchOffset, &part) {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.FetchResponse)
@@ -145,6 +151,7 @@ func TestLink_RestoresALostRun(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+				awaitStateRead(t, p)
 				loseStateRecords(t, p, stateKeys(t, p, "^(run|stop)/")...)
 				kafkatest.Eventually(t, 10*time.Second, func() (bool, string) {
 					return strings.Contains(p.Log(), "stored again") && (topics == nil || strings.Contains(p.Log(), "link starts again")), p.Log()
@@ -158,6 +165,46 @@ func TestLink_RestoresALostRun(t *testing.T) {
 			})
 		})
 	}
+}
+
+// awaitStateRead waits until a reader of dr's state topic waits at its end for the second time, and so has applied all records.
+func awaitStateRead(t *testing.T, p *servicetest.Node) {
+	t.Helper()
+	var waits atomic.Int32
+	end := kafkatest.End(t, p.Dst, statelog.Topic("dr"), statelog.LinkPartition)
+	onStateFetchAt(p, func(offset int64, _ *kmsg.FetchResponseTopicPartition) bool {
+		if offset >= end {
+			waits.Add(1)
+		}
+		return false
+	})
+	kafkatest.Eventually(t, 10*time.Second, func() (bool, string) { return waits.Load() > 1, "the state topic is not read" })
+}
+
+// A link that has failed over reads its state topic again from the start.
+func TestLink_RestoresAFailoverThatIsLostWhileItReadsAgain(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		links := servicetest.LinkLine("dr", "orders")
+		p := servicetest.Start(t, links)
+		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders"})
+		p.Await("dr:orders/0 copying at 0")
+		var released atomic.Bool
+		onStateFetchAt(p, func(offset int64, part *kmsg.FetchResponseTopicPartition) bool {
+			part.ErrorCode = kerr.NotLeaderForPartition.Code
+			return offset == 0 && !released.Load() && strings.Contains(p.Log(), "the target was promoted")
+		})
+		run, err := p.Client.Failover(t.Context(), "dr", api.FailoverRequest{Force: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		kafkatest.Eventually(t, 10*time.Second, func() (bool, string) { return strings.Contains(p.Log(), "the target was promoted"), p.Log() })
+		released.Store(true)
+		loseStateRecords(t, p, "run/"+run.ID, "stop/"+run.ID)
+		kafkatest.Eventually(t, 10*time.Second, func() (bool, string) {
+			return strings.Contains(p.Log(), "stored again") && strings.Count(p.Log(), "the target was promoted") == 2, p.Log()
+		})
+	})
 }
 
 func awaitTruncationWarning(t *testing.T, p *servicetest.Node, want bool) {

@@ -36,13 +36,20 @@ func (l *link) truncatedAt() time.Time {
 	return last.At
 }
 
+// commands are the stored commands of operators, as a view has read them.
+type commands struct {
+	entries []statelog.Entry
+	holds   []string
+}
+
+func (l *link) commands() commands { return commands{l.StateLog.Remembered(), holdsOf(l.View)} }
+
 // restoreCommands stores again the pauses, resumes, failovers and failbacks that a truncated state topic has lost. Without them
 // the link would copy what an operator has stopped, or stay idle. The view must have ended with the truncation.
-func (l *link) restoreCommands(ctx context.Context) error {
-	known, holds := l.StateLog.Remembered(), holdsOf(l.View)
-	what := describeHolds(holds)
+func (l *link) restoreCommands(ctx context.Context, known commands) error {
+	what := describeHolds(known.holds)
 	for first := true; ; first = false {
-		err := l.storeLost(ctx, known, holds)
+		err := l.storeLost(ctx, known)
 		if err == nil {
 			return nil
 		}
@@ -56,9 +63,8 @@ func (l *link) restoreCommands(ctx context.Context) error {
 	}
 }
 
-// storeLost reads the state topic again, and stores the entries that it lacks with the time of the loss. holds are those from
-// before the truncation.
-func (l *link) storeLost(ctx context.Context, known []statelog.Entry, holds []string) error {
+// storeLost reads the state topic again, and stores the entries that it lacks with the time of the loss.
+func (l *link) storeLost(ctx context.Context, known commands) error {
 	ctx, cancel := context.WithCancel(ctx)
 	followed := l.View.Start(ctx)
 	defer func() { _ = followed() }() // Barrier returns its error
@@ -66,13 +72,13 @@ func (l *link) storeLost(ctx context.Context, known []statelog.Entry, holds []st
 	if err := l.View.Barrier(ctx); err != nil {
 		return err
 	}
-	lost, left := statelog.Lost(known, l.StateLog.Remembered()), holdsOf(l.View)
+	lost, left := statelog.Lost(known.entries, l.StateLog.Remembered()), holdsOf(l.View)
 	changes := xslices.Map(lost, func(e statelog.Entry) statelog.Change { return statelog.Change{Entry: e} })
 	changes = append(changes, l.Truncated.Set(statelog.Only{}, standby.Truncation{At: time.Now().UTC()}))
 	if err := statelog.Store(ctx, l.StateLog, "", changes...); err != nil || len(lost) == 0 {
 		return err
 	}
-	holds = slices.DeleteFunc(slices.Clone(holds), func(h string) bool { return slices.Contains(left, h) })
+	holds := slices.DeleteFunc(slices.Clone(known.holds), func(h string) bool { return slices.Contains(left, h) })
 	l.log.Warn("stored again what the state topic had lost", "what", describeHolds(holds), "records", len(lost), "runbook", "state-topic")
 	return nil
 }
