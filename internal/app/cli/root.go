@@ -27,10 +27,13 @@ import (
 )
 
 // Run executes one command line and returns its exit code.
-func Run(a *command.Env, args []string) int {
+func Run(a *command.Env, args []string) int { return RunContext(context.Background(), a, args) }
+
+// RunContext is Run for a command that also ends with ctx, as it does at a signal.
+func RunContext(ctx context.Context, a *command.Env, args []string) int {
 	// The first signal asks for a clean end. After it the default action comes back, so the command line's own
 	// handling of a second one (see secondSignal) is set up by the service only.
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
 	a.Stderr = ui.Synchronized(a.Stderr) // waits are reported from another goroutine

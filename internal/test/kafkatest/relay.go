@@ -41,6 +41,9 @@ type Relay struct {
 	fetched       int64
 	delays        map[kmsg.Key]time.Duration
 	edit          func(kmsg.Response)
+	refusing      bool
+	silence       chan struct{} // closed when the silence ends
+	onRequest     func()
 }
 
 // NewRelay starts a relay, closed by t.Cleanup.
@@ -68,8 +71,11 @@ func (r *Relay) Delay(key kmsg.Key, d time.Duration) {
 
 func (r *Relay) holdBack(key kmsg.Key) {
 	r.mu.Lock()
-	d := r.delays[key]
+	d, notify := r.delays[key], r.onRequest
 	r.mu.Unlock()
+	if notify != nil {
+		notify()
+	}
 	if d > 0 {
 		select {
 		case <-time.After(d):
@@ -121,13 +127,8 @@ func (r *Relay) Transactional() int {
 func (r *Relay) close() {
 	r.mu.Lock()
 	r.closed = true
-	for _, l := range r.listeners {
-		l.Close()
-	}
-	for c := range r.conns {
-		c.Close()
-	}
 	r.mu.Unlock()
+	r.Refuse()
 	r.wg.Wait()
 }
 
@@ -139,14 +140,21 @@ func (r *Relay) addrFor(broker string) *net.TCPAddr {
 		if r.closed {
 			return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} // for a response that has no connection left
 		}
-		l, err := simnet.Listen(context.Background(), "127.0.0.1:0")
-		if err != nil {
-			panic("kafkatest: listen on loopback: " + err.Error())
-		}
-		r.listeners[broker] = l
-		r.wg.Go(func() { r.accept(l, broker) })
+		r.listenLocked(broker, "127.0.0.1:0")
 	}
 	return r.listeners[broker].Addr().(*net.TCPAddr)
+}
+
+func (r *Relay) listenLocked(broker, addr string) {
+	l, err := simnet.Listen(context.Background(), addr)
+	if err != nil {
+		panic("kafkatest: listen on loopback: " + err.Error())
+	}
+	r.listeners[broker] = l
+	if r.refusing {
+		l.Close() // its port is kept for Restore
+	}
+	r.wg.Go(func() { r.accept(l, broker) })
 }
 
 func (r *Relay) accept(l net.Listener, broker string) {
@@ -173,9 +181,13 @@ func (r *Relay) serve(client net.Conn, addr string) {
 	var waiting sync.Map // requests by correlation id
 	r.wg.Go(func() {
 		defer broker.Close()
-		forwardFrames(broker, client, func(frame []byte) []byte { return r.request(frame, &waiting) })
+		forwardFrames(broker, client, func(frame []byte) []byte {
+			r.waitOutSilence()
+			return r.request(frame, &waiting)
+		})
 	})
 	forwardFrames(client, broker, func(frame []byte) []byte {
+		r.waitOutSilence()
 		req, ok := waiting.LoadAndDelete(int32(binary.BigEndian.Uint32(frame)))
 		if !ok {
 			return frame
@@ -184,14 +196,14 @@ func (r *Relay) serve(client net.Conn, addr string) {
 	})
 }
 
-// track remembers connections for close; false if that has happened.
+// track remembers connections for Refuse; false while the relay refuses.
 func (r *Relay) track(conns ...net.Conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range conns {
 		r.conns[c] = struct{}{}
 	}
-	return !r.closed
+	return !r.refusing
 }
 
 // forwardFrames copies Kafka's length-prefixed frames through change, until a connection ends or change returns nil.

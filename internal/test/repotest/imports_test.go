@@ -132,8 +132,9 @@ var rules = []rule{
 		deny: []string{self + "/internal/app/cli"}, allow: []string{self + "/internal/app/cli/command", self + "/internal/app/cli/move"},
 	},
 	{
-		name: "kafkatest and soakcheck cannot inherit a fault of the product", of: []string{"internal/test/kafkatest", "internal/test/soakcheck", "internal/test/simnet"},
-		deny: []string{self}, allow: []string{self + "/internal/test/simnet"},
+		name: "kafkatest, soakcheck and the oracle cannot inherit a fault of the product",
+		of:   []string{"internal/test/kafkatest", "internal/test/soakcheck", "internal/test/oracle", "internal/test/simnet"},
+		deny: []string{self}, allow: []string{self + "/internal/test/simnet", self + "/internal/test/soakcheck"},
 	},
 	{
 		name:   "test brokers stay in tests, the demo and the benchmark",

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"time"
+	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,7 +25,8 @@ func linksWithout(topic string) string {
 		topic, groupOf(topic)))
 }
 
-// draw is a random sequence of changes, with its oracle: Lockstep changes nothing of an application on the cluster where that runs.
+// draw is a history of upkeep: changes to topics, ACLs and quotas while no application runs. Its oracle is that Lockstep changes
+// nothing of an application on the cluster where that belongs.
 type draw struct {
 	*world
 	rnd    *rand.Rand
@@ -41,9 +42,15 @@ type draw struct {
 	excluded  bool
 }
 
-// drawSteps starts the node and checks one sequence. A step changes several topics, since most of its time is spent waiting for the node.
-func (w *world) drawSteps(seed uint64, steps int, topics []string) {
-	d := &draw{world: w, rnd: rand.New(rand.NewPCG(seed, 0)), topics: topics, want: map[string]application{}, early: map[string]kadm.Offset{},
+// startUpkeep starts the node for a history of upkeep.
+func startUpkeep(t *testing.T, onKafka bool) *draw {
+	t.Helper()
+	topics, newWorld := []string{"t.a", "t.b", "t.c", "t.d", "t.e"}, newWorld
+	if onKafka {
+		newWorld = realWorld
+	}
+	w := newWorld(t, topics...)
+	d := &draw{world: w, topics: topics, want: map[string]application{}, early: map[string]kadm.Offset{},
 		replaced: map[string]bool{}, tidied: map[string]bool{}, known: map[string]bool{}, formerEnd: map[string]int64{}}
 	for _, topic := range topics {
 		w.src.grantOrRevoke(topic)
@@ -53,24 +60,31 @@ func (w *world) drawSteps(seed uint64, steps int, topics []string) {
 	w.links = linksWithout("none")
 	w.start().awaitPasses() // the first ACL sync may precede the groups
 	w.await(w.sameAccess)
-	for step := range steps {
-		w.t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
-		d.step()
-		d.check()
-	}
+	return d
 }
 
-func (d *draw) step() {
-	switch n := d.rnd.IntN(10); {
-	case n < 3:
-		d.roundTrip()
-	case n < 4:
-		d.exercise()
-	case n < 7:
-		d.wave()
-		d.changeAll()
-	default:
-		d.changeAll()
+// actions returns the steps of upkeep. Each changes several topics, since most of its time is spent waiting for the node. The
+// number in its text seeds those changes, and the log lists them.
+func (d *draw) actions() []*action {
+	offer := func(name string, weight int, do func()) *action {
+		a := &action{name: name, weight: weight, always: true}
+		for variant := range uint64(1000) {
+			a.add(fmt.Sprintf("%s, variant %d", name, variant), func() {
+				d.rnd = rand.New(rand.NewPCG(variant, 0))
+				do()
+				d.check()
+			})
+		}
+		return a
+	}
+	return []*action{
+		offer("change topics during a round trip", 3, d.roundTrip),
+		offer("change mirrors during an exercise", 1, d.exercise),
+		offer("move a wave and change topics", 3, func() {
+			d.wave()
+			d.changeAll()
+		}),
+		offer("change topics on both clusters", 3, d.changeAll),
 	}
 }
 

@@ -14,16 +14,16 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-const history, registry, plain = "t.ddl", "t.registry", "t.plain"
+const schemaHistory, registry, plain = "t.ddl", "t.registry", "t.plain"
 
 // withReaders returns a running link that also copies one record each of a schema history, a registry and another topic.
 func withReaders(t *testing.T) *world {
 	t.Helper()
 	w := newWorld(t)
 	for topic, r := range map[string]*kgo.Record{
-		history:  kgo.StringRecord(`{"source":{"server":"shop"},"position":{"pos":4},"ddl":"DROP TABLE a"}`),
-		registry: kgo.KeyStringRecord(`{"keytype":"CONFIG","subject":null,"magic":0}`, `{"compatibilityLevel":"FULL"}`),
-		plain:    kgo.StringRecord(`{"position":{"pos":4}}`),
+		schemaHistory: kgo.StringRecord(`{"source":{"server":"shop"},"position":{"pos":4},"ddl":"DROP TABLE a"}`),
+		registry:      kgo.KeyStringRecord(`{"keytype":"CONFIG","subject":null,"magic":0}`, `{"compatibilityLevel":"FULL"}`),
+		plain:         kgo.StringRecord(`{"position":{"pos":4}}`),
 	} {
 		w.src.create(topic, 1)
 		kafkatest.Produce(t, w.src.Target, topic, 0, []*kgo.Record{r})
@@ -62,7 +62,7 @@ func TestLastOffset_NoSealAfterACleanStop(t *testing.T) {
 	t.Parallel()
 	for name, failOver := range map[string]func(w *world){
 		"of a running node":   func(w *world) { w.failOver() },
-		"of a wave":           func(w *world) { w.failOver("--topics", history+","+registry+","+plain) },
+		"of a wave":           func(w *world) { w.failOver("--topics", schemaHistory+","+registry+","+plain) },
 		"before the failover": func(w *world) { w.node.Stop(); w.must("failover", "run", w.link, "--yes") },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestLastOffset_NoSealAfterACleanStop(t *testing.T) {
 			kafkatest.Simulate(t, func(t *testing.T) {
 				w := withReaders(t)
 				failOver(w)
-				w.wantLogs("r", history, registry, plain)
+				w.wantLogs("r", schemaHistory, registry, plain)
 				w.must("verify", w.link)
 			})
 		})
@@ -81,10 +81,10 @@ func TestLastOffset_ThereAndBack(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		w := withReaders(t)
-		w.needSeal(history, plain)
+		w.needSeal(schemaHistory, plain)
 		w.switchSides(func() {
 			w.src, w.dst = w.dst, w.src
-			w.wantLogs("r--f", history)
+			w.wantLogs("r--f", schemaHistory)
 			w.wantLogs("r--", plain)
 			w.src, w.dst = w.dst, w.src
 			w.must("verify", w.link)
@@ -92,7 +92,7 @@ func TestLastOffset_ThereAndBack(t *testing.T) {
 		w.await(w.copied, w.shows("copying", "yes", ""))
 		w.must("verify", w.link)
 		w.failOver()
-		w.wantLogs("r-f", history, registry) // the reverse link's seal; the history's filler record is a copy
+		w.wantLogs("r-f", schemaHistory, registry) // the reverse link's seal; the history's filler record is a copy
 		w.wantLogs("r-", plain)
 		w.must("verify", w.link)
 	})
@@ -103,17 +103,17 @@ func TestLastOffset_ResumeAppendsWhatWasRejected(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		w := withReaders(t)
 		w.node.Stop()
-		w.needSeal(history)
+		w.needSeal(schemaHistory)
 		var allowed atomic.Bool
-		id := w.node.Dst.TopicInfo(history).TopicID
+		id := w.node.Dst.TopicInfo(schemaHistory).TopicID
 		w.node.Dst.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			w.node.Dst.KeepControl()
 			resp := r.ResponseKind().(*kmsg.ProduceResponse)
-			resp.Topics = []kmsg.ProduceResponseTopic{{Topic: history, TopicID: id, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}}}
+			resp.Topics = []kmsg.ProduceResponseTopic{{Topic: schemaHistory, TopicID: id, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}}}
 			return resp, nil, r.(*kmsg.ProduceRequest).Topics[0].TopicID == id && !allowed.Load()
 		})
 		_, err := w.run("failover", "run", w.link, "--yes")
-		if err == nil || !strings.Contains(err.Error(), "exit code 5") || !strings.Contains(err.Error(), history+" may end in a seal") {
+		if err == nil || !strings.Contains(err.Error(), "exit code 5") || !strings.Contains(err.Error(), schemaHistory+" may end in a seal") {
 			t.Fatalf("with a rejected write: %v", err)
 		}
 		if !strings.Contains(err.Error(), "next: fix what is named above") {
@@ -121,7 +121,7 @@ func TestLastOffset_ResumeAppendsWhatWasRejected(t *testing.T) {
 		}
 		allowed.Store(true)
 		w.must("failover", "resume", w.link, "--yes")
-		w.wantLogs("r--f", history)
+		w.wantLogs("r--f", schemaHistory)
 	})
 }
 
@@ -132,23 +132,23 @@ func TestLastOffset_ResumeAppendsAfterALateSeal(t *testing.T) {
 		w.switchSides(func() {}) // the reverse link seals directly from now on
 		w.await(w.copied, w.shows("copying", "yes", ""))
 		w.node.Stop()
-		w.needSeal(history)
+		w.needSeal(schemaHistory)
 		var allowed atomic.Bool
 		w.node.Src.ControlKey(kmsg.WriteTxnMarkers.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			w.node.Src.KeepControl()
 			denied := []kmsg.WriteTxnMarkersResponseMarkerTopicPartition{{ErrorCode: kerr.ClusterAuthorizationFailed.Code}}
 			resp := r.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
 			resp.Markers = []kmsg.WriteTxnMarkersResponseMarker{{ProducerID: r.(*kmsg.WriteTxnMarkersRequest).Markers[0].ProducerID,
-				Topics: []kmsg.WriteTxnMarkersResponseMarkerTopic{{Topic: history, Partitions: denied}}}}
+				Topics: []kmsg.WriteTxnMarkersResponseMarkerTopic{{Topic: schemaHistory, Partitions: denied}}}}
 			return resp, nil, !allowed.Load()
 		})
 		if _, err := w.run("failover", "run", w.link, "--yes"); err == nil || !strings.Contains(err.Error(), "exit code 5") {
 			t.Fatalf("with a rejected seal: %v", err)
 		}
-		w.wantLogs("r--", history) // a lane that may still be copied to gets no filler record
+		w.wantLogs("r--", schemaHistory) // a lane that may still be copied to gets no filler record
 		allowed.Store(true)
 		w.must("failover", "resume", w.link, "--yes")
-		w.wantLogs("r---f", history)
+		w.wantLogs("r---f", schemaHistory)
 		w.wantLogs("r-f", registry)
 	})
 }

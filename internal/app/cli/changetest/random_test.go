@@ -4,155 +4,142 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
-	"lockstep/api"
-	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/oracle"
 )
 
-func TestChanges_FewSteps(t *testing.T) { drawChanges(t, 1, 6, 4, drawnTopics()[:3]) }
+// stepsOfASeed is the length of a drawn history, before the faults end.
+const stepsOfASeed = 18
+
+func TestChanges_FewSteps(t *testing.T) {
+	if encoded := os.Getenv(playVariable); encoded != "" {
+		playHere(t, encoded)
+		return
+	}
+	t.Parallel()
+	explore(t, job{Seed: 1, Steps: 10})
+}
 
 // LOCKSTEP_CHANGE_SEED sets the first seed, and LOCKSTEP_CHANGE_SEEDS their number.
 func TestChanges_ManySteps(t *testing.T) {
 	kafkatest.Long(t)
+	t.Parallel()
 	first, firstErr := strconv.ParseUint(cmp.Or(os.Getenv("LOCKSTEP_CHANGE_SEED"), "100"), 10, 64)
 	seeds, seedsErr := strconv.ParseUint(cmp.Or(os.Getenv("LOCKSTEP_CHANGE_SEEDS"), "6"), 10, 64)
 	if err := errors.Join(firstErr, seedsErr); err != nil {
 		t.Fatal(err)
 	}
-	drawChanges(t, first, seeds, 8, drawnTopics())
+	var jobs []job
+	for i := range seeds {
+		jobs = append(jobs, job{Seed: first + i, Steps: stepsOfASeed})
+	}
+	explore(t, jobs...)
 }
 
-func drawChanges(t *testing.T, first, seeds uint64, steps int, topics []string) {
+// tally sums up the outcomes of some histories.
+type tally struct {
+	mu        sync.Mutex // guards the fields below
+	histories int
+	cpu       time.Duration
+	counts    map[string]int
+	shrunk    map[string]bool // by key
+}
+
+// explore plays histories, and fails at a violation that is not known. It shrinks the first history that has one.
+func explore(t *testing.T, jobs ...job) {
 	t.Helper()
-	t.Parallel()
-	for seed := first; seed < first+seeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+	known := map[string]bool{}
+	for _, h := range knownHistories(t) {
+		for _, key := range h.Known {
+			known[key] = true
+		}
+	}
+	sum := &tally{counts: map[string]int{}, shrunk: map[string]bool{}}
+	t.Cleanup(func() { t.Log(sum) })
+	for _, j := range jobs {
+		t.Run(fmt.Sprint(j.Seed), func(t *testing.T) {
 			t.Parallel()
-			kafkatest.Simulate(t, func(t *testing.T) { newWorld(t, topics...).drawSteps(seed, steps, topics) })
+			o := play(t, j)
+			sum.add(o)
+			for _, v := range o.Violations {
+				if !known[v.Key()] {
+					t.Errorf("seed %d violates %s\n%s\n\n%s", j.Seed, v.Key(), v.Detail, sum.shrink(t, j, o.History, v.Key()))
+				}
+			}
 		})
 	}
 }
 
-func drawnTopics() []string { return []string{"t.a", "t.b", "t.c", "t.d", "t.e"} }
-
-func (w *world) failOver(flags ...string) {
-	w.t.Log("failover of", w.link, flags)
-	w.must(append([]string{"failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes"}, flags...)...)
-}
-
-// switchSides fails over, changes topics on the standby, and fails back.
-func (w *world) switchSides(change func()) {
-	w.failOver()
-	w.src, w.dst = w.dst, w.src
-	change()
-	args := []string{"failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", filepath.Join(w.t.TempDir(), "tail")}
-	if strings.Contains(w.must("failback", "plan", w.link), "--tail rebuild") {
-		args = append(args, "--tail", "rebuild")
+func (s *tally) add(o outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.histories++
+	s.cpu += o.CPU
+	for name, n := range o.Reached {
+		s.counts[name] += n
 	}
-	w.must(args...)
-	w.link, w.reverse = w.reverse, w.link
+	for _, option := range o.History.With {
+		s.counts["with: "+option]++
+	}
+	for rule, n := range o.Checks {
+		s.counts[fmt.Sprintf("rule %d is checked", rule)] += n
+	}
+	for _, v := range o.Violations {
+		s.counts["violation of "+v.Key()]++
+	}
 }
 
-// awaitPasses waits until the node has looked at all topics twice, which is when it believes a deletion.
-func (w *world) awaitPasses() {
-	w.awaitPass()
-	w.awaitPass()
+// shrink returns a shorter history with the same violation, or the history itself if that was done for another seed.
+func (s *tally) shrink(t *testing.T, j job, h history, key string) history {
+	s.mu.Lock()
+	done := s.shrunk[key] || j.OnKafka
+	s.shrunk[key] = true
+	s.mu.Unlock()
+	if done {
+		return h
+	}
+	return shrink(h, 40, func(shorter history) (history, bool) {
+		o := play(t, job{History: shorter, Until: key})
+		return o.History, o.has(key)
+	})
 }
 
-// awaitPass waits until the node has looked at all topics. A new lane also has ACLs and quotas synced at once, not within 30 seconds.
-func (w *world) awaitPass() {
-	w.src.grow(steady)
-	w.dst.awaitPartitions(steady, w.src.topics()[steady])
+func (s *tally) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	text := fmt.Sprintf("%d histories took %.1f CPU seconds each, and reached:\n", s.histories, s.cpu.Seconds()/float64(max(s.histories, 1)))
+	for _, name := range slices.Sorted(maps.Keys(s.counts)) {
+		text += fmt.Sprintf("%7d  %s\n", s.counts[name], name)
+	}
+	return text
 }
 
-var topicName = regexp.MustCompile(`\bt\.\w+`)
-
-// unsafeTopics returns the topics that make a verdict "no", by themselves or through their groups.
-func unsafeTopics(causes []model.Cause) (topics []string) {
-	for _, c := range causes {
-		if c.Unsafe {
-			topics = append(topics, topicName.FindAllString(strings.Join(c.Items, " "), -1)...)
+// knownHistories returns the fixed histories by name. Together they list the violations that are known.
+func knownHistories(t *testing.T) map[string]history {
+	t.Helper()
+	dir := os.DirFS(filepath.Join(packageDir, "testdata"))
+	files, err := fs.Glob(dir, "known/*.txt")
+	histories := map[string]history{}
+	for _, file := range files {
+		text, readErr := fs.ReadFile(dir, file)
+		h, parseErr := parseHistory(string(text))
+		histories[strings.TrimSuffix(filepath.Base(file), ".txt")] = h
+		if err = errors.Join(readErr, parseErr); err != nil {
+			t.Fatalf("%s: %v", file, err)
 		}
 	}
-	slices.Sort(topics)
-	return slices.Compact(topics)
+	return histories
 }
 
-// agree reports whether status and the plan say no for the same topics. A cause in status may name further groups in the same state.
-func agree(s api.Link, p model.FailoverPlan) bool {
-	planned, shown := unsafeTopics(p.Causes), unsafeTopics(s.Causes)
-	reasons := topicName.FindAllString(strings.Join(s.SafeToFailOver.Because, " "), -1)
-	missing := func(topics, in []string) bool {
-		return slices.ContainsFunc(topics, func(topic string) bool { return !slices.Contains(in, topic) })
-	}
-	return !missing(planned, shown) && !missing(reasons, planned)
-}
-
-// verdict returns the link's state, its verdict and the topics behind that, or an error unless the plan agrees with status.
-func (w *world) verdict() (string, error) {
-	s, err := w.status()
-	if err != nil {
-		return "", err
-	}
-	if s.SafeToFailOver.Answer == "unknown" || s.Lanes.ByState["opening"]+s.Lanes.ByState["retrying"] > 0 {
-		return "", fmt.Errorf("the link is still busy: %v %v", s.Lanes.ByState, s.SafeToFailOver.Because)
-	}
-	p, err := w.node.Client.PlanFailover(w.t.Context(), w.link, model.FailoverOptions{}) // it reads the clusters, like the command
-	if err == nil && (p.Safe != s.SafeToFailOver.Answer || !agree(s, p)) {
-		err = fmt.Errorf("status: %v %q\nplan: %v %q", unsafeTopics(s.Causes), s.SafeToFailOver.Because, unsafeTopics(p.Causes), p.Because)
-	}
-	return fmt.Sprintf("%s, safe %s %v", s.State, p.Safe, unsafeTopics(p.Causes)), err
-}
-
-// followRemedies runs the first command in status that changes something. It returns an error until there is none, and no unsafe cause.
-func (w *world) followRemedies() error {
-	s, err := w.status()
-	for _, c := range s.Causes {
-		if strings.HasSuffix(c.Kind, "records_deleted") { // no test deletes records from a mirror
-			return fmt.Errorf("a false alarm: %+v", c)
-		}
-		for _, next := range c.Next {
-			if next.Action != nil || strings.HasPrefix(next.Command, "lockstep groups accept ") || strings.Contains(next.Command, " --confirm ") {
-				_, err := w.run(append(strings.Fields(next.Command)[1:], "--yes")...)
-				return errors.Join(fmt.Errorf("%s: ran %s", c.Summary, next.Command), err)
-			}
-		}
-		if c.Unsafe {
-			err = fmt.Errorf("no remedy to run: %+v", c)
-		}
-	}
-	return err
-}
-
-func (w *world) splitBrain() bool {
-	s, _ := w.status()
-	return slices.ContainsFunc(s.Causes, func(c model.Cause) bool { return c.Kind == "split_brain" })
-}
-
-func (w *world) sameAccess() error { return w.sameAccessExcept(nil)() }
-
-// sameAccessExcept returns a check that the applications on the source may read on the target, and have their quotas there.
-func (w *world) sameAccessExcept(skip map[string]bool) func() error {
-	return func() error {
-		for topic := range w.src.topics() {
-			if w.moved[topic] || skip[topic] {
-				continue
-			}
-			if got, want := w.dst.granted(topic), w.src.granted(topic); got != want {
-				return fmt.Errorf("READ on %s: %t on the target, %t on the source", topic, got, want)
-			}
-			if got, want := w.dst.quota(topic), w.src.quota(topic); got != want {
-				return fmt.Errorf("the quota of %s: %v on the target, %v on the source", topic, got, want)
-			}
-		}
-		return nil
-	}
-}
+var _ oracle.Rule

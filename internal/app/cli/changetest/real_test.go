@@ -1,6 +1,7 @@
 package changetest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -11,11 +12,16 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+// packageDir is where the tests were started.
+var packageDir string
+
 func TestMain(m *testing.M) {
 	servicetest.ShareMemory()
 	// A failback writes a file to find out whether it can export into the working directory. In the package's directory, that would
 	// make Go's test cache repeat the tests that list it.
-	if err := os.Chdir(os.TempDir()); err != nil {
+	var err error
+	packageDir, err = os.Getwd()
+	if err := errors.Join(err, os.Chdir(os.TempDir())); err != nil {
 		panic(err)
 	}
 	kafkatest.Main(m)
@@ -75,10 +81,4 @@ func TestEnd_OnRealKafka(t *testing.T) {
 	}
 	w.src.use(old)
 	w.await(w.copied)
-}
-
-func TestChanges_OnRealKafka(t *testing.T) {
-	kafkatest.Long(t)
-	t.Parallel()
-	realWorld(t, drawnTopics()...).drawSteps(106, 7, drawnTopics())
 }

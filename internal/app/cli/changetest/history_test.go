@@ -1,0 +1,113 @@
+package changetest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// history is a sequence of steps in an operator's words. Its text has a line for each, after a line with its options.
+type history struct {
+	With  []string // the applications and options
+	Steps []string
+	// Known has the keys of the violations that a fixed history must show.
+	Known []string
+}
+
+// The options of a history, beside the names of its applications.
+const (
+	withPreserve   = "preserve"    // offsets: preserve
+	withWhole      = "whole"       // transactions: whole
+	withTwoBrokers = "two-brokers" // in each cluster
+	// withUpkeep has no running applications. Its steps change topics, ACLs and quotas on both clusters; see draw_test.go.
+	withUpkeep = "upkeep"
+)
+
+func optionNames() []string {
+	names := []string{withPreserve, withWhole, withTwoBrokers, withUpkeep}
+	for _, app := range allApplications() {
+		names = append(names, app.name)
+	}
+	return names
+}
+
+// drawOptions chooses a few options, so that rare combinations get their turn.
+func drawOptions(rnd *rand.Rand) (with []string) {
+	if rnd.IntN(10) == 0 {
+		return []string{withUpkeep}
+	}
+	apps := allApplications()
+	apps = slices.DeleteFunc(apps, func(a *app) bool { return !a.selected })
+	for _, i := range rnd.Perm(len(apps))[:1+rnd.IntN(3)] {
+		with = append(with, apps[i].name)
+	}
+	for _, option := range []struct {
+		name  string
+		oneIn int
+	}{{"logs", 3}, {withPreserve, 5}, {withWhole, 6}, {withTwoBrokers, 5}} {
+		if rnd.IntN(option.oneIn) == 0 {
+			with = append(with, option.name)
+		}
+	}
+	return with
+}
+
+func (h history) has(option string) bool { return slices.Contains(h.With, option) }
+
+func (h history) String() string {
+	return strings.Join(append([]string{"with: " + strings.Join(h.With, " ")}, h.Steps...), "\n") + "\n"
+}
+
+// parseHistory reads the text of a history. Lines that start with # are comments.
+func parseHistory(text string) (h history, err error) {
+	for n, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+		line = strings.Join(strings.Fields(line), " ")
+		switch key, value, _ := strings.Cut(line, ":"); {
+		case line == "" || line[0] == '#':
+		case key == "known":
+			h.Known = append(h.Known, strings.TrimSpace(value))
+		case key == "with":
+			for _, option := range strings.Fields(value) {
+				if !slices.Contains(optionNames(), option) {
+					return h, fmt.Errorf("line %d: unknown option %q; the options are: %s", n+1, option, strings.Join(optionNames(), " "))
+				}
+				h.With = append(h.With, option)
+			}
+		default:
+			h.Steps = append(h.Steps, line)
+		}
+	}
+	if len(h.With) == 0 {
+		return h, fmt.Errorf("no line names the options, as in %q", "with: orders")
+	}
+	return h, nil
+}
+
+// shrink drops steps and options from a history for as long as it still fails, and tries at most so many histories. fails returns
+// the steps that it took before the failure.
+func shrink(h history, tries int, fails func(history) (history, bool)) history {
+	try := func(shorter history) bool {
+		if tries--; tries < 0 {
+			return false
+		}
+		taken, failed := fails(shorter)
+		if failed {
+			h = taken
+		}
+		return failed
+	}
+	for size := max(1, len(h.Steps)/3); size > 0; size /= 2 {
+		for from := 0; from < len(h.Steps); {
+			if !try(history{With: h.With, Steps: slices.Concat(h.Steps[:from], h.Steps[min(from+size, len(h.Steps)):])}) {
+				from += size
+			}
+		}
+	}
+	for _, option := range h.With {
+		if rest := slices.DeleteFunc(slices.Clone(h.With), func(o string) bool { return o == option }); len(rest) > 0 {
+			try(history{With: rest, Steps: h.Steps})
+		}
+	}
+	return h
+}

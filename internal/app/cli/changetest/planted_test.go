@@ -1,0 +1,3 @@
+package changetest
+
+const plantVariable = "LOCKSTEP_PLANT"

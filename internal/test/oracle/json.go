@@ -1,0 +1,142 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+)
+
+// These types have the fields of the commands' JSON that the oracle and the operator read.
+
+// Link is an entry of lockstep status.
+type Link struct {
+	Name, State, Reason string
+	Verdict             struct {
+		Answer  string
+		Because []string
+	} `json:"safe_to_fail_over"`
+	RPO struct {
+		Records      *int64
+		UnknownLanes int `json:"unknown_lanes"`
+	}
+	Offsets *Shifts
+	Causes  []Cause
+}
+
+// Cause is one thing that is wrong with a link.
+type Cause struct {
+	Kind, Severity, Summary, Detail string
+	Items                           []string
+	Next                            []struct{ Text, Command string }
+}
+
+// Plan is the plan of a failover, a failback or a discard.
+type Plan struct {
+	Link, Kind, Safe string
+	Because          []string
+	Options          struct {
+		Planned        bool
+		Topics         []string
+		Tail, Discards string
+	}
+	Findings []Finding
+	Causes   []Cause
+	Steps    []struct{ Name, State, Detail string }
+	RPO      []struct {
+		Topic   string
+		Records *int64
+		AtLeast bool `json:"at_least"`
+	}
+	Groups []struct {
+		Group, State string
+		Again        int64
+	}
+	Offsets      *Shifts
+	Transactions struct{ Cut struct{ Whole bool } }
+}
+
+// Finding is a reason, a warning or a note of a plan.
+type Finding struct {
+	Level, Kind, Detail, Remedy string
+	Items                       []string
+}
+
+// Shifts says which topics have the same offsets on both clusters.
+type Shifts struct {
+	Topics []struct{ Topic, State string }
+}
+
+// Run is an entry of lockstep failover list.
+type Run struct {
+	ID, State string
+	Plan      Plan
+}
+
+// Aftermath is the output of lockstep failover status.
+type Aftermath struct {
+	Run        Run
+	Lost       []Range
+	SplitBrain string `json:"split_brain"`
+	Loss       *struct {
+		Records *int64
+		AtLeast int64 `json:"offsets_at_least"`
+	}
+}
+
+// Range is source offsets from From to below To, or to the end if To is nil.
+type Range struct {
+	Topic     string
+	Partition int32
+	From      int64
+	To        *int64
+}
+
+// Equal reports whether a topic is said to have the same offsets on both clusters.
+func (s *Shifts) Equal(topic string) bool {
+	return s != nil && slices.Contains(s.Topics, struct{ Topic, State string }{topic, "equal"})
+}
+
+// Has reports whether the plan has a finding of one of these kinds.
+func (p Plan) Has(kinds ...string) bool {
+	return slices.ContainsFunc(p.Findings, func(f Finding) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// stateOf returns the state of a group that does not simply resume; "" for the others.
+func (p Plan) stateOf(group string) string {
+	for _, g := range p.Groups {
+		if g.Group == group {
+			return g.State
+		}
+	}
+	return ""
+}
+
+// about returns the kinds of the plan's findings that have one of the names among their items.
+func (p Plan) about(names ...string) (kinds []string) {
+	for _, f := range p.Findings {
+		if mention(f.Items, names...) {
+			kinds = append(kinds, f.Kind)
+		}
+	}
+	return kinds
+}
+
+// aboutLane is about for a lane and its topic.
+func (p Plan) aboutLane(l Lane) []string { return p.about(l.Topic, l.String()) }
+
+// mention reports whether one of the names is a word of one of the texts.
+func mention(texts []string, names ...string) bool {
+	words := strings.FieldsFunc(strings.Join(texts, " "), func(c rune) bool { return strings.ContainsRune(" ,:;()", c) })
+	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(words, name) })
+}
+
+// anyBut reports whether there is a kind that is not among the ignored ones. New kinds of findings thus count as reports.
+func anyBut(kinds []string, ignored ...string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool { return !slices.Contains(ignored, kind) })
+}
+
+// covered reports whether a range has the offset of a record on a cluster.
+func covered(ranges []Range, r *record, c Cluster) bool {
+	return slices.ContainsFunc(ranges, func(g Range) bool {
+		return g.Topic == r.lane.Topic && g.Partition == r.lane.Partition && r.offset[c] >= g.From && (g.To == nil || r.offset[c] < *g.To)
+	})
+}

@@ -1,0 +1,140 @@
+package oracle
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// lagGrace is how long status may take to notice a record. It calls the lag unknown after 15 seconds without an end offset.
+const lagGrace = 20 * time.Second
+
+// Copied returns the topics that the link should copy, in order.
+func (m Moment) Copied() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.Topics)), func(name string) bool { return !m.Topics[name].Selected || m.Topics[name].Home != m.Source })
+}
+
+// Planned judges the plan of an unplanned failover that was made just before the latest moment, while the source responded.
+func (o *Oracle) Planned(p Plan, gaps []Range) {
+	o.Checks[ReportsAreTrue]++
+	source := o.now.Source
+	for _, risk := range p.RPO {
+		if risk.Records == nil || risk.AtLeast || !slices.Contains(o.now.Copied(), risk.Topic) {
+			continue
+		}
+		lacking := slices.DeleteFunc(o.lacking(source.Other(), []string{risk.Topic}), func(r *record) bool {
+			return !r.present[source] || covered(gaps, r, source) || saysLacking(p, r.lane)
+		})
+		if int64(len(lacking)) <= *risk.Records {
+			continue
+		}
+		if apart := slices.DeleteFunc(slices.Clone(lacking), func(r *record) bool { return r.Origin == Ordinary }); int64(len(lacking)-len(apart)) <= *risk.Records {
+			lacking = apart
+		}
+		o.Report(byOrigin(ReportsAreTrue, "neither the plan nor gaps counts", fmt.Sprintf("the plan has %d offsets of %s, and the target lacks", *risk.Records, risk.Topic), lacking)...)
+	}
+	o.checkEqual(p.Offsets)
+	o.checkAgain(p)
+}
+
+// checkEqual wants the records of topics that are called equal to have one offset on both clusters.
+func (o *Oracle) checkEqual(s *Shifts) {
+	shifted := o.acknowledged(func(r *record) bool {
+		return r.present[A] && r.present[B] && r.offset[A] != r.offset[B] && s.Equal(r.lane.Topic)
+	})
+	o.Report(byOrigin(ReportsAreTrue, "a topic is called equal, and has other offsets for", "records", shifted)...)
+}
+
+// checkAgain wants a group that is said to read records again to have an offset on the target that is not at the end.
+func (o *Oracle) checkAgain(p Plan) {
+	target := o.now.Source.Other()
+	for _, g := range p.Groups {
+		offsets := o.now.Offsets[target][g.Group]
+		ahead := slices.ContainsFunc(o.records, func(r *record) bool {
+			next, committed := offsets[r.lane]
+			return committed && (r.expired || r.present[target] && r.offset[target] >= next && o.consumer(g.Group).got[r.id])
+		})
+		if g.Again > 0 && g.State != "synced" && g.State != "pending" && len(offsets) > 0 && !ahead {
+			o.Report(Violation{ReportsAreTrue, "the plan says that a group in state " + g.State + " reads records again, and it would read none twice",
+				fmt.Sprintf("%s: %d", g.Group, g.Again)})
+		}
+	}
+}
+
+// Lag judges the status of a link that copies, from just before the latest moment.
+func (o *Oracle) Lag(l Link, gaps []Range) {
+	if l.RPO.Records == nil || l.RPO.UnknownLanes > 0 {
+		return
+	}
+	o.Checks[ReportsAreTrue]++
+	overdue := slices.DeleteFunc(o.lacking(o.now.Source.Other(), o.now.Copied()), func(r *record) bool {
+		named := slices.ContainsFunc(l.Causes, func(c Cause) bool { return mention(c.Items, r.lane.Topic, r.lane.String()) })
+		return r.Origin != Ordinary || !r.present[o.now.Source] || o.now.At.Sub(r.acked) < lagGrace || covered(gaps, r, o.now.Source) || named
+	})
+	if int64(len(overdue)) > *l.RPO.Records {
+		o.Report(byOrigin(ReportsAreTrue, "the lag in status does not count", fmt.Sprintf("it is %d, and the target lacks", *l.RPO.Records), overdue)...)
+	}
+}
+
+// Alarms wants no alarm about what does not matter: a topic that the link does not select, a group that reads only such topics, or
+// the source's offsets of a group that runs on the target.
+func (o *Oracle) Alarms(causes []Cause) {
+	o.Checks[ReportsAreTrue]++
+	var selected, others []string
+	for name, t := range o.now.Topics {
+		if t.Selected {
+			selected = append(selected, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	var moved []string
+	for name, c := range o.now.Consumers {
+		if c != o.now.Source {
+			moved = append(moved, name)
+		}
+	}
+	groups := slices.DeleteFunc(o.consumersOf(others), func(name string) bool { return slices.Contains(o.consumersOf(selected), name) })
+	for _, c := range causes {
+		texts := append([]string{c.Summary, c.Detail}, c.Items...)
+		switch {
+		case c.Severity == "info":
+		case c.Kind == "suspect_source" && mention(c.Items, moved...):
+			o.Report(Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about a group that runs on the target", c.Summary + ": " + c.Detail})
+		case mention(c.Items, groups...):
+			o.Report(Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about a group that reads no selected topic", c.Summary})
+		case mention(texts, o.lanesOf(others)...):
+			o.Report(Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about a topic that is not selected", c.Summary + ": " + c.Detail})
+		}
+	}
+}
+
+// lanesOf returns the names of some topics and of their lanes.
+func (o *Oracle) lanesOf(topics []string) []string {
+	names := slices.Clone(topics)
+	for _, logs := range o.now.Logs {
+		for lane := range logs {
+			if slices.Contains(topics, lane.Topic) {
+				names = append(names, lane.String())
+			}
+		}
+	}
+	return names
+}
+
+// checkWhole wants the target to have each transaction wholly or not at all, if the failover says so.
+func (o *Oracle) checkWhole(f Failover) {
+	if !f.After.Run.Plan.Transactions.Cut.Whole {
+		return
+	}
+	o.Checks[ReportsAreTrue]++
+	target, arrived := o.now.Source.Other(), map[int]bool{}
+	for _, r := range o.records {
+		if r.Transaction != 0 && r.present[target] {
+			arrived[r.Transaction] = true
+		}
+	}
+	partial := slices.DeleteFunc(o.lacking(target, f.Topics), func(r *record) bool { return !arrived[r.Transaction] })
+	o.Report(byOrigin(ReportsAreTrue, "a failover is called whole, and leaves transactions without", "records", partial)...)
+}
