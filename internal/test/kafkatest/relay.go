@@ -242,11 +242,12 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 	switch key {
 	case kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.DescribeConfigs, kmsg.ListOffsets, kmsg.Fetch:
 		waiting.Store(id, req)
-	case kmsg.InitProducerID:
-		if b.NullableString(); req.IsFlexible() { // the client id
-			kmsg.SkipTags(&b)
+	case kmsg.OffsetForLeaderEpoch:
+		if _, fake := r.cluster.(*Fake); fake && readBody(req, b) == nil {
+			waiting.Store(id, req)
 		}
-		transactional = req.ReadFrom(b.Src) != nil || req.(*kmsg.InitProducerIDRequest).TransactionalID != nil
+	case kmsg.InitProducerID:
+		transactional = readBody(req, b) != nil || req.(*kmsg.InitProducerIDRequest).TransactionalID != nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -255,6 +256,15 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 		r.transactional++
 	}
 	return frame
+}
+
+// readBody decodes a request whose header has been read up to the client id.
+func readBody(req kmsg.Request, b kbin.Reader) error {
+	b.NullableString()
+	if req.IsFlexible() {
+		kmsg.SkipTags(&b)
+	}
+	return req.ReadFrom(b.Src)
 }
 
 // response removes the hidden requests from a response, and replaces the brokers' addresses. It counts a fetch's bytes.
@@ -292,6 +302,8 @@ func (r *Relay) response(req kmsg.Request, frame []byte) []byte {
 		r.limit(resp.ApiKeys)
 	case *kmsg.FetchResponse:
 		raiseMarkerEpochs(resp)
+	case *kmsg.OffsetForLeaderEpochResponse:
+		endPastEpochs(r.cluster.(*Fake), req.(*kmsg.OffsetForLeaderEpochRequest), resp)
 	case *kmsg.MetadataResponse:
 		for i := range resp.Brokers {
 			r.redirect(&resp.Brokers[i].Host, &resp.Brokers[i].Port)

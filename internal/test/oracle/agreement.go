@@ -17,22 +17,21 @@ func (o *Oracle) Disagreement(l Link, p Plan) []Violation {
 	if len(o.now.Copied()) == 0 {
 		kind += ", when no topic is left to copy"
 	} else {
-		kind += ", with " + reasons(l, p)
+		kind += ", because of " + o.reason(l, p)
 	}
 	return []Violation{{ReportsAgree, kind, fmt.Sprintf("status: %q; plan: %q", l.Verdict.Because, p.Because)}}
 }
 
-// reasons returns the kinds of what makes status critical or a plan unsafe.
-func reasons(l Link, p Plan) string {
+// reason names one thing that makes status critical or a plan unsafe.
+func (o *Oracle) reason(l Link, p Plan) string {
 	var kinds []string
-	for _, c := range l.Causes {
-		if c.Severity == "critical" {
+	for _, c := range slices.Concat(l.Causes, p.Causes) {
+		switch {
+		case c.Severity != "critical":
+		case o.outOfScope(c) != "":
+			return o.outOfScope(c)
+		default:
 			kinds = append(kinds, c.Kind)
-		}
-	}
-	for _, f := range p.Findings {
-		if f.Level == "unsafe" {
-			kinds = append(kinds, f.Kind)
 		}
 	}
 	if len(kinds) == 0 {
@@ -50,8 +49,12 @@ func (o *Oracle) NotFailedOver(l Link) []Violation {
 	return []Violation{{ReportsAgree, "status does not show a failover", "the link is " + l.State}}
 }
 
-// checkOneCount wants failover status to know at least the loss that the run has printed.
-func (o *Oracle) checkOneCount(after Aftermath) {
+// checkOneCount wants failover status to know at least the loss that the run has printed, if the copy could not advance in between.
+func (o *Oracle) checkOneCount(f Failover) {
+	if !f.Plan.Has("source_down") {
+		return
+	}
+	after := f.After
 	var printed int64
 	for _, risk := range after.Run.Plan.RPO {
 		if risk.Records != nil {
@@ -105,7 +108,7 @@ func (o *Oracle) strayProducer() (clause string) {
 func (o *Oracle) NoStandby(l Link, p Plan, newerThan int) []Violation {
 	o.Checks[RemediesWork]++
 	const kind = "the remedies do not lead to a standby: "
-	if why := reasons(l, p); l.Verdict.Answer != "yes" || p.Safe != "yes" || why != "no cause" {
+	if why := o.reason(l, p); l.Verdict.Answer != "yes" || p.Safe != "yes" || why != "no cause" {
 		if l.State == "failed_over" {
 			why = l.State + o.strayProducer()
 		}

@@ -13,7 +13,8 @@ type consumer struct {
 	excused  map[int]bool // skipped by its own doing, reported as skipped, or the subject of a violation already
 	pipeline bool
 	warned   bool       // the latest failover said that it may skip records
-	left     [2]Offsets // its own commits, which Lockstep must not change
+	left     [2]Offsets // its commits on the cluster where it ran last, which Lockstep must not change
+	visited  [2]bool    // it has committed there since the operator last had the offsets there changed
 }
 
 func (o *Oracle) consumer(name string) *consumer {
@@ -35,13 +36,19 @@ func (o *Oracle) TestRead(name string, id int) { o.consumer(name).tested[id] = t
 
 // Committed notes a commit of a group's member.
 func (o *Oracle) Committed(name string, c Cluster, offsets Offsets) {
-	maps.Copy(o.consumer(name).left[c], offsets)
+	consumer := o.consumer(name)
+	if len(offsets) > 0 {
+		clear(consumer.left[c.Other()])
+		maps.Copy(consumer.left[c], offsets)
+		consumer.visited[c] = true
+	}
 }
 
 // MayMoveOffsets notes that the operator has asked for a change of the offsets on a cluster.
 func (o *Oracle) MayMoveOffsets(c Cluster) {
 	for _, consumer := range o.consumers {
 		clear(consumer.left[c])
+		consumer.visited[c] = false
 	}
 }
 
@@ -192,7 +199,7 @@ func (o *Oracle) checkRepeats(name string, f Failover) {
 		return
 	}
 	kind := "a group repeats records after a planned failover"
-	if c := o.consumer(name); len(c.tested) > 0 || len(c.left[o.now.Source.Other()]) > 0 {
+	if c := o.consumer(name); len(c.tested) > 0 || c.visited[o.now.Source.Other()] {
 		kind += ", since a member has once committed on the standby"
 	} else if lane := repeated[0].lane; len(o.acknowledged(func(r *record) bool { return r.lane == lane && r.exported })) > 0 {
 		kind += ", in a partition that had a tail"

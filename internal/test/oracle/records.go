@@ -120,7 +120,7 @@ type Failover struct {
 func (o *Oracle) FailedOver(f Failover) {
 	o.Counted(f)
 	o.checkWhole(f)
-	o.checkOneCount(f.After)
+	o.checkOneCount(f)
 	for _, r := range o.records {
 		if slices.Contains(f.Topics, r.lane.Topic) && !r.present[o.now.Source.Other()] {
 			r.reported = true // Counted judges that
@@ -151,32 +151,27 @@ func saysLacking(p Plan, l Lane) bool {
 		"offsets_equal_from", "reserve_short", "partial_failover", "left_behind")
 }
 
-// Counted judges the loss of a failover, once failover status says that it is known. The count may include the records that were
-// written after the failover began, and those that retention has deleted.
+// Counted judges the loss of a failover, once failover status says that it is known. The count may include records that the
+// old source has deleted.
 func (o *Oracle) Counted(f Failover) {
 	if f.After.Loss == nil || f.After.Loss.Records == nil {
 		return
 	}
 	o.Checks[RecordsArrive]++
 	source := o.now.Source
-	var unreported []*record
-	var least, most int64
-	for _, r := range o.lacking(source.Other(), f.Topics) {
-		late, listed := !r.written.Before(f.Began), covered(f.After.Lost, r, source)
-		switch {
-		case listed && late:
-			most++
-		case listed:
-			least++
-		case !r.exported && (!late || f.After.SplitBrain == "") && !covered(f.Gaps, r, source) && !saysLacking(f.Plan, r.lane):
-			unreported = append(unreported, r)
-		}
-	}
+	unreported := slices.DeleteFunc(o.lacking(source.Other(), f.Topics), func(r *record) bool {
+		late := f.After.SplitBrain != "" && !r.written.Before(f.Began)
+		return late || r.exported || covered(f.After.Lost, r, source) || covered(f.Gaps, r, source) || saysLacking(f.Plan, r.lane)
+	})
 	o.Report(byOrigin(RecordsArrive, "a failover does not report that the target lacks", "records", unreported)...)
-	most += least
+	var least, most int64
 	for _, r := range o.records {
-		if r.expired && covered(f.After.Lost, r, source) {
-			most++
+		if r.acked.IsZero() || r.present[source.Other()] || !covered(f.After.Lost, r, source) {
+			continue
+		}
+		most++
+		if r.present[source] {
+			least++
 		}
 	}
 	if n := *f.After.Loss.Records; n < least || n > most {

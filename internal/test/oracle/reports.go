@@ -77,10 +77,27 @@ func (o *Oracle) Lag(l Link, gaps []Range) {
 	}
 }
 
-// Alarms wants no alarm about what does not matter: a topic that the link does not select, a group that reads only such topics, or
-// the source's offsets of a group that runs on the target.
-func (o *Oracle) Alarms(causes []Cause) {
+// FalseAlarms returns the violations of alarms about what does not matter: a topic that the link does not select, a group that reads
+// only such topics, or the source's offsets of a group that runs on the target. The caller gives status time to drop them.
+func (o *Oracle) FalseAlarms(causes []Cause) (out []Violation) {
 	o.Checks[ReportsAreTrue]++
+	for _, c := range causes {
+		about := o.outOfScope(c)
+		for _, group := range c.Items {
+			if on, runs := o.now.Consumers[group]; c.Kind == "suspect_source" && runs && on != o.now.Source {
+				about = "a group that runs on the target"
+			}
+		}
+		ofARun := slices.Contains([]string{"records_lost", "loss_unknown", "run_open"}, c.Kind) // the topic may have been selected then
+		if about != "" && c.Severity != "info" && !ofARun {
+			out = append(out, Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about " + about, c.Summary + ": " + c.Detail})
+		}
+	}
+	return out
+}
+
+// outOfScope describes the subject of a cause if the link does not select it.
+func (o *Oracle) outOfScope(c Cause) string {
 	var selected, others []string
 	for name, t := range o.now.Topics {
 		if t.Selected {
@@ -89,25 +106,14 @@ func (o *Oracle) Alarms(causes []Cause) {
 			others = append(others, name)
 		}
 	}
-	var moved []string
-	for name, c := range o.now.Consumers {
-		if c != o.now.Source {
-			moved = append(moved, name)
-		}
-	}
 	groups := slices.DeleteFunc(o.consumersOf(others), func(name string) bool { return slices.Contains(o.consumersOf(selected), name) })
-	for _, c := range causes {
-		texts := append([]string{c.Summary, c.Detail}, c.Items...)
-		switch {
-		case c.Severity == "info":
-		case c.Kind == "suspect_source" && mention(c.Items, moved...):
-			o.Report(Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about a group that runs on the target", c.Summary + ": " + c.Detail})
-		case mention(c.Items, groups...):
-			o.Report(Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about a group that reads no selected topic", c.Summary})
-		case mention(texts, o.lanesOf(others)...):
-			o.Report(Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about a topic that is not selected", c.Summary + ": " + c.Detail})
-		}
+	switch {
+	case mention(c.Items, groups...):
+		return "a group that reads no selected topic"
+	case mention(append([]string{c.Summary, c.Detail}, c.Items...), o.lanesOf(others)...):
+		return "a topic that is not selected"
 	}
+	return ""
 }
 
 // lanesOf returns the names of some topics and of their lanes.

@@ -50,6 +50,9 @@ func drawOptions(rnd *rand.Rand) (with []string) {
 			with = append(with, option.name)
 		}
 	}
+	if slices.Contains(with, withWhole) { // kfake's coordinators are not the leaders of the __consumer_offsets that it is given
+		with = slices.DeleteFunc(with, func(option string) bool { return option == withTwoBrokers })
+	}
 	return with
 }
 

@@ -136,6 +136,9 @@ func (s *simulation) runCommand(line string, stopConsumers bool) (code int) {
 	}
 	s.logf("findings: %+v", note.plan.Findings)
 	s.observe()
+	if note.plan.Options.Planned { // look reads only the plan of an unplanned failover
+		s.oracle.Report(s.oracle.FalseAlarms(xslices.Filter(note.plan.Causes, func(c oracle.Cause) bool { return c.Kind == "group_on_source" }))...)
+	}
 	// A slow cluster may take longer than --timeout, and only a planned failover needs the node, whose death shows after 30 seconds.
 	calm := s.sites[oracle.A].fault != slowed && s.sites[oracle.B].fault != slowed && (!s.nodeDead || !note.plan.Options.Planned)
 	note.began = time.Now()
@@ -305,15 +308,14 @@ func (s *simulation) look() {
 		s.observe()
 		switch {
 		case hasStatus && hasPlan:
-			return s.oracle.Disagreement(link, plan)
+			return append(s.oracle.FalseAlarms(append(link.Causes, plan.Causes...)), s.oracle.Disagreement(link, plan)...)
 		case hasStatus && settled && s.failedOver:
-			return s.oracle.NotFailedOver(link)
+			return append(s.oracle.FalseAlarms(link.Causes), s.oracle.NotFailedOver(link)...)
 		}
 		return nil
 	})
 	s.logf("status: %s, %s, %+v", link.State, link.Verdict.Answer, link.Causes)
 	s.advice = adviceOf(link.Causes)
-	s.oracle.Alarms(link.Causes)
 	if hasPlan {
 		gaps := s.gaps()
 		s.oracle.Planned(plan, gaps)
