@@ -22,7 +22,7 @@ GOLANGCI := $(CACHE)/bin/golangci-lint-$(GOLANGCI_VERSION)
 NFPM_VERSION := v2.45.2
 NFPM := $(CACHE)/bin/nfpm-$(NFPM_VERSION)
 
-.PHONY: help build demo install uninstall previous dist clean test ci e2e soak model fuzz cover bench check fmt fmt-check vet lint \
+.PHONY: help build demo install uninstall previous dist clean test ci e2e soak simulate model fuzz cover bench check fmt fmt-check vet lint \
 	linter test-lint test-race test-plain
 
 help: ## List these targets
@@ -76,6 +76,18 @@ soak: ## Run several nodes for MINUTES under the faults and options that SEED dr
 	@.ci/tools
 	@LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_WITH='$(SOAK_WITH)' \
 		go test -vet=off -v -count=1 -timeout $$(($(MINUTES) + 30))m $(TESTFLAGS) -run '^TestSoak_Seed$$' ./e2e
+
+SEEDS ?= 50
+SIMULATE = LOCKSTEP_E2E=1 go test -vet=off -tags synctests -v -count=1 -timeout 0 $(TESTFLAGS) ./internal/app/cli/changetest -run
+simulate: ## Play the fixed histories, the planted faults, and SEEDS histories from SEED; or only HISTORY=file, with KAFKA=1 on real brokers
+ifdef HISTORY
+	@LOCKSTEP_CHANGE_HISTORY='$(abspath $(HISTORY))' LOCKSTEP_CHANGE_KAFKA='$(KAFKA)' $(SIMULATE) '^TestChanges_FixedHistories$$'
+else
+	@failed=0; for tests in 'FixedHistories|CatchPlantedFaults' ManySteps; do \
+		LOCKSTEP_CHANGE_SEED='$(SEED)' LOCKSTEP_CHANGE_SEEDS='$(SEEDS)' LOCKSTEP_CHANGE_KAFKA= $(SIMULATE) "^TestChanges_($$tests)$$" | \
+			grep --line-buffered -vE '^ *(=== (RUN|PAUSE|CONT|NAME)|--- PASS: .*/)' || failed=1; \
+	done; exit $$failed
+endif
 
 model: ## Run the model of the copy 30,000 times
 	LOCKSTEP_E2E=1 LOCKSTEP_WORLD_RUNS=30000 go test -count=1 -timeout 60m $(TESTFLAGS) -run 'InManyRuns|FindsEveryFault' ./replicator

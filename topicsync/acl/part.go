@@ -105,6 +105,7 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 	in.immediate, in.staged = Translate(source, w, s.Link.ACLs.Mode)
 	in.keepInherited(w, source)
 	stillShared := in.stillShared(found.shared, s.Moved)
+	revoked := in.markRevoked(found.shared, s.Moved)
 	untouched := in.excludeMoved(s.Moved, found.differs)
 	maps.Copy(untouched, stillShared)
 	maps.DeleteFunc(untouched, func(_ Binding, r reason) bool { return r.Cause == "" })
@@ -115,6 +116,7 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 	adopted := in.adopt(p.adoptedMirrors(s))
 	pl := in.plan()
 	maps.Copy(pl.newMarks, adopted)
+	maps.Copy(pl.newMarks, revoked)
 	for b, r := range untouched {
 		if !b.onOneOf(s.Orphans) && b.owner(s.Moved) != ownership.Target {
 			pl.items[b] = new(r.item(s.Link.Name, b))

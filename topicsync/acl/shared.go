@@ -72,3 +72,17 @@ func (in *input) stillShared(shared map[Binding]bool, moved ownership.Applicatio
 	}
 	return out
 }
+
+// markRevoked marks the shared ACLs of the last pass that were revoked on the target, if they serve a moved application. Without a
+// mark they would seem new, and be created. It returns those marks.
+func (in *input) markRevoked(shared map[Binding]bool, moved ownership.Applications) map[Binding]mark {
+	marks := make(map[Binding]mark)
+	onTarget := xslices.SetOf(in.target)
+	for _, b := range slices.Concat(in.immediate, in.staged) {
+		if shared[b] && !onTarget[b] && in.marks[b] == 0 && b.owner(moved) == ownership.Both {
+			marks[b] = removedByOther
+			in.marks[b] = removedByOther
+		}
+	}
+	return marks
+}

@@ -14,10 +14,13 @@ func (o *Oracle) Disagreement(l Link, p Plan) []Violation {
 		return nil
 	}
 	kind := fmt.Sprintf("status says %s, and the plan %s", l.Verdict.Answer, p.Safe)
-	if len(o.now.Copied()) == 0 {
+	switch why := o.reason(l, p); {
+	case len(o.now.Copied()) == 0 && p.Safe == "yes":
 		kind += ", when no topic is left to copy"
-	} else {
-		kind += ", because of " + o.reason(l, p)
+	case why == "foreign_records" && p.Has("paused"):
+		kind += ", because of foreign_records in a paused lane"
+	default:
+		kind += ", because of " + why
 	}
 	return []Violation{{ReportsAgree, kind, fmt.Sprintf("status: %q; plan: %q", l.Verdict.Because, p.Because)}}
 }

@@ -14,7 +14,6 @@ type consumer struct {
 	pipeline bool
 	warned   bool       // the latest failover said that it may skip records
 	left     [2]Offsets // its commits on the cluster where it ran last, which Lockstep must not change
-	visited  [2]bool    // it has committed there since the operator last had the offsets there changed
 }
 
 func (o *Oracle) consumer(name string) *consumer {
@@ -40,7 +39,6 @@ func (o *Oracle) Committed(name string, c Cluster, offsets Offsets) {
 	if len(offsets) > 0 {
 		clear(consumer.left[c.Other()])
 		maps.Copy(consumer.left[c], offsets)
-		consumer.visited[c] = true
 	}
 }
 
@@ -48,7 +46,6 @@ func (o *Oracle) Committed(name string, c Cluster, offsets Offsets) {
 func (o *Oracle) MayMoveOffsets(c Cluster) {
 	for _, consumer := range o.consumers {
 		clear(consumer.left[c])
-		consumer.visited[c] = false
 	}
 }
 
@@ -95,7 +92,7 @@ func (o *Oracle) processed(c *consumer, on Cluster) map[int]bool {
 	}
 	done := map[int]bool{}
 	for _, r := range o.records {
-		if r.present[on] || r.expired {
+		if r.offset[on] >= 0 || r.expired {
 			done[r.Input] = true
 		}
 	}
@@ -190,7 +187,8 @@ func (o *Oracle) repeats(name string) []*record {
 }
 
 func (o *Oracle) checkRepeats(name string, f Failover) {
-	if state := f.After.Run.Plan.stateOf(name); state == "active_on_source" || state == "held" {
+	state := f.After.Run.Plan.stateOf(name)
+	if state == "active_on_source" || state == "held" {
 		return
 	}
 	on, runs := o.now.Consumers[name]
@@ -199,10 +197,8 @@ func (o *Oracle) checkRepeats(name string, f Failover) {
 		return
 	}
 	kind := "a group repeats records after a planned failover"
-	if c := o.consumer(name); len(c.tested) > 0 || c.visited[o.now.Source.Other()] {
-		kind += ", since a member has once committed on the standby"
-	} else if lane := repeated[0].lane; len(o.acknowledged(func(r *record) bool { return r.lane == lane && r.exported })) > 0 {
-		kind += ", in a partition that had a tail"
+	if state == "moved_on_target" || state == "exists_on_target" {
+		kind += ", since it keeps an earlier commit on the target"
 	}
 	o.Report(Violation{ConsumersResume, kind, fmt.Sprintf("%s: %d, such as %s", name, len(repeated), repeated[0])})
 }

@@ -66,10 +66,11 @@ type Moment struct {
 	Logs    [2]map[Lane][]soakcheck.Record // with the records of open and aborted transactions
 	Offsets [2]map[string]Offsets          // by consumer
 
-	Source    Cluster // of the active link
-	Topics    map[string]Topic
-	Consumers map[string]Cluster // where they run
-	Producers [2][]string        // the topics that are being written
+	Source     Cluster // of the active link
+	SlowSource bool
+	Topics     map[string]Topic
+	Consumers  map[string]Cluster // where they run
+	Producers  [2][]string        // the topics that are being written
 }
 
 // Topic is what the operator knows of a topic.

@@ -23,7 +23,7 @@ func (o *Oracle) Exported(id int) { o.records[id-1].exported = true }
 // Discarded notes that a failover of some topics was undone, so that the link copies what it had left on the source.
 func (o *Oracle) Discarded(topics []string) {
 	for _, r := range o.records {
-		if r.Cluster == o.now.Source && r.Origin != OnStandby && slices.Contains(topics, r.lane.Topic) {
+		if r.Cluster == o.now.Source && r.Origin == InTail && !r.exported && slices.Contains(topics, r.lane.Topic) {
 			r.Origin = Ordinary
 			r.reported = false
 		}
@@ -175,7 +175,11 @@ func (o *Oracle) Counted(f Failover) {
 		}
 	}
 	if n := *f.After.Loss.Records; n < least || n > most {
-		o.Report(Violation{RecordsArrive, "the exact count of a loss is wrong", fmt.Sprintf("it is %d, and the logs give %d to %d", n, least, most)})
+		kind := "the exact count of a loss is wrong"
+		if n > most && o.now.SlowSource {
+			kind = "the exact count of a loss is too high, while the old source is slow"
+		}
+		o.Report(Violation{RecordsArrive, kind, fmt.Sprintf("it is %d, and the logs give %d to %d", n, least, most)})
 	}
 }
 

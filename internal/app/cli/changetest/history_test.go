@@ -3,8 +3,12 @@ package changetest
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // history is a sequence of steps in an operator's words. Its text has a line for each, after a line with its options.
@@ -113,4 +117,39 @@ func shrink(h history, tries int, fails func(history) (history, bool)) history {
 		}
 	}
 	return h
+}
+
+func TestParseHistory(t *testing.T) {
+	t.Parallel()
+	want := history{With: []string{"orders", "preserve"}, Known: []string{"rule 1: a: b"}, Steps: []string{"the node dies", "lockstep topics pause dr:t.orders"}}
+	got, err := parseHistory("\ufeff# why\r\nknown: rule 1: a: b\r\nwith: orders  preserve\r\n\r\n  the node  dies \r\nlockstep topics pause dr:t.orders")
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("%v\n%s", err, diff)
+	}
+	want.Known = nil
+	if again, err := parseHistory(want.String()); err != nil || !cmp.Equal(want, again) {
+		t.Errorf("its own text gives %+v, %v", again, err)
+	}
+	for text, says := range map[string]string{"": "no line names the options", "# x\nwith: order": `line 2: unknown option "order"`} {
+		if _, err := parseHistory(text); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%q: %v, want %q", text, err, says)
+		}
+	}
+}
+
+func TestShrink_KeepsOnlyWhatTheFailureNeeds(t *testing.T) {
+	t.Parallel()
+	h := history{With: []string{"orders", "clicks", "preserve"}, Steps: strings.Split("abcdefghijklmnopqr", "")}
+	tries := 0
+	fails := func(h history) (history, bool) {
+		tries++
+		return h, h.has("clicks") && regexp.MustCompile("c.*d.*p").MatchString(strings.Join(h.Steps, ""))
+	}
+	if got := shrink(h, 40, fails).String(); got != "with: clicks\nc\nd\np\n" {
+		t.Errorf("after %d tries:\n%s", tries, got)
+	}
+	tries = 0
+	if shrink(h, 3, fails); tries != 3 {
+		t.Errorf("%d tries, want 3", tries)
+	}
 }

@@ -106,10 +106,17 @@ func (s *simulation) command(line string) (code int) {
 	if runLine.MatchString(line) {
 		return s.runCommand(line, true)
 	}
-	if strings.Contains(line, "--acknowledge") || !strings.HasPrefix(line, "verify") {
+	name := strings.Join(strings.Fields(line)[:2], " ")
+	switch {
+	case strings.Contains(line, "--acknowledge"):
+		name, line = "verify --acknowledge", line+" --yes"
+	case strings.HasPrefix(line, "verify"):
+		name = "verify"
+	default:
 		line += " --yes"
 	}
-	if strings.HasPrefix(line, "groups accept") || strings.HasPrefix(line, "offsets reset") || strings.HasPrefix(line, "failover carry") {
+	s.reached["command: "+name]++
+	if slices.Contains([]string{"groups accept", "offsets reset", "failover carry"}, name) {
 		defer s.oracle.MayMoveOffsets(s.target())
 		defer s.pass(3 * time.Second) // the node commits at its next pass
 	}
@@ -123,6 +130,7 @@ func (s *simulation) command(line string) (code int) {
 func (s *simulation) runCommand(line string, stopConsumers bool) (code int) {
 	words := runLine.FindStringSubmatch(line)
 	kind, verb, link := words[1], words[2], words[3]
+	s.reached["command: "+kind+" "+verb]++
 	flags := " --yes --timeout 1m -o json"
 	if verb == "discard" || kind == "failback" && verb != "abort" {
 		flags += " --export " + s.exports
@@ -365,6 +373,19 @@ func (s *simulation) recover() {
 	if len(s.selectedApps()) == 0 {
 		return // the operator wants no standby
 	}
+	s.followRemedies()
+	if s.failedOver { // that is a violation, and others may hide behind it
+		s.logf("== the programs of topics that are not selected stop")
+		for p := range s.programs() {
+			if !p.app.selected {
+				s.stop(p)
+			}
+		}
+		s.followRemedies()
+	}
+}
+
+func (s *simulation) followRemedies() {
 	tried, since := map[string]int{}, s.oracle.LastID()
 	s.awaitNone(func() []oracle.Violation {
 		for s.followRemedy(tried) {
@@ -379,9 +400,9 @@ func (s *simulation) recover() {
 	})
 }
 
-// followRemedy runs one command that Lockstep advises, and reports whether there was one. Each is tried twice at most.
+// followRemedy runs one command that Lockstep advises, and reports whether there was one. Each is tried twice at most in a direction.
 func (s *simulation) followRemedy(tried map[string]int) bool {
-	s.moveHome(programsOf(s.apps))
+	s.moveHome(programsOf(s.selectedApps()))
 	s.pass(3 * time.Second)
 	s.look()
 	var lines []string
@@ -395,8 +416,8 @@ func (s *simulation) followRemedy(tried map[string]int) bool {
 	for _, line := range slices.Concat(lines, s.advice, s.printed) {
 		// The applications have moved, so the failover was no exercise, and another is needed only to end a wave.
 		waves := slices.ContainsFunc(s.selectedApps(), func(a *app) bool { return a.home != s.source })
-		if tried[line] < 2 && !strings.HasPrefix(line, "failover discard") && (!strings.HasPrefix(line, "failover run") || waves && !s.failedOver) {
-			tried[line]++
+		if tried[s.link+line] < 2 && !strings.HasPrefix(line, "failover discard") && (!strings.HasPrefix(line, "failover run") || waves && !s.failedOver) {
+			tried[s.link+line]++
 			s.command(line)
 			return true
 		}

@@ -4,19 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"lockstep/internal/test/kafkatest"
-	"lockstep/internal/test/oracle"
 )
 
 // stepsOfASeed is the length of a drawn history, before the faults end.
@@ -47,6 +43,13 @@ func TestChanges_ManySteps(t *testing.T) {
 	explore(t, jobs...)
 }
 
+func TestChanges_OnRealKafka(t *testing.T) {
+	kafkatest.Long(t)
+	kafkatest.Require(t)
+	t.Parallel()
+	explore(t, job{Seed: 106, Steps: 21, History: history{With: []string{withUpkeep}}, OnKafka: true}, job{Seed: 107, Steps: 12, OnKafka: true})
+}
+
 // tally sums up the outcomes of some histories.
 type tally struct {
 	mu        sync.Mutex // guards the fields below
@@ -59,12 +62,7 @@ type tally struct {
 // explore plays histories, and fails at a violation that is not known. It shrinks the first history that has one.
 func explore(t *testing.T, jobs ...job) {
 	t.Helper()
-	known := map[string]bool{}
-	for _, h := range knownHistories(t) {
-		for _, key := range h.Known {
-			known[key] = true
-		}
-	}
+	known := knownKeys(t)
 	sum := &tally{counts: map[string]int{}, shrunk: map[string]bool{}}
 	t.Cleanup(func() { t.Log(sum) })
 	for _, j := range jobs {
@@ -124,22 +122,3 @@ func (s *tally) String() string {
 	}
 	return text
 }
-
-// knownHistories returns the fixed histories by name. Together they list the violations that are known.
-func knownHistories(t *testing.T) map[string]history {
-	t.Helper()
-	dir := os.DirFS(filepath.Join(packageDir, "testdata"))
-	files, err := fs.Glob(dir, "known/*.txt")
-	histories := map[string]history{}
-	for _, file := range files {
-		text, readErr := fs.ReadFile(dir, file)
-		h, parseErr := parseHistory(string(text))
-		histories[strings.TrimSuffix(filepath.Base(file), ".txt")] = h
-		if err = errors.Join(readErr, parseErr); err != nil {
-			t.Fatalf("%s: %v", file, err)
-		}
-	}
-	return histories
-}
-
-var _ oracle.Rule

@@ -117,6 +117,9 @@ func (s *simulation) actions() []*action {
 		return s.upkeep.actions()
 	}
 	all := slices.Concat(s.runActions(), s.upkeepActions(), s.applicationActions(), s.faultActions())
+	for _, a := range all {
+		s.reached[a.name] += 0 // so that the tally shows what was never taken
+	}
 	return xslices.Filter(all, func(a *action) bool { return len(a.choices) > 0 })
 }
 
@@ -192,6 +195,7 @@ func (s *simulation) during(f func(), meanwhile func(time.Duration)) {
 // observe shows the oracle both clusters, whatever Lockstep can reach of them.
 func (s *simulation) observe() {
 	m := oracle.Moment{At: time.Now(), Source: s.source, Topics: map[string]oracle.Topic{}, Consumers: map[string]oracle.Cluster{}}
+	m.SlowSource = s.sites[s.source].fault == slowed
 	for _, a := range s.apps {
 		for _, topic := range a.topics {
 			m.Topics[topic] = oracle.Topic{Home: a.home, Selected: a.selected}

@@ -206,6 +206,23 @@ func TestWave_KeepsAnACLRevokedWhereTheApplicationRuns(t *testing.T) {
 	}, orders)
 }
 
+func TestWave_KeepsRevokedAnACLThatAnotherClientHadCreated(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.dst.grantOrRevoke(orders)
+		w.synced()
+		w.failOver("--topics", orders)
+		w.awaitPasses()
+		w.dst.grantOrRevoke(orders)
+		w.awaitPasses()
+		w.restart()
+		w.awaitPasses()
+		w.failOver()
+		if again := w.dst.acls(orders); len(again) > 0 {
+			w.t.Errorf("the application has %q again", again)
+		}
+	}, orders)
+}
+
 //lockstep:race
 func TestPlan_IgnoresTheSuspicionOfAnExcludedGroup(t *testing.T) {
 	simulate(t, func(w *world) {
