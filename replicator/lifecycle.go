@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/orders"
@@ -323,6 +325,9 @@ func (lc *lifecycle) restartAfterDrainLocked() { lc.restartAfterDrain = true }
 func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.departure == d && d.state == model.StateClosed && l.repairsMissingMirrorLocked() {
+		l.stopLocked(model.ReasonTargetLost, "the target partition does not exist any more")
+	}
 	switch {
 	case l.departure != d: // it was restarted, or departs in another way
 	case l.phase.stopped() && d.state != model.StateClosed: // an operator has to act first
@@ -336,6 +341,12 @@ func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
 		l.releaseLocked(d)
 	}
 	return true, false
+}
+
+// repairsMissingMirrorLocked reports whether a repair has long been waiting for a partition that the target does not have. Topic sync
+// stops such a lane only while the link selects its topic.
+func (l *lane) repairsMissingMirrorLocked() bool {
+	return l.phase == phaseRepairing && l.retryingLocked() && errors.Is(l.m.dstLeaders.Missing(l.dstPart()), kerr.UnknownTopicOrPartition)
 }
 
 // errReleased is the outcome of an operator's command for a lane that was released first.

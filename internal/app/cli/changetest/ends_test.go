@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/model"
@@ -223,4 +225,18 @@ func TestEnd_RenameGivesTheOldMirrorItsRetention(t *testing.T) {
 		w.await(retention(steady, "86400000"), retention("new."+steady, "-1"))
 		w.await(w.followRemedies, w.shows("copying", "yes", ""))
 	})
+}
+
+// Topic sync no longer looks at an excluded topic, so it cannot tell the lane that its mirror is gone.
+func TestEnd_ALaneLeavesAlthoughItsMirrorVanishedUnderABatch(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.start()
+		refusal := w.node.Dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce, kmsg.ListOffsets}, Topic: old, Err: kerr.NotLeaderForPartition, Count: -1})
+		w.src.use(old)
+		w.await(w.hasCause("leader_unavailable", true))
+		w.dst.remove(old)
+		w.node.Reload(linksWithout(old))
+		refusal.Remove()
+		w.await(w.hasLanes(2), w.shows("copying", "yes", ""))
+	}, old)
 }

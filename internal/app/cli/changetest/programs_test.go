@@ -62,6 +62,7 @@ type program struct {
 	client     *kgo.Client    // nil unless it runs
 	partitions int32
 	rounds     int
+	late       bool          // it has read on the old source since a failover
 	open       []*kgo.Record // of its transaction
 }
 
@@ -97,9 +98,15 @@ func (s *simulation) selectedApps() []*app {
 	return xslices.Filter(s.apps, func(a *app) bool { return a.selected })
 }
 
-// start restarts a program on a cluster. It stays where it is if that cluster lacks one of its topics.
+// start restarts a program on a cluster. If that lacks one of its topics, the operator creates it where the program belongs, and
+// elsewhere leaves the program as it is.
 func (s *simulation) start(p *program, c oracle.Cluster) {
 	site := s.sites[c]
+	if c == p.app.home {
+		for _, topic := range p.app.topics {
+			site.create(topic, 2)
+		}
+	}
 	partitions := site.topics()
 	if slices.ContainsFunc(p.app.topics, func(topic string) bool { return partitions[topic] == 0 }) {
 		s.logf("%s stays, since %s lacks a topic", p.name, c)
@@ -251,6 +258,7 @@ func (s *simulation) consume(p *program) {
 			s.oracle.Acknowledged(time.Now(), s.produce(p, oracle.Write{Input: id}))
 		}
 		s.oracle.Got(p.name, id, p.writes != "")
+		p.late = p.at != p.app.home
 		if p.stored != nil {
 			p.stored[oracle.Lane{Topic: r.Topic, Partition: r.Partition}] = r.Offset + 1
 		}
@@ -306,7 +314,7 @@ func (s *simulation) offsetsOf(p *program, c oracle.Cluster) oracle.Offsets {
 
 // translateStored prepares a job's offsets for the other cluster as the runbook says, and reports whether it could.
 func (s *simulation) translateStored(p *program, to oracle.Cluster) bool {
-	if to != s.source && s.equal.Equal(p.reads) {
+	if to != s.source && s.equal.Equal(p.reads) && !p.late {
 		return true
 	}
 	translated := oracle.Offsets{}
