@@ -183,6 +183,13 @@ func (o *Oracle) Counted(f Failover) {
 	}
 }
 
+// Shown notes the causes of a status. Those about a lane report the records that were written to its mirror.
+func (o *Oracle) Shown(causes []Cause) {
+	for _, r := range o.acknowledged(func(r *record) bool { return r.Origin == OnStandby && !r.reported }) {
+		r.reported = slices.ContainsFunc(causes, func(c Cause) bool { return c.Kind != "paused" && mention(c.Items, r.lane.Topic, r.lane.String()) })
+	}
+}
+
 // unreported judges the records that their topic's active cluster lacks, and that neither an earlier command nor this plan reports.
 func (o *Oracle) unreported(p Plan) []Violation {
 	missing := o.acknowledged(func(r *record) bool {

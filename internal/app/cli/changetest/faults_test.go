@@ -193,7 +193,8 @@ func (s *simulation) nodeActions() []*action {
 		return []*action{{name: "the node starts", weight: 10, always: true, choices: []step{{"start the node", s.startNode}}}}
 	}
 	restart := &action{name: "restart the node", weight: 2}
-	if s.responds(s.target()) && (s.responds(s.source) || len(s.unfinished) == 0) { // a node cannot stop cleanly without its target
+	// A node stops cleanly only if its target is healthy. During a failback, that can be either cluster.
+	if s.sites[s.target()].fault == healthy && (s.sites[s.source].fault == healthy || len(s.unfinished) == 0) {
 		restart.add(restart.name, func() {
 			s.during(s.node.Stop, func(time.Duration) {})
 			s.startNode()

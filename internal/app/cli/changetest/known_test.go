@@ -58,7 +58,7 @@ func checkFixed(t *testing.T, h history, o outcome) {
 		}
 	}
 	for _, key := range h.Known {
-		if !o.has(key) {
+		if !o.has(key) && !o.has(failedKey) {
 			t.Errorf("it no longer violates %s\nIf that is fixed, delete its line \"known:\", and keep the history.", key)
 		}
 	}

@@ -324,6 +324,7 @@ func (s *simulation) look() {
 	})
 	s.logf("status: %s, %s, %+v", link.State, link.Verdict.Answer, link.Causes)
 	s.advice = adviceOf(link.Causes)
+	s.oracle.Shown(link.Causes)
 	if hasPlan {
 		gaps := s.gaps()
 		s.oracle.Planned(plan, gaps)

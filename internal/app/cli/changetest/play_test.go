@@ -51,8 +51,11 @@ func (o outcome) has(key string) bool {
 	return slices.ContainsFunc(o.Violations, func(v oracle.Violation) bool { return v.Key() == key })
 }
 
-// failedKind is the kind of a failure that is not the oracle's, such as an assertion, a panic or a timeout.
-const failedKind = "the history cannot be played to its end"
+// A failure that is not the oracle's, such as an assertion, a panic or a timeout, counts as a violation of rule 0.
+const (
+	failedKind = "the history cannot be played to its end"
+	failedKey  = "rule 0: " + failedKind
+)
 
 // play plays a job in another process.
 func play(t *testing.T, j job) outcome {

@@ -24,7 +24,7 @@ func TestChanges_FewSteps(t *testing.T) {
 		return
 	}
 	t.Parallel()
-	explore(t, job{Seed: 1, Steps: 10})
+	explore(t, job{Seed: 65, Steps: stepsOfASeed}, job{Seed: 2, Steps: stepsOfASeed, History: history{With: []string{withUpkeep}}})
 }
 
 // LOCKSTEP_CHANGE_SEED sets the first seed, and LOCKSTEP_CHANGE_SEEDS their number.

@@ -1,6 +1,7 @@
 package changetest
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"lockstep/internal/base/xslices"
@@ -75,6 +77,10 @@ func (s *simulation) startClusters(onKafka bool) {
 	if onKafka {
 		for i, c := range kafkatest.StartAll(s.t, kafkatest.Options{}, kafkatest.Options{}) {
 			s.sites[i] = &site{cluster: newCluster(s.t, c)}
+			kafkatest.Eventually(s.t, time.Minute, func() (bool, string) { // the first request creates __consumer_offsets
+				_, err := s.sites[i].admin.FetchOffsets(s.t.Context(), "none")
+				return err == nil || errors.Is(err, kerr.GroupIDNotFound), fmt.Sprint(err)
+			})
 		}
 		return
 	}
