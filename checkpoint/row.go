@@ -78,7 +78,7 @@ type Base struct {
 	// DstGroup is the target group of the commit, "" if it has the source's name. It is stored because groups.rename may change.
 	DstGroup string
 	// Home says that the group itself committed Next on the target, before a failback reversed the link, and that its source
-	// offset has not changed since. Next then stays, however the offset map translates Source.
+	// offset has not changed since. Next then stays, however the offset map translates Source, while it is in the target's log.
 	Home bool
 	// Expired is when the offset was found to have expired on the source, zero while it has not.
 	Expired time.Time

@@ -175,7 +175,7 @@ func (pp *partitionPlan) raiseToLogStart(dst int64) int64 {
 
 // decide applies the three-way rule to the translation, the target's offset and the base. The order of the cases matters.
 func (pp *partitionPlan) decide() {
-	if pp.base.Home && pp.baseApplies && pp.row.Source == pp.base.Source && pp.row.Target == pp.base.Next {
+	if pp.base.Home && pp.base.Next >= pp.lane.DstStart && pp.baseApplies && pp.row.Source == pp.base.Source && pp.row.Target == pp.base.Next {
 		pp.row.Translated = pp.base.Next
 		pp.row.Kind = offsetsync.Exact
 		pp.row.Off = 0

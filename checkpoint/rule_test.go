@@ -59,6 +59,9 @@ func TestRule(t *testing.T) {
 			state:     StateMovedOnTarget, dst: 500, detail: "400, another client committed 380"},
 		"its own position from before the link was turned": {
 			situation: situation{source: at(510), target: at(620), base: base(510, 620).with(func(b *Base) { b.Home = true })}, state: StateSynced, dst: 620},
+		"its own position, which a rebuild has deleted": {
+			situation: situation{source: at(510), target: at(320), base: base(510, 320).with(func(b *Base) { b.Home = true }), lane: standard(t).with(func(l *Lane) { l.DstStart = 321 })},
+			state:     StatePending, write: true, dst: 500},
 		"its own position, and moved on the source": {
 			situation: situation{source: at(710), target: at(620), base: base(510, 620).with(func(b *Base) { b.Home = true })},
 			state:     StatePending, write: true, dst: 700},

@@ -3,6 +3,7 @@ package kafkatest
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 
@@ -95,7 +96,7 @@ func (f *Fake) Admin() *kgo.Client { return f.admin }
 // NewClient returns a client of a cluster, closed by t.Cleanup. It connects as Admin does, also on simulated time.
 func NewClient(t testing.TB, c Target, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	client, err := kgo.NewClient(append(seeds(c), opts...)...)
+	client, err := kgo.NewClient(slices.Concat(seeds(c), []kgo.Opt{kgo.WithDecompressor(decompressor{kgo.DefaultDecompressor()})}, opts)...)
 	if err != nil {
 		t.Fatal(err)
 	}

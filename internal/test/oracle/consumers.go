@@ -159,18 +159,20 @@ func (o *Oracle) checkConsumers(f Failover) {
 	target := o.now.Source.Other()
 	for _, name := range o.consumersOf(f.Topics) {
 		o.Checks[ConsumersResume]++
-		c, findings := o.consumer(name), f.Plan.about(name)
+		c := o.consumer(name)
+		findings := slices.DeleteFunc(f.Plan.about(name), func(kind string) bool { // these say nothing of its offsets on the target
+			return slices.Contains([]string{"group_on_source", "metadata_dropped", "restart_consumers", "left_behind"}, kind)
+		})
 		incomplete := f.After.Run.State == "partly" && f.After.Run.Plan.stateOf(name) != ""
-		c.warned = incomplete || f.Plan.Has("groups_unread") || anyBut(findings, "group_on_source", "group_held", "group_blocked", "restart_consumers", "left_behind",
-			"metadata_dropped", "group_active", "group_read_ahead", "group_ahead")
+		c.warned = incomplete || f.Plan.Has("groups_unread") || anyBut(findings, "group_held", "group_blocked", "group_active", "group_read_ahead", "group_ahead")
 		skipped := o.unread(name, target)
-		if anyBut(findings, "group_on_source") { // it says that members have read on the target
+		if len(findings) > 0 { // they say that members have read on the target
 			skipped = slices.DeleteFunc(skipped, func(r *record) bool { return c.tested[r.id] })
 		}
 		if !c.warned {
 			o.reportSkips(name, target, skipped)
 		}
-		if f.Plan.Options.Planned && !incomplete && !anyBut(findings, "group_on_source") {
+		if f.Plan.Options.Planned && !incomplete && len(findings) == 0 {
 			o.checkRepeats(name, f)
 		}
 	}

@@ -78,8 +78,19 @@ func (o *Oracle) checkDeletions(vanished [2][]*record, before Moment) {
 func (o *Oracle) checkLogs() {
 	for c, logs := range o.now.Logs {
 		for lane, log := range logs {
-			for _, first := range []Cluster{A, B} {
-				o.checkLog(Cluster(c), lane, log, first)
+			parts := map[Write][]soakcheck.Record{}
+			for _, r := range log {
+				var first Write
+				if r.ID > 0 && r.ID <= len(o.records) {
+					first.Cluster = o.records[r.ID-1].Cluster
+					if o.records[r.ID-1].Origin == OnStandby { // a rebuild copies older records after these
+						first.Origin = OnStandby
+					}
+				}
+				parts[first] = append(parts[first], r)
+			}
+			for first, part := range parts {
+				o.checkLog(Cluster(c), lane, part, first.Cluster)
 			}
 		}
 	}
@@ -90,7 +101,6 @@ func (o *Oracle) checkLog(c Cluster, lane Lane, log []soakcheck.Record, first Cl
 	var got []soakcheck.Record
 	for _, r := range log {
 		switch e := o.ledger.Entry(r.ID); {
-		case e.Phase != int(first):
 		case e.Outcome == soakcheck.Committed:
 			want = append(want, e)
 			got = append(got, r)

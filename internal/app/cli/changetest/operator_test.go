@@ -387,9 +387,9 @@ func (s *simulation) recover() {
 }
 
 func (s *simulation) followRemedies() {
-	tried, since := map[string]int{}, s.oracle.LastID()
+	tried, refused, since := map[string]int{}, map[string]bool{}, s.oracle.LastID()
 	s.awaitNone(func() []oracle.Violation {
-		for s.followRemedy(tried) {
+		for s.followRemedy(tried, refused) {
 			since = s.oracle.LastID()
 		}
 		s.pass(2 * time.Second)
@@ -401,8 +401,9 @@ func (s *simulation) followRemedies() {
 	})
 }
 
-// followRemedy runs one command that Lockstep advises, and reports whether there was one. Each is tried twice at most in a direction.
-func (s *simulation) followRemedy(tried map[string]int) bool {
+// followRemedy runs one command that Lockstep advises, and reports whether there was one. A command is used twice at most in each
+// direction. One that has failed is tried again only after another has worked.
+func (s *simulation) followRemedy(tried map[string]int, refused map[string]bool) bool {
 	s.moveHome(programsOf(s.selectedApps()))
 	s.pass(3 * time.Second)
 	s.look()
@@ -417,9 +418,12 @@ func (s *simulation) followRemedy(tried map[string]int) bool {
 	for _, line := range slices.Concat(lines, s.advice, s.printed) {
 		// The applications have moved, so the failover was no exercise, and another is needed only to end a wave.
 		waves := slices.ContainsFunc(s.selectedApps(), func(a *app) bool { return a.home != s.source })
-		if tried[s.link+line] < 2 && !strings.HasPrefix(line, "failover discard") && (!strings.HasPrefix(line, "failover run") || waves && !s.failedOver) {
-			tried[s.link+line]++
-			s.command(line)
+		if tried[s.link+line] < 2 && !refused[line] && !strings.HasPrefix(line, "failover discard") && (!strings.HasPrefix(line, "failover run") || waves && !s.failedOver) {
+			refused[line] = true
+			if s.command(line) == 0 {
+				tried[s.link+line]++
+				clear(refused)
+			}
 			return true
 		}
 	}
