@@ -83,6 +83,7 @@ simulate: ## Play the fixed histories, the planted faults, and SEEDS histories f
 ifdef HISTORY
 	@LOCKSTEP_CHANGE_HISTORY='$(abspath $(HISTORY))' LOCKSTEP_CHANGE_KAFKA='$(KAFKA)' $(SIMULATE) '^TestChanges_FixedHistories$$'
 else
+	@[[ '$(SEED) $(SEEDS)' =~ ^[0-9]+\ [0-9]+$$ ]] || { echo "SEED and SEEDS must be numbers, not '$(SEED)' and '$(SEEDS)'"; exit 2; }
 	@failed=0; for tests in 'FixedHistories|CatchPlantedFaults' ManySteps; do \
 		LOCKSTEP_CHANGE_SEED='$(SEED)' LOCKSTEP_CHANGE_SEEDS='$(SEEDS)' LOCKSTEP_CHANGE_KAFKA= $(SIMULATE) "^TestChanges_($$tests)$$" | \
 			grep --line-buffered -vE '^ *(=== (RUN|PAUSE|CONT|NAME)|--- PASS: .*/)' || failed=1; \

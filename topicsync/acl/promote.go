@@ -106,6 +106,9 @@ func (p *Part) remainingDifferences(ctx context.Context, s drift.Scope, in input
 	denied := len(pl.create) > 0 && p.mayNotAlter(ctx)
 	for b, i := range pl.items {
 		switch r := found.differs[b]; {
+		case r.Cause == movedRevoked: // differences lists it, and topics sync would not recreate it
+			delete(pl.items, b)
+			continue
 		case i.State == drift.Kept:
 		case denied:
 			i.State = drift.Unavailable

@@ -51,7 +51,7 @@ type Plan struct {
 		Again        int64
 	}
 	Offsets      *Shifts
-	Transactions struct{ Cut struct{ Whole bool } }
+	Transactions struct{ Cut *struct{ Whole bool } }
 }
 
 // Finding is a reason, a warning or a note of a plan.

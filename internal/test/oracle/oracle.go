@@ -31,14 +31,19 @@ const (
 
 // Violation is one way in which a history broke a rule.
 type Violation struct {
-	Rule Rule
+	Rule Rule // 0 for a failure that the oracle has not found itself
 	// Kind names what happened and its circumstances, without names or numbers. Violations with one cause should share it.
 	Kind   string
 	Detail string
 }
 
 // Key identifies the violation across histories.
-func (v Violation) Key() string { return fmt.Sprintf("rule %d: %s", v.Rule, v.Kind) }
+func (v Violation) Key() string {
+	if v.Rule == 0 {
+		return v.Kind
+	}
+	return fmt.Sprintf("rule %d: %s", v.Rule, v.Kind)
+}
 
 // Lane is a partition, which has the same name on both clusters.
 type Lane = soakcheck.Lane

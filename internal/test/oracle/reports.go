@@ -24,7 +24,8 @@ func (o *Oracle) Planned(p Plan, gaps []Range) {
 			continue
 		}
 		lacking := slices.DeleteFunc(o.lacking(source.Other(), []string{risk.Topic}), func(r *record) bool {
-			return !r.present[source] || covered(gaps, r, source) || saysLacking(p, r.lane)
+			pending := r.Transaction != 0 && p.Transactions.Cut != nil // the failover may append it, and FailedOver judges that
+			return pending || !r.present[source] || covered(gaps, r, source) || saysLacking(p, r.lane)
 		})
 		if int64(len(lacking)) <= *risk.Records {
 			continue
@@ -131,7 +132,7 @@ func (o *Oracle) lanesOf(topics []string) []string {
 
 // checkWhole wants the target to have each transaction wholly or not at all, if the failover says so.
 func (o *Oracle) checkWhole(f Failover) {
-	if !f.After.Run.Plan.Transactions.Cut.Whole {
+	if cut := f.After.Run.Plan.Transactions.Cut; cut == nil || !cut.Whole {
 		return
 	}
 	o.Checks[ReportsAreTrue]++

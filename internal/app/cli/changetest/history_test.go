@@ -75,7 +75,7 @@ func parseHistory(text string) (h history, err error) {
 		case key == "known":
 			h.Known = append(h.Known, strings.TrimSpace(value))
 		case key == "with":
-			for _, option := range strings.Fields(value) {
+			for _, option := range strings.Fields(strings.ReplaceAll(value, ",", " ")) {
 				if !slices.Contains(optionNames(), option) {
 					return h, fmt.Errorf("line %d: unknown option %q; the options are: %s", n+1, option, strings.Join(optionNames(), " "))
 				}
@@ -122,7 +122,7 @@ func shrink(h history, tries int, fails func(history) (history, bool)) history {
 func TestParseHistory(t *testing.T) {
 	t.Parallel()
 	want := history{With: []string{"orders", "preserve"}, Known: []string{"rule 1: a: b"}, Steps: []string{"the node dies", "lockstep topics pause dr:t.orders"}}
-	got, err := parseHistory("\ufeff# why\r\nknown: rule 1: a: b\r\nwith: orders  preserve\r\n\r\n  the node  dies \r\nlockstep topics pause dr:t.orders")
+	got, err := parseHistory("\ufeff# why\r\nknown: rule 1: a: b\r\nwith: orders,  preserve\r\n\r\n  the node  dies \r\nlockstep topics pause dr:t.orders")
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("%v\n%s", err, diff)
 	}

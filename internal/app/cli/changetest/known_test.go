@@ -49,12 +49,15 @@ func knownKeys(t *testing.T) map[string]bool {
 }
 
 // checkFixed fails unless a history has had the violations that it lists, and no unknown one.
-func checkFixed(t *testing.T, h history, o outcome) {
+func checkFixed(t *testing.T, h history, o outcome, verbose bool) {
 	t.Helper()
 	known := knownKeys(t)
 	for _, v := range o.Violations {
-		if !known[v.Key()] && !slices.Contains(h.Known, v.Key()) {
-			t.Errorf("it violates %s\n%s", v.Key(), v.Detail)
+		switch {
+		case !known[v.Key()] && !slices.Contains(h.Known, v.Key()):
+			t.Errorf("%s\n%s", v.Key(), v.Detail)
+		case verbose:
+			t.Logf("a known violation, which fails nothing: %s", v.Key())
 		}
 	}
 	for _, key := range h.Known {
@@ -80,7 +83,7 @@ func TestChanges_FixedHistories(t *testing.T) {
 			if file != "" {
 				t.Log(o.Log)
 			}
-			checkFixed(t, h, o)
+			checkFixed(t, h, o, file != "")
 		})
 	}
 }

@@ -142,7 +142,6 @@ func (s *simulation) runCommand(line string, stopConsumers bool) (code int) {
 	if verb == "run" || verb == "discard" {
 		s.during(func() { note.plan, _ = s.plan(line + " --dry-run") }, func(time.Duration) {})
 	}
-	s.logf("findings: %+v", note.plan.Findings)
 	s.observe()
 	if note.plan.Options.Planned { // look reads only the plan of an unplanned failover
 		s.oracle.Report(s.oracle.FalseAlarms(xslices.Filter(note.plan.Causes, func(c oracle.Cause) bool { return c.Kind == "group_on_source" }))...)
@@ -289,7 +288,7 @@ func (s *simulation) aftermath(id string) oracle.Failover {
 	note := s.runs[id]
 	f := oracle.Failover{Topics: topicsOf(note.apps), Began: note.began, Plan: note.plan, Gaps: s.gaps()}
 	f.After, _ = query[oracle.Aftermath](s, "failover status "+s.link+" "+id)
-	s.logf("failover status: %s", asJSON(f.After.Lost)+asJSON(f.After.Loss))
+	s.logf("failover status: loss %s in %s", asJSON(f.After.Loss), asJSON(f.After.Lost))
 	s.observe()
 	return f
 }
@@ -322,7 +321,10 @@ func (s *simulation) look() {
 		}
 		return nil
 	})
-	s.logf("status: %s, %s, %+v", link.State, link.Verdict.Answer, link.Causes)
+	if hasStatus {
+		causes := xslices.Map(link.Causes, func(c oracle.Cause) string { return "\n" + c.Severity + " " + c.Kind + ": " + c.Summary })
+		s.logf("status: %s is %s, safe to fail over: %s%s", s.link, link.State, link.Verdict.Answer, strings.Join(causes, ""))
+	}
 	s.advice = adviceOf(link.Causes)
 	s.oracle.Shown(link.Causes)
 	if hasPlan {

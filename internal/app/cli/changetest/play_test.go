@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -42,6 +43,7 @@ type outcome struct {
 	Violations []oracle.Violation
 	Reached    map[string]int
 	Checks     map[oracle.Rule]int
+	Rejected   string // why a step of the history cannot happen
 
 	CPU time.Duration `json:"-"`
 	Log string        `json:"-"`
@@ -51,11 +53,8 @@ func (o outcome) has(key string) bool {
 	return slices.ContainsFunc(o.Violations, func(v oracle.Violation) bool { return v.Key() == key })
 }
 
-// A failure that is not the oracle's, such as an assertion, a panic or a timeout, counts as a violation of rule 0.
-const (
-	failedKind = "the history cannot be played to its end"
-	failedKey  = "rule 0: " + failedKind
-)
+// failedKey is the key of a failure that is not the oracle's, such as an assertion, a panic or a timeout.
+const failedKey = "the history cannot be played to its end"
 
 // play plays a job in another process.
 func play(t *testing.T, j job) outcome {
@@ -74,9 +73,12 @@ func play(t *testing.T, j job) outcome {
 	if err := errors.Join(err, json.Unmarshal(stored, &o)); err != nil {
 		t.Fatalf("the history did not start: %v, %v\n%s", failure, err, log)
 	}
+	if o.Rejected != "" {
+		t.Fatal(o.Rejected)
+	}
 	o.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	if failure != nil {
-		o.Violations = append(o.Violations, oracle.Violation{Kind: failedKind, Detail: lastWords(o.Log)})
+		o.Violations = append(o.Violations, oracle.Violation{Kind: failedKey, Detail: lastWords(o.Log)})
 	}
 	return o
 }
@@ -87,7 +89,8 @@ func lastWords(log string) string {
 		return log[i:min(len(log), i+3000)]
 	}
 	log, _, _ = strings.Cut(log, `level=INFO msg="lockstep starts"`)
-	return log[max(0, len(log)-3000):]
+	lines := strings.Split(log, "\n")
+	return strings.Join(lines[max(0, len(lines)-40):len(lines)-1], "\n")
 }
 
 // playHere is the work of the process that play starts.
@@ -109,9 +112,9 @@ func playHere(t *testing.T, encoded string) {
 
 func (j job) run(t *testing.T) {
 	s := newSimulation(t, j.History.With, j.OnKafka)
-	logged := 0
+	logged, rejected := 0, ""
 	save := func() outcome {
-		o := outcome{History: s.history, Violations: s.oracle.Violations, Reached: s.reached, Checks: s.oracle.Checks}
+		o := outcome{History: s.history, Violations: s.oracle.Violations, Reached: s.reached, Checks: s.oracle.Checks, Rejected: rejected}
 		for _, v := range o.Violations[logged:] {
 			s.logf("VIOLATION of %s\n%s", v.Key(), v.Detail)
 		}
@@ -131,7 +134,8 @@ func (j job) run(t *testing.T) {
 			text = j.History.Steps[i]
 		}
 		if !s.take(text, func() { save() }) && j.Until == "" {
-			t.Fatalf("step %d, %q, cannot happen now. These can:\n%s", i+1, text, strings.Join(slices.Compact(s.offered()), "\n"))
+			rejected = fmt.Sprintf("%s\n\nStep %d, %q, is not one of those above, which are all that can happen then.", strings.Join(s.offered(), "\n"), i+1, text)
+			return
 		}
 		if save().has(j.Until) {
 			return

@@ -163,12 +163,16 @@ func (s *simulation) take(text string, taking func()) bool {
 	return false
 }
 
-// offered returns the texts of all steps that can happen next.
+// offered lists the steps that can happen next. Of a long series of numbers, it gives the start and the end.
 func (s *simulation) offered() (texts []string) {
 	for _, a := range s.actions() {
-		texts = append(texts, xslices.Map(a.choices, func(c step) string { return c.text })...)
+		choices := xslices.Map(a.choices, func(c step) string { return c.text })
+		if len(choices) > 30 {
+			choices = []string{choices[0], choices[1], "…", choices[len(choices)-1]}
+		}
+		texts = append(texts, choices...)
 	}
-	return texts
+	return slices.Compact(texts)
 }
 
 // pass lets the applications work for some time.

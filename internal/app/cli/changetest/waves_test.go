@@ -216,6 +216,9 @@ func TestWave_KeepsRevokedAnACLThatAnotherClientHadCreated(t *testing.T) {
 		w.awaitPasses()
 		w.restart()
 		w.awaitPasses()
+		if plan := w.must("failover", "plan", w.link); strings.Contains(plan, "topics sync") || !strings.Contains(plan, "held") {
+			w.t.Errorf("the plan should list the ACLs as held, without a command that is refused:\n%s", plan)
+		}
 		w.failOver()
 		if again := w.dst.acls(orders); len(again) > 0 {
 			w.t.Errorf("the application has %q again", again)
