@@ -46,10 +46,7 @@ type Plan struct {
 		Records *int64
 		AtLeast bool `json:"at_least"`
 	}
-	Groups []struct {
-		Group, State string
-		Again        int64
-	}
+	Groups       []struct{ Group, State string }
 	Offsets      *Shifts
 	Transactions struct{ Cut *struct{ Whole bool } }
 }

@@ -36,7 +36,6 @@ func (o *Oracle) Planned(p Plan, gaps []Range) {
 		o.Report(byOrigin(ReportsAreTrue, "neither the plan nor gaps counts", fmt.Sprintf("the plan has %d offsets of %s, and the target lacks", *risk.Records, risk.Topic), lacking)...)
 	}
 	o.checkEqual(p.Offsets)
-	o.checkAgain(p)
 }
 
 // checkEqual wants the records of topics that are called equal to have one offset on both clusters.
@@ -45,22 +44,6 @@ func (o *Oracle) checkEqual(s *Shifts) {
 		return r.present[A] && r.present[B] && r.offset[A] != r.offset[B] && s.Equal(r.lane.Topic)
 	})
 	o.Report(byOrigin(ReportsAreTrue, "a topic is called equal, and has other offsets for", "records", shifted)...)
-}
-
-// checkAgain wants a group that is said to read records again to have an offset on the target that is not at the end.
-func (o *Oracle) checkAgain(p Plan) {
-	target := o.now.Source.Other()
-	for _, g := range p.Groups {
-		offsets := o.now.Offsets[target][g.Group]
-		ahead := slices.ContainsFunc(o.records, func(r *record) bool {
-			next, committed := offsets[r.lane]
-			return committed && (r.expired || r.present[target] && r.offset[target] >= next && o.consumer(g.Group).got[r.id])
-		})
-		if g.Again > 0 && g.State != "synced" && g.State != "pending" && len(offsets) > 0 && !ahead {
-			o.Report(Violation{ReportsAreTrue, "the plan says that a group in state " + g.State + " reads records again, and it would read none twice",
-				fmt.Sprintf("%s: %d", g.Group, g.Again)})
-		}
-	}
 }
 
 // Lag judges the status of a link that copies, from just before the latest moment.

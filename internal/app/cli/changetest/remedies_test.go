@@ -1,0 +1,148 @@
+package changetest
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/test/oracle"
+)
+
+// look does what an operator does after each step: read status and the plan. The oracle judges them against the logs.
+func (s *simulation) look() {
+	s.advice = nil
+	var link oracle.Link
+	var plan oracle.Plan
+	var hasStatus, hasPlan bool
+	settled := len(s.unfinished) == 0 && s.responds(s.target())
+	s.awaitNone(func() []oracle.Violation {
+		if !s.nodeDead {
+			link, hasStatus = s.status()
+		}
+		if settled && !s.failedOver && s.responds(s.source) {
+			plan, hasPlan = s.plan("failover plan " + s.link)
+		}
+		s.observe()
+		switch {
+		case hasStatus && hasPlan:
+			return append(s.oracle.FalseAlarms(append(link.Causes, plan.Causes...)), s.oracle.Disagreement(link, plan)...)
+		case hasStatus && settled && s.failedOver:
+			return append(s.oracle.FalseAlarms(link.Causes), s.oracle.NotFailedOver(link)...)
+		}
+		return nil
+	})
+	if hasStatus {
+		causes := xslices.Map(link.Causes, func(c oracle.Cause) string { return "\n" + c.Severity + " " + c.Kind + ": " + c.Summary })
+		s.logf("status: %s is %s, safe to fail over: %s%s", s.link, link.State, link.Verdict.Answer, strings.Join(causes, ""))
+	}
+	s.advice = adviceOf(link.Causes)
+	s.oracle.Shown(link.Causes)
+	if hasPlan {
+		gaps := s.gaps()
+		s.oracle.Planned(plan, gaps)
+		s.oracle.Lag(link, gaps)
+	}
+	if settled && s.responds(s.source) && s.lastFailover != "" {
+		s.oracle.Counted(s.aftermath(s.lastFailover))
+	}
+}
+
+// awaitNone repeats a check for as long as Lockstep may take to notice something, and reports the violations that stay.
+func (s *simulation) awaitNone(check func() []oracle.Violation) {
+	for pause := time.Second; ; pause *= 2 {
+		violations := check()
+		if len(violations) == 0 || pause > time.Minute || s.oracle.HasAll(violations) {
+			s.oracle.Report(violations...)
+			return
+		}
+		s.pass(pause)
+	}
+}
+
+// adviceOf returns the commands of some causes that change something, in order. For the plan of a run, it returns the run.
+func adviceOf(causes []oracle.Cause) (lines []string) {
+	for _, c := range causes {
+		for _, next := range c.Next {
+			line, ours := strings.CutPrefix(next.Command, "lockstep ")
+			line, _, _ = strings.Cut(strings.Replace(line, "failback plan", "failback run", 1), " -c ")
+			if ours && !readingLine.MatchString(line) && !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	return lines
+}
+
+// recover ends the faults, moves the applications to where they belong, and follows the remedies until the link is a standby.
+func (s *simulation) recover() {
+	s.logf("== the faults end")
+	s.killAt = 0
+	for c := range s.sites {
+		s.setFault(oracle.Cluster(c), healthy)
+	}
+	if s.nodeDead {
+		s.startNode()
+	}
+	if len(s.selectedApps()) == 0 {
+		return // the operator wants no standby
+	}
+	s.followRemedies()
+	if s.failedOver { // that is a violation, and others may hide behind it
+		s.logf("== the programs of topics that are not selected stop")
+		for p := range s.programs() {
+			if !p.app.selected {
+				s.stop(p)
+			}
+		}
+		s.followRemedies()
+	}
+}
+
+func (s *simulation) followRemedies() {
+	tried, refused, since := map[string]int{}, map[string]bool{}, s.oracle.LastID()
+	s.awaitNone(func() []oracle.Violation {
+		for s.followRemedy(tried, refused) {
+			since = s.oracle.LastID()
+		}
+		s.pass(2 * time.Second)
+		<-time.After(4 * time.Second) // the applications rest, so that the copy can be complete
+		link, _ := s.status()
+		plan, _ := s.plan("failover plan " + s.link)
+		s.observe()
+		return s.oracle.NoStandby(link, plan, since)
+	})
+}
+
+// followRemedy runs one command that Lockstep advises, and reports whether there was one. A command is used twice at most in each
+// direction. One that has failed is tried again only after another has worked.
+func (s *simulation) followRemedy(tried map[string]int, refused map[string]bool) bool {
+	s.moveHome(programsOf(s.selectedApps()))
+	s.pass(3 * time.Second)
+	s.look()
+	var lines []string
+	for _, r := range s.unfinished {
+		lines = append(lines, unfinishedLine(r, "resume"), unfinishedLine(r, "abort"))
+	}
+	if s.failedOver {
+		plan, _ := s.plan("failback plan " + s.link)
+		lines = append(lines, adviceOf(plan.Causes)...)
+	}
+	for _, line := range slices.Concat(lines, s.advice, s.printed) {
+		// The applications have moved, so the failover was no exercise, and another is needed only to end a wave.
+		waves := slices.ContainsFunc(s.selectedApps(), func(a *app) bool { return a.home != s.source })
+		if tried[s.link+line] < 2 && !refused[line] && !strings.HasPrefix(line, "failover discard") && (!strings.HasPrefix(line, "failover run") || waves && !s.failedOver) {
+			refused[line] = true
+			if s.command(line) == 0 {
+				tried[s.link+line]++
+				clear(refused)
+			}
+			return true
+		}
+	}
+	return false
+}
+
+func unfinishedLine(r oracle.Run, verb string) string {
+	return strings.Replace(r.Plan.Kind, "discard", "failover", 1) + " " + verb + " " + r.Plan.Link
+}
