@@ -127,14 +127,18 @@ func (j job) run(t *testing.T) {
 		j.Steps /= 3 // each changes all topics
 	}
 	for i := range max(len(j.History.Steps), j.Steps) {
-		var text string
+		var a *action
+		var next step
 		if j.Steps > 0 {
-			text = s.drawStep(j.Seed)
+			a, next = s.drawStep(j.Seed)
 		} else {
-			text = j.History.Steps[i]
+			a, next = s.find(j.History.Steps[i])
 		}
-		if !s.take(text, func() { save() }) && j.Until == "" {
-			rejected = fmt.Sprintf("%s\n\nStep %d, %q, is not one of those above, which are all that can happen then.", strings.Join(s.offered(), "\n"), i+1, text)
+		switch {
+		case a != nil:
+			s.take(a, next, func() { save() })
+		case j.Until == "":
+			rejected = fmt.Sprintf("%s\n\nStep %d, %q, is not one of those above, which are all that can happen then.", strings.Join(s.offered(), "\n"), i+1, j.History.Steps[i])
 			return
 		}
 		if save().has(j.Until) {

@@ -130,7 +130,7 @@ func (s *simulation) actions() []*action {
 }
 
 // drawStep chooses the next step. Each seed leaves out a third of the actions, so that the others meet more often.
-func (s *simulation) drawStep(seed uint64) string {
+func (s *simulation) drawStep(seed uint64) (*action, step) {
 	var urn []*action
 	for _, a := range s.actions() {
 		name := [32]byte{}
@@ -140,27 +140,31 @@ func (s *simulation) drawStep(seed uint64) string {
 		}
 	}
 	rnd := rand.New(rand.NewPCG(seed, uint64(len(s.history.Steps))+1))
-	choices := urn[rnd.IntN(len(urn))].choices
-	return choices[rnd.IntN(len(choices))].text
+	a := urn[rnd.IntN(len(urn))]
+	return a, a.choices[rnd.IntN(len(a.choices))]
 }
 
-// take takes a step, and judges its result. It reports false for one that cannot happen now.
-func (s *simulation) take(text string, taking func()) bool {
+// find returns the step with a text, and its action. That is nil if the step cannot happen now.
+func (s *simulation) find(text string) (*action, step) {
 	for _, a := range s.actions() {
 		if i := slices.IndexFunc(a.choices, func(c step) bool { return c.text == text }); i >= 0 {
-			s.logf("== %s", text)
-			s.history.Steps = append(s.history.Steps, text)
-			s.reached[a.name]++
-			taking()
-			a.choices[i].do()
-			if s.upkeep == nil {
-				s.pass(3 * time.Second)
-				s.look()
-			}
-			return true
+			return a, a.choices[i]
 		}
 	}
-	return false
+	return nil, step{}
+}
+
+// take takes a step, and judges its result. It calls noted once the history has the step.
+func (s *simulation) take(a *action, next step, noted func()) {
+	s.logf("== %s", next.text)
+	s.history.Steps = append(s.history.Steps, next.text)
+	s.reached[a.name]++
+	noted()
+	next.do()
+	if s.upkeep == nil {
+		s.pass(3 * time.Second)
+		s.look()
+	}
 }
 
 // offered lists the steps that can happen next. Of a long series of numbers, it gives the start and the end.

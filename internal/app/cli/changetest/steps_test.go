@@ -40,8 +40,9 @@ func (s *simulation) runActions() []*action {
 			s.offer(&action{name: "abort", weight: 4}, unfinishedLine(r, "abort")))
 	}
 	if len(s.copied()) < len(s.selectedApps()) && s.responds(s.source) {
-		actions = append(actions, s.offer(&action{name: "discard", weight: 3}, "failover discard "+s.link),
-			s.offer(&action{name: "carry", weight: 2}, "failover carry "+s.link))
+		discard := s.offer(&action{name: "discard", weight: 6}, "failover discard "+s.link)
+		discard.choices = append(discard.choices, slices.Repeat([]step{{fmt.Sprintf("stop the programs on %s, and discard the failover", s.target()), s.endExercise}}, 3)...)
+		actions = append(actions, discard, s.offer(&action{name: "carry", weight: 2}, "failover carry "+s.link))
 	}
 	switch failback := "failback run " + s.link; {
 	case !s.failedOver:
@@ -50,6 +51,15 @@ func (s *simulation) runActions() []*action {
 		return append(actions, s.offer(&action{name: "failback", weight: 14, always: true}, failback, failback, failback+" --tail forward", failback+" --tail rebuild"))
 	}
 	return actions
+}
+
+func (s *simulation) endExercise() {
+	for _, p := range programsOf(s.selectedApps()) {
+		if p.at == s.target() {
+			s.stop(p)
+		}
+	}
+	s.command("failover discard " + s.link)
 }
 
 func (s *simulation) failoverActions() []*action {
@@ -72,8 +82,8 @@ func (s *simulation) failoverActions() []*action {
 // upkeepActions are the operator's other work.
 func (s *simulation) upkeepActions() []*action {
 	wait := &action{name: "wait", weight: 3, always: true}
-	for _, seconds := range []time.Duration{10, 20, 70} {
-		wait.add(fmt.Sprintf("wait %d seconds", seconds), func() { s.pass(seconds * time.Second) })
+	for _, seconds := range []int{10, 20, 70} {
+		wait.add(fmt.Sprintf("wait %d seconds", seconds), func() { s.pass(time.Duration(seconds) * time.Second) })
 	}
 	actions := append(s.topicActions(), wait, s.tidyAction())
 	if s.failedOver || len(s.unfinished) > 0 {
