@@ -134,15 +134,15 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 func (l *link) order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	switch {
 	case o.Kind == model.OrderSync:
-		return l.syncTopics(ctx, o)
+		return l.configSync.order(ctx, o)
 	case o.Match && l.selection.Load().HasRules():
 		return nil, takeover.ErrRules
 	case o.Kind == model.OrderAcknowledge:
 		return l.acknowledgeShifts(ctx, o)
 	case o.Kind == model.OrderRefresh:
-		return l.refresh(ctx, o)
+		return l.refresher.refresh(ctx, o)
 	case len(o.Groups) > 0:
-		return l.acceptGroups(ctx, o)
+		return l.groups.accept(ctx, o)
 	}
 	return l.placement.Order(ctx, o)
 }
@@ -185,8 +185,8 @@ func (r *running) ready() error {
 		return nil
 	}
 	why := "its state and topics are being read"
-	if w := r.link.waits.Load(); w != nil {
-		why = (*w).Error()
+	if w := r.link.startCheck.waits.Load(); w != nil {
+		why = w.Error()
 	}
 	if s := r.link.manager.Status(); s.Reason != model.ReasonNone {
 		why = s.Detail

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
+	"lockstep/internal/statelog"
 	"lockstep/replicator"
 )
 
@@ -26,7 +28,7 @@ func (r *running) assess(s replicator.LinkStatus, shown api.Link) (a assessment)
 	if r.link == nil {
 		return a
 	}
-	a.verification = r.link.apiVerification()
+	a.verification = r.link.verifier.status()
 	if diagnosis.NeedsGroups(shown) {
 		a.groups = r.link.groupView().All()
 	}
@@ -47,11 +49,10 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	if l == nil {
 		return diagnosis.Diagnose(f)
 	}
-	f.Truncated = l.truncatedAt()
-	if why := l.waits.Load(); why != nil && f.Err == nil {
-		f.Err = *why
-	}
-	f.Findings = append(slices.Clip(f.Findings), latecommit.Findings(r.cfg, l.lateCommits())...)
+	truncation, _ := l.Truncated.Get(statelog.Only{})
+	f.Truncated = truncation.At
+	f.Err = cmp.Or(f.Err, l.startCheck.waits.Load())
+	f.Findings = append(slices.Clip(f.Findings), latecommit.Findings(r.cfg, l.lossWatch.lateCommits.Load())...)
 	if run, open := l.Runs.Open(); open {
 		f.Run = &run
 	}
@@ -59,11 +60,11 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 		return diagnosis.Diagnose(f)
 	}
 	// The verdict may notice an outage before the probes do.
-	if down, err := a.safety.SourceDown, l.facts.sourceErr.Load(); f.Source == nil && down != nil && err != nil && !errors.Is(*err, errOtherSource) {
-		f.Source = &diagnosis.Outage{Since: r.source.lastResponse(), Err: *err}
+	if down, err := a.safety.SourceDown, l.inventoryKeeper.sourceErr.Load(); f.Source == nil && down != nil && err != nil && !errors.Is(err, errOtherSource) {
+		f.Source = &diagnosis.Outage{Since: r.source.responded.Load(), Err: err}
 	}
-	if check := l.facts.target.Load(); f.Target == nil && check != nil && check.health.Err != nil {
-		f.Target = &diagnosis.Outage{Since: r.target.lastResponse(), Err: check.health.Err}
+	if err := l.targetWatch.check.Load().health.Err; f.Target == nil && err != nil {
+		f.Target = &diagnosis.Outage{Since: r.target.responded.Load(), Err: err}
 	}
 	return diagnosis.Diagnose(f)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"lockstep/api"
@@ -21,43 +22,49 @@ const (
 	drillAgain = 10 * time.Minute
 )
 
-// keepDrills rehearses the link's failover as often as it is set, until ctx ends.
-func (l *link) keepDrills(ctx context.Context) {
-	l.follow(ctx, schedule{poll: drillLook, retry: drillAgain, run: l.runDrill,
-		every: func() time.Duration { return time.Duration(l.selection.Load().Drill.Every) },
-		last:  func() time.Time { return l.Drills.History().Last.At }})
+// drillRunner runs a link's drills, scheduled and requested.
+type drillRunner struct {
+	*linkEnv
+	progress atomic.Pointer[api.DrillProgress] // nil unless this node runs a drill
 }
 
-// runDrill runs the scheduled drill, unless a requested one is running.
-func (l *link) runDrill(ctx context.Context) {
-	_, _ = l.drill(ctx, drill.Options{By: "lockstep"}) // it logs the outcome
+// Run rehearses the link's failover as often as it is set, until ctx ends.
+func (d *drillRunner) Run(ctx context.Context) {
+	d.follow(ctx, schedule{poll: drillLook, retry: drillAgain, run: d.runScheduled,
+		every: func() time.Duration { return time.Duration(d.selection.Load().Drill.Every) },
+		last:  func() time.Time { return d.Drills.History().Last.At }})
+}
+
+// runScheduled runs the scheduled drill, unless a requested one is running.
+func (d *drillRunner) runScheduled(ctx context.Context) {
+	_, _ = d.drill(ctx, drill.Options{By: "lockstep"}) // it logs the outcome
 }
 
 // drill runs a drill and logs how it went. A node runs one drill of a link at a time.
-func (l *link) drill(ctx context.Context, o drill.Options) (drill.Report, error) {
+func (d *drillRunner) drill(ctx context.Context, o drill.Options) (drill.Report, error) {
 	progress := api.DrillProgress{By: o.By, Began: time.Now().UTC(), Check: "reading the state topic", ChecksTotal: drill.CheckCount()}
-	if !l.drilling.CompareAndSwap(nil, new(progress)) {
-		return drill.Report{}, api.Refused("wait for its report; lockstep drill list "+l.cfg.Name+" shows it", "a drill of link %s is running", l.cfg.Name)
+	if !d.progress.CompareAndSwap(nil, new(progress)) {
+		return drill.Report{}, api.Refused("wait for its report; lockstep drill list "+d.cfg.Name+" shows it", "a drill of link %s is running", d.cfg.Name)
 	}
-	defer l.drilling.Store(nil)
+	defer d.progress.Store(nil)
 	o.Progress = func(what string) {
 		progress.Check = what
-		l.drilling.Store(new(progress))
+		d.progress.Store(new(progress))
 		progress.ChecksDone++
 	}
 	within, cancel := context.WithTimeout(ctx, standby.DrillTimeout)
 	defer cancel()
-	cfg := &config.Config{Clusters: l.clusters, Links: []config.Link{*l.selection.Load()}}
-	r, err := standby.Drill(within, cfg, l.cfg.Name, o, l.log)
+	cfg := &config.Config{Clusters: d.clusters, Links: []config.Link{*d.selection.Load()}} // a drill has clients of its own
+	r, err := standby.Drill(within, cfg, d.cfg.Name, o, d.log)
 	switch {
 	case err != nil && ctx.Err() == nil:
-		l.log.Warn("drill did not finish", "error", err)
+		d.log.Warn("drill did not finish", "error", err)
 	case err != nil:
 		err = fmt.Errorf("the drill was interrupted because the link stopped or the leader changed: %w", err)
 	case r.Result == drill.OK:
-		l.log.Info("drill passed", "drill", r.ID)
+		d.log.Info("drill passed", "drill", r.ID)
 	default:
-		l.log.Warn("drill did not pass; lockstep drill show has the report", "drill", r.ID, "result", r.Result.String())
+		d.log.Warn("drill did not pass; lockstep drill show has the report", "drill", r.ID, "result", r.Result.String())
 	}
 	return r, err
 }
@@ -76,9 +83,9 @@ func (b *nodeBackend) Drill(ctx context.Context, name string, req api.DrillReque
 	}
 	var report drill.Report
 	ended := make(chan error, 1)
-	if err := l.start(ctx, "lockstep drill run "+name, func(ctx context.Context) {
+	if err := l.requested.start(ctx, "lockstep drill run "+name, func(ctx context.Context) {
 		var err error
-		report, err = l.drill(ctx, drill.Options{By: req.By, Positions: req.Positions, Groups: req.Groups, Seed: req.Seed})
+		report, err = l.drillRunner.drill(ctx, drill.Options{By: req.By, Positions: req.Positions, Groups: req.Groups, Seed: req.Seed})
 		ended <- err
 	}); err != nil {
 		return api.DrillReport{}, err
@@ -101,7 +108,7 @@ func (b *nodeBackend) Drills(ctx context.Context, name string) (reports []api.Dr
 		return nil, nil, err
 	}
 	if r.link != nil {
-		running = r.link.drilling.Load() // first: a drill that has ended is among the reports
+		running = r.link.drillRunner.progress.Load() // first: a drill that has ended is among the reports
 	}
 	err = b.withState(ctx, r, func(s *standby.State) error {
 		reports = xslices.Map(s.Drills.All(), apiview.Drill)

@@ -7,7 +7,9 @@ import (
 )
 
 // DrillFirstLink runs the drill that the first link of a node runs on its schedule.
-func DrillFirstLink(ctx context.Context, n *Node) { n.links.now()[0].link.runDrill(ctx) }
+func DrillFirstLink(ctx context.Context, n *Node) {
+	n.links.now()[0].link.drillRunner.runScheduled(ctx)
+}
 
 // OverviewOfFirstLink makes the overview of a node's first link, without reusing an earlier one or its verdict.
 func OverviewOfFirstLink(n *Node) api.LinkOverview {

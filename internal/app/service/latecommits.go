@@ -6,9 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/api"
 	"lockstep/checkpoint"
+	"lockstep/failover"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
 )
@@ -16,12 +19,19 @@ import (
 // lateEvery is the least pause between two reads of the old source's groups.
 const lateEvery = 5 * time.Second
 
-// watchLateCommits looks for offsets that are committed on the old source after a failover, and counts its loss, until ctx ends.
-func (l *link) watchLateCommits(ctx context.Context) {
+// lossWatch finds what the link's failovers have left on the old source.
+type lossWatch struct {
+	*linkEnv
+	lateCommits latest[[]checkpoint.Row]
+	losses      latest[[]api.Loss]
+}
+
+// Run looks for offsets that are committed on the old source after a failover, and counts its loss, until ctx ends.
+func (w *lossWatch) Run(ctx context.Context) {
 	for wait := watchEvery; pause.For(ctx, wait); {
-		s := l.Standby(*l.selection.Load())
-		s.Src = l.src
-		l.countLosses(ctx, s)
+		s := w.Standby(*w.selection.Load())
+		s.Src = w.src
+		w.countLosses(ctx, s)
 		request, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 		rows, err := latecommit.Find(request, s)
 		cancel()
@@ -29,23 +39,16 @@ func (l *link) watchLateCommits(ctx context.Context) {
 		if err != nil {
 			continue // a source that does not respond is what a failover is for
 		}
-		if len(rows) > 0 && len(l.lateCommits()) == 0 {
-			l.log.Warn("a group has committed on the old source since the failover", "group", rows[0].Group, "topic", rows[0].Topic, "remedy", model.CarryAdvice(l.cfg.Name).String())
+		if len(rows) > 0 && len(w.lateCommits.Load()) == 0 {
+			w.log.Warn("a group has committed on the old source since the failover", "group", rows[0].Group, "topic", rows[0].Topic, "remedy", model.CarryAdvice(w.cfg.Name).String())
 		}
-		l.late.Store(&rows)
+		w.lateCommits.Store(rows)
 	}
-}
-
-func (l *link) lateCommits() []checkpoint.Row {
-	if rows := l.late.Load(); rows != nil {
-		return *rows
-	}
-	return nil
 }
 
 // withLateCommits returns a pass whose rows show the later commits.
-func (l *link) withLateCommits(p checkpoint.Pass) checkpoint.Pass {
-	late := l.lateCommits()
+func (w *lossWatch) withLateCommits(p checkpoint.Pass) checkpoint.Pass {
+	late := w.lateCommits.Load()
 	if len(late) == 0 {
 		return p
 	}
@@ -57,4 +60,40 @@ func (l *link) withLateCommits(p checkpoint.Pass) checkpoint.Pass {
 		}
 	}
 	return p
+}
+
+// countLosses counts the records that the link's failovers have lost. A known loss is recounted, since producers may still
+// deliver records from before the failover, but at growing intervals, since counting reads them. The count is retained if the
+// source fails again.
+func (w *lossWatch) countLosses(ctx context.Context, s *failover.Standby) {
+	var losses []api.Loss
+	for _, stop := range slices.Backward(w.View.Stops()) {
+		run, _ := w.Runs.Run(stop.ID)
+		if settle := run.Step(failover.StepSettle); stop.Lifted || w.Runs.Returning(stop) || run.Plan.Kind != model.KindFailover || settle == nil || settle.Ended.IsZero() {
+			continue
+		}
+		loss := cmp.Or(xslices.Filter(w.losses.Load(), func(loss api.Loss) bool { return loss.Run == run.ID })...)
+		if time.Since(loss.At) >= recountAfter(loss, loss.At.Sub(stop.At)) {
+			if a, err := s.After(ctx, run); err == nil && (a.Known || loss.Records == nil) {
+				loss = standby.Loss(run.ID, a)
+			}
+		}
+		losses = append(losses, loss)
+		if len(stop.Topics) == 0 {
+			break // a failover of the whole link includes the earlier waves
+		}
+	}
+	losses = slices.DeleteFunc(losses, func(loss api.Loss) bool { return loss.Run == "" }) // the target did not respond
+	w.losses.Store(losses)
+}
+
+// recountAfter returns how long a count stays valid. age is the time from the failover to that count.
+func recountAfter(loss api.Loss, age time.Duration) time.Duration {
+	switch {
+	case loss.Records != nil:
+		return max(time.Minute, age/4)
+	case loss.Offsets > 0:
+		return min(time.Minute, age/20)
+	}
+	return 0
 }

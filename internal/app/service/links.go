@@ -115,26 +115,21 @@ func (s *links) names() []string {
 	return xslices.Map(s.now(), func(r *running) string { return r.cfg.Name })
 }
 
-// groups returns the consumer groups of the links that this node syncs.
-func (s *links) groups() []checkpoint.LinkGroups {
-	var out []checkpoint.LinkGroups
-	for _, r := range s.now() {
-		if r.syncs() {
-			out = append(out, checkpoint.LinkGroups{Link: r.cfg.Name, Pass: r.link.groups.Last(), Ages: r.link, Alarms: r.link.alarms.All()})
-		}
-	}
-	return out
+// synced returns the links whose topics and groups this node syncs.
+func (s *links) synced() []*link {
+	return xslices.Map(xslices.Filter(s.now(), (*running).syncs), func(r *running) *link { return r.link })
 }
 
-// topics returns the topics of the links that this node syncs.
+func (s *links) groups() []checkpoint.LinkGroups {
+	return xslices.Map(s.synced(), func(l *link) checkpoint.LinkGroups {
+		return checkpoint.LinkGroups{Link: l.cfg.Name, Pass: l.groups.Last(), Ages: l.groups, Alarms: l.groups.alarms.All()}
+	})
+}
+
 func (s *links) topics() []topicsync.LinkTopics {
-	var out []topicsync.LinkTopics
-	for _, r := range s.now() {
-		if r.syncs() {
-			out = append(out, topicsync.LinkTopics{Link: r.cfg.Name, Topics: r.link.syncer.Topics(), Report: r.link.keeper.Report()})
-		}
-	}
-	return out
+	return xslices.Map(s.synced(), func(l *link) topicsync.LinkTopics {
+		return topicsync.LinkTopics{Link: l.cfg.Name, Topics: l.syncer.Topics(), Report: l.keeper.Report()}
+	})
 }
 
 // syncs reports whether this node syncs the link's topics and groups.

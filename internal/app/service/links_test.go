@@ -15,7 +15,7 @@ import (
 
 // linkThat is a link in one of its states of life.
 func linkThat(name string, isReady, ended bool, err error) *running {
-	r := &running{cfg: config.Link{Name: name}, link: &link{}, done: make(chan struct{})}
+	r := &running{cfg: config.Link{Name: name}, link: &link{startCheck: &startCheck{}}, done: make(chan struct{})}
 	r.link.ready.Store(isReady)
 	if ended {
 		r.close(err)

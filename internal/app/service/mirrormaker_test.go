@@ -19,8 +19,7 @@ import (
 )
 
 func mirrorTopicsOf(m config.MirrorMaker) []string {
-	l := &link{log: slog.New(slog.DiscardHandler)}
-	w := l.newMirror(config.Link{Source: "primary", Target: "backup", MirrorMaker: m})
+	w := newMirrorMakerTopics(&linkEnv{log: slog.New(slog.DiscardHandler), cfg: config.Link{Source: "primary", Target: "backup", MirrorMaker: m}}).writer
 	if w == nil {
 		return nil
 	}
@@ -55,22 +54,22 @@ func TestMirror_TopicsByTheConfiguration(t *testing.T) {
 func TestMirror_ProblemsShow(t *testing.T) {
 	t.Parallel()
 	dead := linktest.DialWith(t, config.Cluster{Name: "backup", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{Timeout: time.Second})
-	l := &link{log: slog.New(slog.DiscardHandler), src: dead, State: standby.State{Dst: dead}}
 	cfg := config.Link{Source: "primary", Target: "backup", MirrorMaker: config.MirrorMaker{Topics: true}}
-	l.setSelection(cfg)
-	l.mirror = l.newMirror(cfg)
+	e := &linkEnv{cfg: cfg, log: slog.New(slog.DiscardHandler), src: dead, State: standby.State{Dst: dead}}
+	e.selection.Store(&cfg)
+	m := newMirrorMakerTopics(e)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); l.keepMirror(ctx) }()
+	go func() { defer close(done); m.Run(ctx) }()
 	defer func() { cancel(); <-done }()
 	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-		ps := l.mirrorProblems(time.Now().Add(2 * waitsLong))
+		ps := m.problems(time.Now().Add(2 * waitsLong))
 		bad := slices.ContainsFunc(ps, func(p api.TopicProblem) bool {
 			return p.State != api.TopicNotInSync || p.Detail == "" || p.Remedy == ""
 		})
 		return len(ps) == 4 && !bad, fmt.Sprintf("%+v", ps)
 	})
-	if ps := l.mirrorProblems(time.Now().Add(-waitsLong)); len(ps) > 0 {
+	if ps := m.problems(time.Now().Add(-waitsLong)); len(ps) > 0 {
 		t.Errorf("what is only young shows: %+v", ps)
 	}
 }

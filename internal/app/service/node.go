@@ -102,10 +102,10 @@ func newNode(set *Settings, o Options, rules ruleSets, home *cluster.Home) *Node
 	n.metrics = replicator.NewMetrics(n.registry)
 	n.links = newLinks(n)
 	n.registry.MustRegister(replicator.NewCollector(cfg.Metrics.PerLane, n.links.ownStatus))
-	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), failoverCollector{n.links}, drill.NewCollector(n.links.drills))
+	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), linkCollector{n.links}, drill.NewCollector(n.links.drills))
 	n.registry.MustRegister(verify.NewCollector(n.links.verifications), schemas.NewCollector(n.links.schemaStatuses))
 	n.snaps, n.archives = newSnapshots(n), newArchives(n)
-	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status), archiveCollector{n.archives}, offsetsCollector{n.links}, cutCollector{n.links})
+	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status), archiveCollector{n.archives})
 	n.reload = newReloader(set, n.apply, n.registry, log)
 	n.tokens = &tokens{log: log, cfg: cfg}
 	n.reload.local = n.tokens.apply

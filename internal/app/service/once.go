@@ -3,28 +3,58 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
 )
 
+// runOnce is attend for run --once. It rejects a source that was replaced.
+func (l *link) runOnce(ctx context.Context) error {
+	defer l.noteOnce(ctx)
+	defer l.repartitioning.copier.Start(ctx)()
+	tasks := []func(context.Context){l.cutter.Run}
+	if l.cfg.KeepsTransactions() {
+		tasks = append(tasks, newSourceNotes(&l.linkEnv).Run) // stores which topics have transactions
+	}
+	defer parallel.Start(ctx, tasks...)()
+	defer l.syncer.Close()
+	if err := l.refuseReplaced(); err != nil {
+		return err
+	}
+	err := l.copyOnce(ctx)
+	if errors.Is(err, topicsync.ErrClusterChanged) {
+		_, _ = l.manager.LookAtSource(ctx) // refuseReplaced reads the result
+	}
+	return cmp.Or(l.refuseReplaced(), err)
+}
+
+func (l *link) refuseReplaced() error {
+	r, _ := l.manager.Replaced()
+	if r == nil {
+		return nil
+	}
+	return model.Refused(model.LaneAdvice(model.ReasonSourceReplaced, model.Lane{Link: l.cfg.Name}, 0).Wrap(errors.New("the source was replaced: " + r.Detail)))
+}
+
 // copyOnce copies what the source holds now: the ends are taken after every lane is known, and it returns when all of
 // them have been reached. Lanes that cannot be copied make it partly done.
 func (l *link) copyOnce(ctx context.Context) error {
-	if err := l.startSchemasOnce(ctx); err != nil {
+	if err := l.schemaSync.startOnce(ctx); err != nil {
 		return err
 	}
 	if err := l.beginOnce(ctx); err != nil {
 		return err
 	}
-	sinksErr := l.findSinksOnce(ctx) // before the ACLs, which include those of synced groups
+	sinksErr := l.sinkSearch.once(ctx) // before the ACLs, which include those of synced groups
 	if err := l.keeper.Once(ctx); err != nil {
 		return err
 	}
@@ -33,7 +63,7 @@ func (l *link) copyOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := l.syncSchemasOnce(ctx); err != nil { // for the records that were written since the first sync
+	if err := l.schemaSync.syncOnce(ctx); err != nil { // for the records that were written since the first sync
 		return model.Partial(err)
 	}
 	failed := l.failedTopics()
@@ -41,21 +71,21 @@ func (l *link) copyOnce(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		done, stopped := l.manager.Reached(ends)
-		if err := l.syncLearnedSchemas(ctx); err != nil {
+		if err := l.schemaSync.syncLearned(ctx); err != nil {
 			return model.Partial(err)
 		}
-		if also, alsoStopped := l.copier.Reached(endsAt); done && also {
+		if also, alsoStopped := l.repartitioning.copier.Reached(endsAt); done && also {
 			stopped = append(stopped, alsoStopped...)
 			l.manager.FinishLanes(ctx)
-			l.restoreConfigs(ctx)
+			l.refresher.restoreConfigs(ctx)
 			l.warnOfLostKeys(ctx)
-			if err := l.syncGroupsOnce(ctx); err != nil {
+			if err := l.groups.syncOnce(ctx); err != nil {
 				return model.Partial(err)
 			}
 			if err := notCopied(failed, stopped); err != nil {
 				return err
 			}
-			if err := cmp.Or(sinksErr, l.awaitCut(ctx, endsAt)); err != nil {
+			if err := cmp.Or(sinksErr, l.cutter.await(ctx, endsAt)); err != nil {
 				return model.Partial(err)
 			}
 			return nil
@@ -68,18 +98,40 @@ func (l *link) copyOnce(ctx context.Context) error {
 	}
 }
 
-// beginOnce starts the lanes.
-func (l *link) beginOnce(ctx context.Context) error {
+// beginOnce starts the lanes, and refreshes the link if that was requested.
+func (l *link) beginOnce(ctx context.Context) (err error) {
 	if err := l.sliceOnce(ctx); err != nil {
 		return err
 	}
 	if err := l.syncer.Once(ctx); err != nil {
 		return err
 	}
-	if l.ready.Store(true); l.firstRefresh == nil {
+	l.ready.Store(true)
+	r := l.firstRefresh
+	if r == nil {
 		return nil
 	}
-	return l.refreshOnce(ctx, l.firstRefresh)
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	// The passes recreate lost mirrors meanwhile. If they fail, the lanes that wait for them say so.
+	defer parallel.Start(ctx, func(ctx context.Context) { _ = l.syncer.Run(ctx) })()
+	r.Steps, err = l.refresher.refresh(ctx, r.Order)
+	return err
+}
+
+// noteOnce stores the inputs of the failover verdict at the end of run --once. A service stores them continuously.
+func (l *link) noteOnce(ctx context.Context) {
+	if !l.ready.Load() || !l.cfg.Allows().Failover {
+		return
+	}
+	newSourceNotes(&l.linkEnv).note(ctx)
+	if err := l.inventoryKeeper.store(ctx, l.groups.Last()); err != nil && ctx.Err() == nil {
+		l.log.Warn("cannot store the source's topics and groups", "error", err)
+	}
+	if l.View.Barrier(ctx) == nil { // for the report on the lanes, which says whether any is transactional
+		newStableOffsets(&l.linkEnv).store(ctx)
+		l.inventoryKeeper.expireShiftAcks(ctx)
+	}
 }
 
 // presentEnds asks the source's leaders how far each lane can be read now.

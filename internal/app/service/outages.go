@@ -18,7 +18,7 @@ const probeEvery, probeTimeout = 3 * time.Second, 5 * time.Second
 
 // clusterProbe finds out whether a cluster responds. Lanes notice that only while they have records to copy.
 type clusterProbe struct {
-	responded atomic.Pointer[time.Time]        // when it last did; nil if never
+	responded latest[time.Time]                // when it last did; zero if never
 	outage    atomic.Pointer[diagnosis.Outage] // nil while it responds
 }
 
@@ -38,7 +38,7 @@ func (r *running) idle() bool {
 // presumedIdle reports whether an outage keeps a link from reading or storing that it is idle. The link in the other direction is
 // active then, and reports that outage.
 func (r *running) presumedIdle() bool {
-	if r.link == nil || r.link.waits.Load() == nil {
+	if r.link == nil || r.link.startCheck.waits.Load() == nil {
 		return false
 	}
 	sourceDown, targetDown := r.source.outage.Load() != nil, r.target.outage.Load() != nil
@@ -52,12 +52,12 @@ func (r *running) presumedIdle() bool {
 
 // unusedReverse reports whether a reverse link waits for its first start. No failback has released it then.
 func (r *running) unusedReverse() bool {
-	return r.cfg.ReverseOf != "" && r.link != nil && r.link.waits.Load() != nil && r.link.neverRan.Load()
+	return r.cfg.ReverseOf != "" && r.link != nil && r.link.startCheck.waits.Load() != nil && r.link.startCheck.neverRan.Load()
 }
 
 func (p *clusterProbe) run(ctx context.Context, c *kafka.Cluster, idle func() bool) {
 	defer p.outage.Store(nil)
-	defer p.responded.Store(nil)
+	defer p.responded.Store(time.Time{})
 	var failedAt time.Time
 	for ; ctx.Err() == nil && !idle(); pause.For(ctx, probeEvery) { // an idle link is replaced when it becomes active
 		began := time.Now()
@@ -67,12 +67,12 @@ func (p *clusterProbe) run(ctx context.Context, c *kafka.Cluster, idle func() bo
 		switch {
 		case err == nil:
 			failedAt = time.Time{}
-			p.responded.Store(new(time.Now()))
+			p.responded.Store(time.Now())
 			p.outage.Store(nil)
 		case failedAt.IsZero():
 			failedAt = began
 		default:
-			p.outage.Store(&diagnosis.Outage{Since: cmp.Or(p.lastResponse(), failedAt), Err: err})
+			p.outage.Store(&diagnosis.Outage{Since: cmp.Or(p.responded.Load(), failedAt), Err: err})
 		}
 	}
 }
@@ -82,12 +82,5 @@ func (p *clusterProbe) up() (value float64, known bool) {
 	if p.outage.Load() != nil {
 		return 0, true
 	}
-	return 1, p.responded.Load() != nil
-}
-
-func (p *clusterProbe) lastResponse() time.Time {
-	if at := p.responded.Load(); at != nil {
-		return *at
-	}
-	return time.Time{}
+	return 1, !p.responded.Load().IsZero()
 }

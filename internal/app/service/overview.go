@@ -126,7 +126,7 @@ func (r *running) stateText(a api.Link) string {
 		all := l.Verified.Mismatches()
 		open := slices.DeleteFunc(all, func(m verify.Mismatch) bool { return m.Ack != nil })
 		text += fmt.Sprintf("%p", l.selection.Load())
-		text += fmt.Sprintln(l.ready.Load(), l.placement.Leads(), len(l.findings()), len(all), len(open))
+		text += fmt.Sprintln(l.ready.Load(), l.placement.Leads(), len(l.stateWatch.findings()), len(all), len(open))
 		text += l.inputsText(time.Now())
 	}
 	return text

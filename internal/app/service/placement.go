@@ -100,7 +100,7 @@ func (p *local) Leave(ctx context.Context, topics []string) {
 
 // forMember returns what the cluster needs of the link.
 func (l *link) forMember() member.Link {
-	return member.Link{Name: l.cfg.Name, Log: l.log, Manager: l.manager, Remake: l.syncer.Remake, Selects: l.hasLanes, SyncConfigs: l.syncConfigs}
+	return member.Link{Name: l.cfg.Name, Log: l.log, Manager: l.manager, Remake: l.syncer.Remake, Selects: l.hasLanes, SyncConfigs: l.configSync.syncTopic}
 }
 
 // memberLink finds a link for a call of another node.

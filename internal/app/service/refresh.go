@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/slicelog"
+	"lockstep/topicsync/configs"
 )
 
 // Refresh makes a run with Mode.Once refresh one link first, and leave the others alone.
@@ -27,22 +28,29 @@ type Refresh struct {
 	Steps   []model.OrderStep // the outcome, once the run has ended
 }
 
+// refresher empties the mirrors of a staging link, and restores the topic configs that it changes for that.
+type refresher struct {
+	*linkEnv
+	configs    *configs.Part
+	refreshing sync.Mutex // held during a refresh
+}
+
 // refresh empties the mirrors of a staging link and starts their lanes again. It returns one step for each topic.
-func (l *link) refresh(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	if err := l.atWork(); err != nil {
+func (r *refresher) refresh(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
+	if err := r.atWork(); err != nil {
 		return nil, err
 	}
-	if !l.refreshing.TryLock() {
+	if !r.refreshing.TryLock() {
 		return nil, errors.New("a refresh of the link is in progress")
 	}
-	defer l.refreshing.Unlock()
-	plan, err := l.PlanRefresh(ctx, l.src, *l.selection.Load(), o)
+	defer r.refreshing.Unlock()
+	plan, err := r.PlanRefresh(ctx, r.src, *r.selection.Load(), o)
 	if err != nil {
 		return nil, err
 	}
 	whole := len(o.Topics) == 0
 	// One lane that cannot be refreshed keeps its whole topic as it is.
-	if err := l.orderRefresh(ctx, o, plan, true); err != nil || o.DryRun {
+	if err := r.orderRefresh(ctx, o, plan, true); err != nil || o.DryRun {
 		return standby.Steps(plan), err
 	}
 	topics := possibleTopics(plan)
@@ -52,26 +60,26 @@ func (l *link) refresh(ctx context.Context, o model.Order) ([]model.OrderStep, e
 	if whole && len(topics) == len(plan) {
 		topics = nil // also for topics that are found later
 	}
-	defer l.restoreConfigsLocked(context.WithoutCancel(ctx))
-	if err := l.makeDeletable(ctx, plan); err != nil {
+	defer r.restoreConfigsLocked(context.WithoutCancel(ctx))
+	if err := r.makeDeletable(ctx, plan); err != nil {
 		return nil, err
 	}
 	failpoint.Pass("before_refresh")
-	if err := l.storePeriod(ctx, o, plan); err != nil {
+	if err := r.storePeriod(ctx, o, plan); err != nil {
 		return nil, fmt.Errorf("store the period: %w", err)
 	}
-	if err := l.manager.RenewSlice(ctx, topics); err != nil {
+	if err := r.manager.RenewSlice(ctx, topics); err != nil {
 		return nil, err
 	}
-	err = l.orderRefresh(ctx, o, plan, false)
+	err = r.orderRefresh(ctx, o, plan, false)
 	failpoint.Pass("after_refresh")
 	return standby.Steps(plan), err
 }
 
 // storePeriod gives the order's period to the topics that are refreshed. An order without one returns them to the link's slice.
-func (l *link) storePeriod(ctx context.Context, o model.Order, plan []standby.RefreshStep) error {
+func (r *refresher) storePeriod(ctx context.Context, o model.Order, plan []standby.RefreshStep) error {
 	if len(o.Topics) > 0 {
-		return l.Slices.SetPeriod(ctx, o.Period, possibleTopics(plan))
+		return r.Slices.SetPeriod(ctx, o.Period, possibleTopics(plan))
 	}
 	var refused []string
 	for _, s := range plan {
@@ -79,7 +87,7 @@ func (l *link) storePeriod(ctx context.Context, o model.Order, plan []standby.Re
 			refused = append(refused, s.Topic)
 		}
 	}
-	return l.Slices.SetLinkPeriod(ctx, o.Period, refused)
+	return r.Slices.SetLinkPeriod(ctx, o.Period, refused)
 }
 
 func possibleTopics(plan []standby.RefreshStep) (topics []string) {
@@ -92,12 +100,12 @@ func possibleTopics(plan []standby.RefreshStep) (topics []string) {
 }
 
 // orderRefresh gives the order to the lanes of the steps that are not refused, and notes their outcomes in the steps.
-func (l *link) orderRefresh(ctx context.Context, o model.Order, plan []standby.RefreshStep, dryRun bool) error {
+func (r *refresher) orderRefresh(ctx context.Context, o model.Order, plan []standby.RefreshStep, dryRun bool) error {
 	o.Topics, o.DryRun = possibleTopics(plan), dryRun
 	if len(o.Topics) == 0 {
 		return nil
 	}
-	steps, err := l.placement.Order(ctx, o)
+	steps, err := r.placement.Order(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -114,12 +122,12 @@ func (l *link) orderRefresh(ctx context.Context, o model.Order, plan []standby.R
 		done[subject]++
 	}
 	known := make(map[string]int)
-	for _, id := range l.View.Lanes() {
+	for _, id := range r.View.Lanes() {
 		known[id.Topic]++
 	}
 	for i := range plan {
 		s := &plan[i]
-		problem := cmp.Or(problems[s.Subject], problems[l.cfg.Name])
+		problem := cmp.Or(problems[s.Subject], problems[r.cfg.Name])
 		if problem == "" && done[s.Subject] < known[s.Topic] {
 			problem = "not all of its lanes are running; lockstep lanes list shows them"
 		}
@@ -135,8 +143,8 @@ func (l *link) orderRefresh(ctx context.Context, o model.Order, plan []standby.R
 }
 
 // makeDeletable lets compacted mirrors accept DeleteRecords. Their configs are stored first, so that they are restored after a crash.
-func (l *link) makeDeletable(ctx context.Context, plan []standby.RefreshStep) error {
-	stored, originals := l.Slices.Configs(), make(map[string]*slicelog.Configs)
+func (r *refresher) makeDeletable(ctx context.Context, plan []standby.RefreshStep) error {
+	stored, originals := r.Slices.Configs(), make(map[string]*slicelog.Configs)
 	var changes []kafka.TopicChange
 	for _, s := range plan {
 		if s.Refused != "" || s.Compacted == nil {
@@ -149,10 +157,10 @@ func (l *link) makeDeletable(ctx context.Context, plan []standby.RefreshStep) er
 	if len(changes) == 0 {
 		return nil
 	}
-	if err := l.Slices.SetConfigs(ctx, originals); err != nil {
+	if err := r.Slices.SetConfigs(ctx, originals); err != nil {
 		return fmt.Errorf("store the configs of compacted target topics: %w", err)
 	}
-	results, err := l.Dst.AlterTopics(ctx, false, changes...)
+	results, err := r.Dst.AlterTopics(ctx, false, changes...)
 	if failed := results.Failed(); failed.Err != nil {
 		err = fmt.Errorf("topic %s: %w", failed.Name, failed.Explained())
 	}
@@ -162,31 +170,31 @@ func (l *link) makeDeletable(ctx context.Context, plan []standby.RefreshStep) er
 	return nil
 }
 
-// keepRestored restores, until ctx ends, the configs that an interrupted refresh left changed.
-func (l *link) keepRestored(ctx context.Context) {
-	for l.cfg.Allows().Refresh || len(l.Slices.Configs()) > 0 {
-		if l.restoreConfigs(ctx); !pause.For(ctx, retryEvery) {
+// Run restores, until ctx ends, the configs that an interrupted refresh left changed.
+func (r *refresher) Run(ctx context.Context) {
+	for r.cfg.Allows().Refresh || len(r.Slices.Configs()) > 0 {
+		if r.restoreConfigs(ctx); !pause.For(ctx, retryEvery) {
 			return
 		}
 	}
 }
 
-func (l *link) restoreConfigs(ctx context.Context) {
-	if len(l.Slices.Configs()) > 0 && l.refreshing.TryLock() {
-		defer l.refreshing.Unlock()
-		l.restoreConfigsLocked(ctx)
+func (r *refresher) restoreConfigs(ctx context.Context) {
+	if len(r.Slices.Configs()) > 0 && r.refreshing.TryLock() {
+		defer r.refreshing.Unlock()
+		r.restoreConfigsLocked(ctx)
 	}
 }
 
 // restoreConfigsLocked undoes makeDeletable, except where a lane that is being opened may still have records to delete.
-func (l *link) restoreConfigsLocked(ctx context.Context) {
-	due := l.Slices.Configs()
+func (r *refresher) restoreConfigsLocked(ctx context.Context) {
+	due := r.Slices.Configs()
 	if len(due) == 0 {
 		return
 	}
-	_, lanes := l.placement.Lanes()
+	_, lanes := r.placement.Lanes()
 	for s := range lanes {
-		if s.State == model.StateOpening || s.State == model.StateWaiting || s.State == model.StateRetrying && s.Opening < l.View.Mapped(s.Lane).Opening {
+		if s.State == model.StateOpening || s.State == model.StateWaiting || s.State == model.StateRetrying && s.Opening < r.View.Mapped(s.Lane).Opening {
 			delete(due, s.Topic)
 		}
 	}
@@ -194,26 +202,15 @@ func (l *link) restoreConfigsLocked(ctx context.Context) {
 	defer cancel()
 	restored := make(map[string]*slicelog.Configs)
 	for topic, c := range due {
-		results, err := l.Dst.AlterTopics(ctx, false, kafka.TopicChange{Topic: c.Mirror, Configs: c.Values})
+		results, err := r.Dst.AlterTopics(ctx, false, kafka.TopicChange{Topic: c.Mirror, Configs: c.Values})
 		if err = cmp.Or(err, results.Failed().Err); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			l.log.Warn("cannot restore the cleanup.policy of a refreshed topic yet", "topic", c.Mirror, "error", err)
+			r.log.Warn("cannot restore the cleanup.policy of a refreshed topic yet", "topic", c.Mirror, "error", err)
 			continue
 		}
 		restored[topic] = nil
 	}
-	if err := l.Slices.SetConfigs(ctx, restored); err != nil {
-		l.log.Warn("cannot store that the configs of refreshed topics are restored", "error", err)
+	if err := r.Slices.SetConfigs(ctx, restored); err != nil {
+		r.log.Warn("cannot store that the configs of refreshed topics are restored", "error", err)
 	}
-	l.configSync.Forget()
-}
-
-// refreshOnce refreshes the link in a run that has no loop over the topics. It runs that loop meanwhile, which recreates lost mirrors.
-func (l *link) refreshOnce(ctx context.Context, r *Refresh) (err error) {
-	var syncing sync.WaitGroup
-	defer syncing.Wait()
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	syncing.Go(func() { _ = l.syncer.Run(ctx) }) // if it fails, the lanes that wait for it say so
-	r.Steps, err = l.refresh(ctx, r.Order)
-	return err
+	r.configs.Forget()
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
-	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/feature/repartition"
@@ -21,63 +19,35 @@ import (
 type repartitioning struct {
 	placement
 	copier  *repartition.Copier
-	l       *link
+	node    string
 	existed bool
 }
 
 // newRepartitioning wraps the link's placement.
 func (l *link) newRepartitioning() {
 	lanes := l.placement
-	l.copier = repartition.New(repartition.Options{Config: func() config.Link { return *l.selection.Load() }, Link: l.manager, Source: l.src, Target: l.Dst,
-		Journal: l.Repartitioned, Held: l.holdsTopic, Retire: l.retireLanes, Remake: l.syncer.Remake, ToLanes: lanes.Offer, Logger: l.log})
-	l.placement = &repartitioning{placement: lanes, copier: l.copier, l: l}
+	copier := repartition.New(repartition.Options{Config: func() config.Link { return *l.selection.Load() }, Link: l.manager, Source: l.src, Target: l.Dst,
+		Journal: l.Repartitioned, Held: l.holdsTopic, Retire: l.topicPasses.retireLanes, Remake: l.syncer.Remake, ToLanes: lanes.Offer, Logger: l.log})
+	l.repartitioning = &repartitioning{placement: lanes, copier: copier, node: l.node}
+	l.placement = l.repartitioning
 }
 
 // hasLanes is selects without the repartitioned topics.
 func (l *link) hasLanes(topic string) (dst string, ok bool) {
 	dst, ok = l.selects(topic)
-	return dst, ok && !l.cfg.Repartitions(topic) && !l.copier.Has(topic)
+	return dst, ok && !l.cfg.Repartitions(topic) && !l.repartitioning.copier.Has(topic)
 }
 
-// holdsTopic says why a topic may not be written now, and what ends that; or "".
-func (l *link) holdsTopic(topic string) (why string, remedy model.Advice) {
-	if r, _ := l.manager.Replaced(); r != nil {
-		return r.Detail, model.LaneAdvice(model.ReasonSourceReplaced, model.Lane{Link: l.cfg.Name}, 0)
-	}
-	for _, p := range l.View.Pauses() {
-		if p.Topic == topic {
-			return fmt.Sprintf("the topic is paused by %s since %s", p.By, p.At.UTC().Format(time.RFC3339)), p.Advice(l.cfg.Name)
-		}
-	}
-	return l.holdsSettings(), nil
-}
-
-// retireLanes removes the offset maps and the synced offsets of a topic that is repartitioned from now on.
-func (l *link) retireLanes(ctx context.Context, topic string) error {
-	lanes := slices.Collect(maps.Keys(l.View.Identities(func(id model.Lane, _ model.Identity) bool { return id.Topic == topic })))
-	if len(lanes) == 0 {
-		return nil
-	}
-	keys := make(map[checkpoint.Key]bool, len(lanes))
-	for _, id := range lanes {
-		keys[checkpoint.Key{Topic: topic, Partition: id.Partition}] = true
-	}
-	if err := l.groups.Forget(ctx, keys); err != nil {
-		return err
-	}
-	return l.manager.Retire(ctx, lanes)
-}
-
-// withRepartitioned adds the partitions of repartitioned topics to lanes that are in order.
-func (l *link) withRepartitioned(lanes []model.LaneStatus) []model.LaneStatus {
-	copied := l.copier.Status()
+// withOwn adds the partitions of repartitioned topics to lanes that are in order.
+func (p *repartitioning) withOwn(lanes []model.LaneStatus) []model.LaneStatus {
+	copied := p.copier.Status()
 	if len(copied) == 0 {
 		return lanes
 	}
 	topics := make(map[string]bool)
 	for i := range copied {
-		if topics[copied[i].Topic] = true; l.placement.Shared() {
-			copied[i].Node = l.node.ID
+		if topics[copied[i].Topic] = true; p.Shared() {
+			copied[i].Node = p.node
 		}
 	}
 	lanes = append(slices.DeleteFunc(lanes, func(s model.LaneStatus) bool { return topics[s.Topic] }), copied...)
@@ -114,7 +84,7 @@ func (p *repartitioning) Leave(ctx context.Context, topics []string) {
 }
 
 func (p *repartitioning) WithOthers(own []model.LaneStatus) []model.LaneStatus {
-	return p.l.withRepartitioned(p.placement.WithOthers(own))
+	return p.withOwn(p.placement.WithOthers(own))
 }
 
 // Order executes the part of a command that is about repartitioned topics, and passes on the rest.

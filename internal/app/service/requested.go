@@ -13,30 +13,35 @@ import (
 // requestedWait is how long a requested task waits for a link that has only just started.
 const requestedWait = 2 * time.Second
 
-// runRequested runs the tasks that requests start, until ctx ends, and waits for them. So a task outlives its request, but not
-// the link or this node's time as the leader.
-func (l *link) runRequested(ctx context.Context) {
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
+// requestedTasks runs the tasks that requests start. A task outlives its request, but not the link or this node's time as the leader.
+type requestedTasks struct {
+	link  string
+	tasks chan func(context.Context)
+}
+
+// Run runs the tasks until ctx ends, and waits for them.
+func (r *requestedTasks) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	for {
 		select {
-		case task := <-l.requested:
-			tasks.Go(func() { task(ctx) })
+		case task := <-r.tasks:
+			wg.Go(func() { task(ctx) })
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// start hands a task to runRequested. command does the same without the service.
-func (l *link) start(ctx context.Context, command string, task func(context.Context)) error {
+// start hands a task to Run. command does the same without the service.
+func (r *requestedTasks) start(ctx context.Context, command string, task func(context.Context)) error {
 	select {
-	case l.requested <- task:
+	case r.tasks <- task:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-time.After(requestedWait):
-		return &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeNotReady, Message: fmt.Sprintf("link %s has not started yet", l.cfg.Name),
+		return &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeNotReady, Message: fmt.Sprintf("link %s has not started yet", r.link),
 			Hint: "lockstep status shows what it waits for; " + command + " needs no service"}
 	}
 }

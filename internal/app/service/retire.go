@@ -9,28 +9,35 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
 	"lockstep/topicsync/drift"
 )
 
-var _ topicsync.Retirer = (*link)(nil)
+// retirement removes what a link has stored of topics that it no longer copies.
+type retirement struct {
+	*linkEnv
+	groups     *checkpoint.Syncer
+	configSync *configSync
+	abandoned  map[string]bool // the mirrors that Abandon has handled; only passes over the topics use it
+}
 
 // stored is topicsync.Options.Stored. A run that is not done needs the state of its topics, and a refresh deletes mirrors itself.
-func (l *link) stored(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity {
+func (r *retirement) stored(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity {
 	lanes := make(map[model.Lane]model.Identity)
-	maps.Copy(lanes, l.View.Identities(match))
-	for _, id := range l.RepartitionedLanes() {
-		if was, ok := l.Known(id); ok && match(id, was) {
+	maps.Copy(lanes, r.View.Identities(match))
+	for _, id := range r.RepartitionedLanes() {
+		if was, ok := r.Known(id); ok && match(id, was) {
 			lanes[id] = was
 		}
 	}
 	if len(lanes) == 0 {
 		return lanes
 	}
-	ended, moved, refreshing := l.EndedTopics(), l.Standby(*l.selection.Load()).HandedOver(), l.Slices.Configs()
-	_, failedOver := l.FailedOver()
+	ended, moved, refreshing := r.EndedTopics(), r.Standby(*r.selection.Load()).HandedOver(), r.Slices.Configs()
+	_, failedOver := r.FailedOver()
 	for id, was := range lanes {
 		if moved[id.Topic] { // it is in use as long as the target has any topic of that name
 			was.Dst = model.TopicID{}
@@ -44,62 +51,70 @@ func (l *link) stored(match func(model.Lane, model.Identity) bool) map[model.Lan
 }
 
 // Retire implements topicsync.Retirer.
-func (l *link) Retire(ctx context.Context, lanes []model.Lane) error {
+func (r *retirement) Retire(ctx context.Context, lanes []model.Lane) error {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	var topics []string
-	keys := make(map[checkpoint.Key]bool, len(lanes))
+	keys := keysOf(lanes)
 	for _, id := range lanes {
-		keys[checkpoint.Key{Topic: id.Topic, Partition: id.Partition}] = true
-		was, _ := l.Known(id)
-		if r, ok := l.Configs.Of(id.Topic); ok && id.Partition == 0 && !r.DstID.Differs(was.Dst) { // otherwise the topic may have a new mirror
+		was, _ := r.Known(id)
+		if c, ok := r.Configs.Of(id.Topic); ok && id.Partition == 0 && !c.DstID.Differs(was.Dst) { // otherwise the topic may have a new mirror
 			topics = append(topics, id.Topic)
 		}
 	}
-	if err := l.manager.Superseded(); err != nil {
+	if err := r.manager.Superseded(); err != nil {
 		return err
 	}
-	if err := errors.Join(l.groups.Forget(ctx, keys), l.Configs.Forget(ctx, topics), l.liftStops(ctx, keys)); err != nil {
+	if err := errors.Join(r.groups.Forget(ctx, keys), r.Configs.Forget(ctx, topics), r.liftStops(ctx, keys)); err != nil {
 		return err
 	}
 	for _, id := range lanes {
-		if err := l.Repartitioned.Forget(ctx, id.Topic); err != nil {
+		if err := r.Repartitioned.Forget(ctx, id.Topic); err != nil {
 			return err
 		}
 	}
-	return l.manager.Retire(ctx, lanes) // last, since the next pass finds the rest by the lanes
+	return r.manager.Retire(ctx, lanes) // last, since the next pass finds the rest by the lanes
+}
+
+// retireLanes removes the offset maps and the synced offsets of a topic that is repartitioned from now on.
+func (r *retirement) retireLanes(ctx context.Context, topic string) error {
+	lanes := slices.Collect(maps.Keys(r.View.Identities(func(id model.Lane, _ model.Identity) bool { return id.Topic == topic })))
+	if len(lanes) == 0 {
+		return nil
+	}
+	if err := r.groups.Forget(ctx, keysOf(lanes)); err != nil {
+		return err
+	}
+	return r.manager.Retire(ctx, lanes)
+}
+
+func keysOf(lanes []model.Lane) map[checkpoint.Key]bool {
+	return xslices.Set(lanes, func(id model.Lane) checkpoint.Key { return checkpoint.Key{Topic: id.Topic, Partition: id.Partition} })
 }
 
 // liftStops removes retired topics from the stops of the failovers that moved them.
-func (l *link) liftStops(ctx context.Context, retired map[checkpoint.Key]bool) error {
-	moved := l.Standby(*l.selection.Load()).HandedOver()
-	for _, stop := range l.View.Stops() {
+func (r *retirement) liftStops(ctx context.Context, retired map[checkpoint.Key]bool) error {
+	moved := r.Standby(*r.selection.Load()).HandedOver()
+	for _, stop := range r.View.Stops() {
 		left := slices.DeleteFunc(slices.Clone(stop.Topics), func(topic string) bool { return moved[topic] && retired[checkpoint.Key{Topic: topic}] })
 		if stop.Lifted || len(left) == len(stop.Topics) {
 			continue
 		}
 		stop.Topics, stop.Lifted = left, len(left) == 0 // a stop without topics would stop the link
-		if err := l.NewStore().PutStop(ctx, stop); err != nil {
+		if err := r.NewStore().PutStop(ctx, stop); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// DeletedEarlier implements topicsync.Retirer. A cluster has these lanes in its Raft log, and run --once has nothing to copy for them.
-func (l *link) DeletedEarlier(_ context.Context, lanes []model.Lane) {
-	if l.continuous && !l.placement.Shared() {
-		l.manager.DeletedEarlier(lanes)
-	}
-}
-
 // Abandon implements topicsync.Retirer. Nothing trims such a mirror any more, so it must not keep its unlimited retention.
-func (l *link) Abandon(ctx context.Context, wanted []topicsync.Wanted, dst kafka.Meta) error {
-	scope := drift.Scope{Link: *l.selection.Load(), Now: time.Now(), Order: &drift.Order{Promote: true}}
+func (r *retirement) Abandon(ctx context.Context, wanted []topicsync.Wanted, dst kafka.Meta) error {
+	scope := drift.Scope{Link: *r.selection.Load(), Now: time.Now(), Order: &drift.Order{Promote: true}}
 	for _, w := range wanted {
-		r, _ := l.Configs.Of(w.Src.Name)
-		if old, ok := dst.Topics[r.Dst]; ok && r.Dst != w.Dst.Name && l.Configs.Made(w.Src.Name, old.ID) && !l.abandoned[r.Dst] {
-			t := drift.Topic{Src: w.Src.Name, Dst: r.Dst, DstID: old.ID, DstPartitions: len(old.Parts)}
+		was, _ := r.Configs.Of(w.Src.Name)
+		if old, ok := dst.Topics[was.Dst]; ok && was.Dst != w.Dst.Name && r.Configs.Made(w.Src.Name, old.ID) && !r.abandoned[was.Dst] {
+			t := drift.Topic{Src: w.Src.Name, Dst: was.Dst, DstID: old.ID, DstPartitions: len(old.Parts)}
 			t.DstReplicas, t.DstInSync = old.Replicas()
 			scope.Topics = append(scope.Topics, t)
 		}
@@ -107,14 +122,14 @@ func (l *link) Abandon(ctx context.Context, wanted []topicsync.Wanted, dst kafka
 	if len(scope.Topics) == 0 {
 		return nil
 	}
-	out := l.configSync.Pass(ctx, scope)
+	out := r.configSync.part.Pass(ctx, scope)
 	if out.Blocks() && out.Remedy == "" {
 		return errors.New(out.Why)
 	}
 	for _, t := range scope.Topics {
-		l.abandoned[t.Dst] = true
+		r.abandoned[t.Dst] = true
 	}
-	log := l.log.With("dst_topic", scope.Topics[0].Dst, "topics", len(scope.Topics))
+	log := r.log.With("dst_topic", scope.Topics[0].Dst, "topics", len(scope.Topics))
 	if out.Blocks() {
 		log = log.With("error", out.Why)
 	}

@@ -18,9 +18,9 @@ type schedule struct {
 }
 
 // follow runs a schedule until ctx ends, except while the link is paused or not active.
-func (l *link) follow(ctx context.Context, s schedule) {
+func (e *linkEnv) follow(ctx context.Context, s schedule) {
 	for tried := time.Now(); pause.For(ctx, s.poll); {
-		if s.due(tried, time.Now()) && l.holdsSettings() == "" {
+		if s.due(tried, time.Now()) && e.holdsSettings() == "" {
 			s.run(ctx)
 			tried = time.Now()
 		}

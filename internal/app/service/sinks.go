@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/connect"
+	"lockstep/topicsync"
 )
 
 // sinksEvery is how often the same groups are looked up again. That is only for a group that is older than its connector, and
@@ -22,8 +23,15 @@ const sinksEvery = 10 * time.Second
 
 const sinksExcluded = "groups of Kafka Connect sinks may stay excluded"
 
-// keepSinks looks for Kafka Connect's sinks among the excluded groups until ctx ends.
-func (l *link) keepSinks(ctx context.Context) {
+// sinkSearch finds the groups of Kafka Connect's sinks, so that they are synced.
+type sinkSearch struct {
+	*linkEnv
+	groups *checkpoint.Syncer
+	keeper *topicsync.Keeper
+}
+
+// Run looks for sinks among the excluded groups until ctx ends.
+func (s *sinkSearch) Run(ctx context.Context) {
 	var (
 		finder    connect.Finder
 		failure   grace.Failure
@@ -32,7 +40,7 @@ func (l *link) keepSinks(ctx context.Context) {
 		due       time.Time
 	)
 	for pause.For(ctx, time.Second) {
-		cfg, pass := l.selection.Load(), l.groups.Last()
+		cfg, pass := s.selection.Load(), s.groups.Last()
 		if !cfg.Groups.ConnectSinks || pass.Err != nil {
 			continue
 		}
@@ -41,11 +49,11 @@ func (l *link) keepSinks(ctx context.Context) {
 			continue
 		}
 		search, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
-		found, err := finder.Find(search, l.src, *cfg, groups, connect.FullSearch)
+		found, err := finder.Find(search, s.src, *cfg, groups, connect.FullSearch)
 		cancel()
-		err = cmp.Or(l.storeSinks(ctx, found), err)
+		err = cmp.Or(s.store(ctx, found), err)
 		if report, _ := failure.Observe(time.Now(), err); report && ctx.Err() == nil {
-			l.log.Warn(sinksExcluded, "error", err)
+			s.log.Warn(sinksExcluded, "error", err)
 		}
 		selection, searched, due = cfg, groups, time.Now().Add(sinksEvery)
 	}
@@ -60,29 +68,29 @@ func excludedGroups(pass checkpoint.Pass) (groups []string) {
 	return groups
 }
 
-// findSinksOnce is keepSinks for run --once. Its error is that sinks were found and cannot be stored.
-func (l *link) findSinksOnce(ctx context.Context) error {
-	found, left := connect.Search(ctx, l.src, *l.selection.Load())
+// once is Run for run --once. Its error is that sinks were found and cannot be stored.
+func (s *sinkSearch) once(ctx context.Context) error {
+	found, left := connect.Search(ctx, s.src, *s.selection.Load())
 	if left != nil {
-		l.log.Warn(sinksExcluded, "groups", phrase.List(left.Groups), "error", left.Err)
+		s.log.Warn(sinksExcluded, "groups", phrase.List(left.Groups), "error", left.Err)
 	}
-	return l.storeSinks(ctx, found)
+	return s.store(ctx, found)
 }
 
-// storeSinks stores new sinks, and has their offsets and ACLs synced at once.
-func (l *link) storeSinks(ctx context.Context, found connect.Found) error {
+// store stores new sinks, and has their offsets and ACLs synced at once.
+func (s *sinkSearch) store(ctx context.Context, found connect.Found) error {
 	if len(found) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
-	if err := l.Sinks.Store(ctx, found); err != nil {
+	if err := s.Sinks.Store(ctx, found); err != nil {
 		return err
 	}
 	for _, group := range slices.Sorted(maps.Keys(found)) {
-		l.log.Info("found the group of a Kafka Connect sink", "group", group, "topic", found[group])
+		s.log.Info("found the group of a Kafka Connect sink", "group", group, "topic", found[group])
 	}
-	l.groups.Wake()
-	l.keeper.Wake()
+	s.groups.Wake()
+	s.keeper.Wake()
 	return nil
 }

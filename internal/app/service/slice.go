@@ -16,7 +16,6 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/when"
 	"lockstep/replicator"
-	"lockstep/topicsync/drift"
 )
 
 // tuneSlice sets the start and stop_at of a link and its rules.
@@ -149,23 +148,4 @@ func (l *link) warnOfLostKeys(ctx context.Context) {
 	for _, lost := range check.Run(ctx, slices.Collect(maps.Keys(l.CopiedMirrors(l.cfg)))) {
 		l.log.Warn("the slice leaves out records of a compacted topic", "topic", lost.Topic, "detail", lost.Detail, "remedy", lost.Remedy)
 	}
-}
-
-// withoutFinished removes the topics of which a lane has reached stop_at. Their mirrors keep the slice when the source deletes it.
-func (l *link) withoutFinished(topics []drift.Topic) []drift.Topic {
-	link := *l.selection.Load()
-	return slices.DeleteFunc(topics, func(t drift.Topic) bool {
-		if l.SliceOf(link, t.Src).StopAt == "" {
-			return false
-		}
-		for p := range int32(t.Partitions) {
-			id := model.Lane{Link: l.cfg.Name, Topic: t.Src, Partition: p}
-			if end, ok := l.Slices.End(id); ok {
-				if st, found := l.View.Lane(id); found && st.Cursor.Src == end.Src {
-					return true
-				}
-			}
-		}
-		return false
-	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"lockstep/api"
@@ -26,68 +27,72 @@ type linkFinding struct {
 	Vital bool
 }
 
-// findings returns what the newest check of the state topic found.
-func (l *link) findings() []linkFinding {
-	if err := l.stateLost.Load(); err != nil {
-		return []linkFinding{{Detail: (*err).Error(), Remedy: standby.StateLostAdvice(l.cfg.Name), Vital: true}}
-	}
-	if found := l.found.Load(); found != nil {
-		return *found
-	}
-	return nil
+// stateWatch checks the state topic on every node, and deals with its deletion or truncation.
+type stateWatch struct {
+	*linkEnv
+	found latest[[]linkFinding] // by the newest check
+	lost  atomic.Pointer[error] // set once the state topic is gone
 }
 
-// stateProblems returns the vital findings for the link's status.
-func (l *link) stateProblems() (out []api.TopicProblem) {
-	for _, f := range l.findings() {
-		if f.Vital {
-			out = append(out, api.TopicProblem{Topic: l.StateLog.Topic(), State: api.TopicNotInSync, Detail: f.Detail, Remedy: f.Remedy.String(), Advice: &f.Remedy})
-		}
-	}
-	return out
-}
-
-// watchState checks the state topic until ctx ends or the topic is gone. A target that does not respond shows in the lanes.
-func (l *link) watchState(ctx context.Context) {
-	watch := l.StateLog.NewWatch()
+// Run checks the state topic until ctx ends or the topic is gone. A target that does not respond shows in the lanes.
+func (w *stateWatch) Run(ctx context.Context) {
+	watch := w.StateLog.NewWatch()
 	for ctx.Err() == nil {
 		found, err := watch.Check(ctx)
-		if l.loseState(err) {
+		if w.loseState(err) {
 			return
 		}
 		if err == nil {
-			l.noteFindings(found)
+			w.noteFindings(found)
 		}
 		pause.For(ctx, recheckEvery)
 	}
 }
 
+// findings returns what the newest check of the state topic found.
+func (w *stateWatch) findings() []linkFinding {
+	if err := w.lost.Load(); err != nil {
+		return []linkFinding{{Detail: (*err).Error(), Remedy: standby.StateLostAdvice(w.cfg.Name), Vital: true}}
+	}
+	return w.found.Load()
+}
+
+// problems returns the vital findings for the link's status.
+func (w *stateWatch) problems() (out []api.TopicProblem) {
+	for _, f := range w.findings() {
+		if f.Vital {
+			out = append(out, api.TopicProblem{Topic: w.StateLog.Topic(), State: api.TopicNotInSync, Detail: f.Detail, Remedy: f.Remedy.String(), Advice: &f.Remedy})
+		}
+	}
+	return out
+}
+
 // noteFindings publishes findings, and logs when one appears and when all are gone.
-func (l *link) noteFindings(found []statelog.Finding) {
-	was, now := l.findings(), make([]linkFinding, len(found))
+func (w *stateWatch) noteFindings(found []statelog.Finding) {
+	was, now := w.findings(), make([]linkFinding, len(found))
 	for i, f := range found {
-		recreate := standby.StateLostAdvice(l.cfg.Name).Prefixed("stop lockstep and delete topic " + l.StateLog.Topic() + "; ")
+		recreate := standby.StateLostAdvice(w.cfg.Name).Prefixed("stop lockstep and delete topic " + w.StateLog.Topic() + "; ")
 		now[i] = linkFinding{Detail: f.Detail, Remedy: model.AdviceOf(f.Remedy, f.Advice).Or(recreate), Vital: f.Vital}
-		if !slices.ContainsFunc(was, func(w linkFinding) bool { return w.Detail == f.Detail }) {
-			l.log.Warn("the state topic needs attention", "detail", now[i].Detail, "remedy", now[i].Remedy.String())
+		if !slices.ContainsFunc(was, func(old linkFinding) bool { return old.Detail == f.Detail }) {
+			w.log.Warn("the state topic needs attention", "detail", now[i].Detail, "remedy", now[i].Remedy.String())
 		}
 	}
 	if len(was) > 0 && len(now) == 0 {
-		l.log.Info("the state topic is healthy again")
+		w.log.Info("the state topic is healthy again")
 	}
-	l.found.Store(&now)
+	w.found.Store(now)
 }
 
 // loseState stops the link if err says that its state topic was deleted, and reports whether it does. Nothing more is written,
 // least of all to a new topic of the same name.
-func (l *link) loseState(err error) bool {
+func (w *stateWatch) loseState(err error) bool {
 	if !errors.Is(err, statelog.ErrDeleted) {
 		return false
 	}
-	if l.stateLost.CompareAndSwap(nil, &err) {
-		l.log.Error("the state topic is lost; the link stops", "detail", err.Error(), "remedy", standby.StateLostAdvice(l.cfg.Name).String())
-		l.manager.Abort(model.ReasonStateLost, err)
-		l.StateLog.Close()
+	if w.lost.CompareAndSwap(nil, &err) {
+		w.log.Error("the state topic is lost; the link stops", "detail", err.Error(), "remedy", standby.StateLostAdvice(w.cfg.Name).String())
+		w.manager.Abort(model.ReasonStateLost, err)
+		w.StateLog.Close()
 	}
 	return true
 }

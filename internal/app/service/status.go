@@ -107,21 +107,21 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 	a := api.Link{Name: r.cfg.Name, Source: r.cfg.Source, Target: r.cfg.Target, Groups: api.Counts{ByState: map[string]int{}}}
 	a.Staging = r.cfg.Staging()
 	if l := r.link; l != nil {
-		if why := l.waits.Load(); why != nil {
-			a.Detail = "the link cannot start yet: " + (*why).Error()
+		if why := l.startCheck.waits.Load(); why != nil {
+			a.Detail = "the link cannot start yet: " + why.Error()
 		}
 		a.SourceBrokers, a.TargetBrokers = l.clusters[a.Source].Brokers, l.clusters[a.Target].Brokers
 		a.WithoutRule = l.withoutRule()
 		claim, _ := l.View.Claim()
 		a.SourceID, a.TargetID, a.Pauses = claim.SourceCluster, claim.TargetCluster, l.Pauses()
-		a.Problems = append(problems(l.syncer.Topics(), time.Now()), l.mirrorProblems(time.Now())...)
-		a.Groups, a.Alarms = l.groupView().Counts(), countAlarms(l.alarms.All())
+		a.Problems = slices.Concat(problems(l.syncer.Topics(), time.Now()), l.stateWatch.problems(), l.mirrorMaker.problems(time.Now()))
+		a.Groups, a.Alarms = l.groupView().Counts(), countAlarms(l.groups.alarms.All())
 		for _, u := range l.syncer.Unmatched() {
 			a.Unmatched = append(a.Unmatched, api.Unmatched{Pattern: u.Pattern, Hint: u.Hint})
 		}
 		a.Kept, a.GroupsUnread, a.Drill = apiview.Kept(l.keeper.Report()), groupsUnread(l.groups.Last()), apiDrill(l.Drills.History(), time.Now())
-		a.Schemas = l.schemaStatus()
-		a.Losses = l.countedLosses()
+		a.Schemas = l.schemaSync.status()
+		a.Losses = l.lossWatch.losses.Load()
 		a.Offsets = r.offsets(s.Lanes)
 	}
 	f := linkFacts{figures: s, lanes: lanes, details: a, intruder: r.splitBrain()}
@@ -139,9 +139,9 @@ func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkSta
 	s.Link = r.cfg.Name
 	if r.link != nil {
 		s = r.link.manager.StatusInto(buffer)
-		s.Lanes = r.link.withRepartitioned(s.Lanes)
+		s.Lanes = r.link.repartitioning.withOwn(s.Lanes)
 	}
-	if r.link != nil && slices.ContainsFunc(r.link.lacking(), kafka.Lack.NoSeal) {
+	if r.link != nil && slices.ContainsFunc(r.link.startCheck.lacks.Load(), kafka.Lack.NoSeal) {
 		s.Seal = term.WayNone // known before the first seal is needed
 	}
 	if r.failedOver.Load() != nil {

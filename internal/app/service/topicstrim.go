@@ -15,22 +15,22 @@ import (
 )
 
 // syncAndTrim is a sync that also hands over the mirrors that Lockstep did not create. Their steps come first.
-func (l *link) syncAndTrim(ctx context.Context, scope drift.Scope, order drift.Order, by string) ([]model.OrderStep, error) {
+func (c *configSync) syncAndTrim(ctx context.Context, scope drift.Scope, order drift.Order, by string) ([]model.OrderStep, error) {
 	if syncs, err := scope.Link.Configs.Filter(); err != nil || !scope.Link.Configs.Sync || !syncs(configs.KeyRetention) || !syncs(configs.KeyRetentionBytes) {
-		return nil, fmt.Errorf("link %s does not sync retention: trimming needs configs.sync: true, and no retention in configs.exclude", l.cfg.Name)
+		return nil, fmt.Errorf("link %s does not sync retention: trimming needs configs.sync: true, and no retention in configs.exclude", c.cfg.Name)
 	}
-	lanes, err := trim.Durable{View: l.View}.Lanes(ctx)
+	lanes, err := trim.Durable{View: c.View}.Lanes(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the offset maps: %w", err)
 	}
-	topics := slices.DeleteFunc(scope.Topics, func(t drift.Topic) bool { return !order.Covers(t.Src) || l.Configs.Made(t.Src, t.DstID) })
-	losses := l.trimmer.Preview(ctx, topics, lanes)
+	topics := slices.DeleteFunc(scope.Topics, func(t drift.Topic) bool { return !order.Covers(t.Src) || c.Configs.Made(t.Src, t.DstID) })
+	losses := c.trimmer.Preview(ctx, topics, lanes)
 	for i, t := range topics {
 		if losses[i].Err == nil {
 			order.Trim = append(order.Trim, t.Src)
 		}
 	}
-	report, err := l.keeper.Order(ctx, order)
+	report, err := c.keeper.Order(ctx, order)
 	if err != nil {
 		return nil, err
 	}
@@ -42,15 +42,15 @@ func (l *link) syncAndTrim(ctx context.Context, scope drift.Scope, order drift.O
 		s := trimStep(scope.Link, t, losses[i])
 		switch {
 		case order.DryRun || s.Refused != "":
-		case l.Configs.Made(t.Src, t.DstID):
+		case c.Configs.Made(t.Src, t.DstID):
 			s.Done = true
-			l.log.Info("mirror handed over for trimming", "dst_topic", t.Dst, "by", by)
+			c.log.Info("mirror handed over for trimming", "dst_topic", t.Dst, "by", by)
 		default:
 			s.Error = "the topic's configs could not be synced: " + report.Outcomes[drift.Config].Why
 		}
 		steps = append(steps, s)
 	}
-	return append(steps, syncSteps(l.cfg.Name, report)...), nil
+	return append(steps, syncSteps(c.cfg.Name, report)...), nil
 }
 
 func trimStep(link config.Link, t drift.Topic, loss trim.Loss) model.OrderStep {

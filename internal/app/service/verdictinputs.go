@@ -3,9 +3,9 @@ package service
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"lockstep/failover"
@@ -15,13 +15,12 @@ import (
 	"lockstep/internal/model"
 )
 
-// verdictFacts are what a running link reads from the clusters only for the failover verdict.
-type verdictFacts struct {
-	sourceErr      atomic.Pointer[error]       // nil while the source is reachable
-	target         atomic.Pointer[targetCheck] // nil before the first check
-	stateErr       atomic.Pointer[error]       // nil while the state topic is read to its end
-	wrongAddresses atomic.Pointer[[]model.Finding]
-	targetStarts   atomic.Pointer[map[model.Lane]int64]
+// targetWatch checks that the target would accept a failover, and that this node reads the state topic to its end. Lanes notice an
+// outage only when they have records to write.
+type targetWatch struct {
+	*linkEnv
+	check    latest[targetCheck] // zero before the first
+	stateErr latest[error]       // nil while the state topic is read to its end
 }
 
 // targetCheck is the result of one check of the target.
@@ -37,62 +36,74 @@ const (
 	checkLate, groupsLate = 30 * time.Second, time.Minute
 )
 
-// watchTarget checks until ctx ends that the target would accept a failover, and that this node reads the state topic to its
-// end. Lanes notice an outage only when they have records to write.
-func (l *link) watchTarget(ctx context.Context) {
-	if !l.cfg.Allows().Failover {
+// Run checks until ctx ends.
+func (w *targetWatch) Run(ctx context.Context) {
+	if !w.cfg.Allows().Failover {
 		return
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { l.watchTargetHealth(ctx) })
-	wg.Go(func() { l.watchStateReader(ctx) })
+	wg.Go(func() { w.watchHealth(ctx) })
+	wg.Go(func() { w.watchStateReader(ctx) })
 	wg.Wait()
-	l.facts.target.Store(nil) // this node may lead again much later
-	l.facts.stateErr.Store(nil)
+	w.check.Store(targetCheck{}) // this node may lead again much later
+	w.stateErr.Store(nil)
 }
 
-func (l *link) watchTargetHealth(ctx context.Context) {
+func (w *targetWatch) watchHealth(ctx context.Context) {
 	var failure grace.Failure
 	for {
-		health := l.Standby(*l.selection.Load()).CheckTarget(ctx, nil)
+		health := w.Standby(*w.selection.Load()).CheckTarget(ctx, nil)
 		if ctx.Err() != nil {
 			return
 		}
-		now, wait := time.Now(), min(max(checkEvery, time.Duration(len(l.View.Lanes()))*checkEveryLane), checkAtLeastEvery)
-		l.facts.target.Store(&targetCheck{health, now, now.Add(wait + checkLate)})
+		now, wait := time.Now(), min(max(checkEvery, time.Duration(len(w.View.Lanes()))*checkEveryLane), checkAtLeastEvery)
+		w.check.Store(targetCheck{health, now, now.Add(wait + checkLate)})
 		if !health.OK() && failure.Failed(now, "", true) {
-			l.log.Warn("the target is not ready for a failover", "because", strings.Join(health.Reasons(l.cfg.Name, l.cfg.Target), "; "))
+			w.log.Warn("the target is not ready for a failover", "because", strings.Join(health.Reasons(w.cfg.Name, w.cfg.Target), "; "))
 		} else if health.OK() && failure.Ended(now) > 0 {
-			l.log.Info("the target is ready for a failover again")
+			w.log.Info("the target is ready for a failover again")
 		}
 		pause.For(ctx, wait)
 	}
 }
 
 // watchStateReader tries more than once before it reports a stall: a broker that is starting accepts connections and does not respond.
-func (l *link) watchStateReader(ctx context.Context) {
+func (w *targetWatch) watchStateReader(ctx context.Context) {
 	var failure grace.Failure
 	for pause.For(ctx, checkEvery) {
 		request, cancel := context.WithTimeout(ctx, grace.Period)
-		err := l.View.Barrier(request)
+		err := w.View.Barrier(request)
 		cancel()
-		if failure.Observe(time.Now(), err); err == nil || failure.Pending() {
-			l.facts.stateErr.Store(nil)
-		} else {
-			l.facts.stateErr.Store(&err)
+		if failure.Observe(time.Now(), err); failure.Pending() {
+			err = nil
 		}
+		w.stateErr.Store(err)
+	}
+}
+
+// addressWatch checks that the brokers' addresses lead to the right brokers.
+type addressWatch struct {
+	*linkEnv
+	findings latest[[]model.Finding]
+}
+
+// Run checks until ctx ends.
+func (w *addressWatch) Run(ctx context.Context) {
+	const every = 5 * time.Second
+	for wait := time.Duration(0); w.cfg.Allows().Failover && pause.For(ctx, wait); wait = every {
+		w.findings.Store(slices.Concat(failover.AddressFindings(ctx, w.src), failover.AddressFindings(ctx, w.Dst)))
 	}
 }
 
 // missingInput says what the verdict still waits for after this node started to lead, "" for nothing.
 func (l *link) missingInput() string {
-	if l.facts.target.Load() == nil {
+	if l.targetWatch.check.Load().at.IsZero() {
 		return "the target has not been checked yet"
 	}
 	if groups := l.groups.Last().Lasting(); l.selection.Load().Groups.Sync && groups.At.IsZero() && groups.Err == nil {
 		return "the source's groups have not been read yet"
 	}
-	if s := l.Schemas.Status(); l.registry != nil && !l.cfg.Schemas.Sync && s.At.IsZero() && s.Error == "" && l.facts.sourceErr.Load() == nil && l.holdsSettings() == "" {
+	if s := l.Schemas.Status(); l.schemaSync.registry != nil && !l.cfg.Schemas.Sync && s.At.IsZero() && s.Error == "" && l.inventoryKeeper.sourceErr.Load() == nil && l.holdsSettings() == "" {
 		return "the schemas of the records have not been checked yet"
 	}
 	return ""
@@ -104,15 +115,15 @@ func (l *link) oldInputs(now time.Time) (out []model.Finding) {
 		out = append(out, finding.InputsOld.New(fmt.Sprintf(format, args...),
 			model.CmdFailoverPlan.With(l.cfg.Name, "").In("", " reads the clusters directly")))
 	}
-	if check := l.facts.target.Load(); check != nil && now.After(check.expires) {
+	if check := l.targetWatch.check.Load(); !check.at.IsZero() && now.After(check.expires) {
 		old("the target was last checked at %s", check.at.UTC().Format(time.RFC3339))
 	}
-	if err := l.facts.stateErr.Load(); err != nil {
-		old("this node has not read the state topic to its end for more than %s: %v", grace.Period, *err)
+	if err := l.targetWatch.stateErr.Load(); err != nil {
+		old("this node has not read the state topic to its end for more than %s: %v", grace.Period, err)
 	}
 	cfg, groups := l.selection.Load().Groups, l.groups.Last()
 	overdue := now.Sub(groups.At) > groupsLate+time.Duration(cfg.Interval)+2*groups.Took
-	if cfg.Sync && !groups.At.IsZero() && overdue && l.facts.sourceErr.Load() == nil {
+	if cfg.Sync && !groups.At.IsZero() && overdue && l.inventoryKeeper.sourceErr.Load() == nil {
 		old("the source's groups were last read at %s", groups.At.UTC().Format(time.RFC3339))
 	}
 	return out
@@ -120,10 +131,7 @@ func (l *link) oldInputs(now time.Time) (out []model.Finding) {
 
 // inputsText changes whenever the inputs in this file could change the verdict.
 func (l *link) inputsText(now time.Time) string {
-	var health failover.TargetHealth
-	if check := l.facts.target.Load(); check != nil {
-		health = check.health
-	}
-	return fmt.Sprintln(l.facts.sourceErr.Load() == nil, health.Err == nil, health.Faults, health.NoController, l.missingInput(), len(l.oldInputs(now)),
+	health := l.targetWatch.check.Load().health
+	return fmt.Sprintln(l.inventoryKeeper.sourceErr.Load() == nil, health.Err == nil, health.Faults, health.NoController, l.missingInput(), len(l.oldInputs(now)),
 		l.groups.Last().Steady == nil)
 }

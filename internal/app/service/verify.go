@@ -28,79 +28,85 @@ const (
 	shownMismatches = 20
 )
 
-// verifyTotals count what this process's scheduled runs have done.
-type verifyTotals struct{ records, bytes atomic.Int64 }
+// verifier compares the records of source and target, on a schedule and on request.
+type verifier struct {
+	*linkEnv
+	busy           chan struct{}             // holds an element during a scheduled step or a requested run
+	requested      atomic.Pointer[verifyRun] // the latest run that was requested on this node
+	records, bytes atomic.Int64              // compared by this process's scheduled runs
+}
 
-// keepVerified compares both clusters as often as verify.every says, until ctx ends.
-func (l *link) keepVerified(ctx context.Context) {
-	every := func() time.Duration { return time.Duration(l.selection.Load().Verify.Every) }
-	pause.For(ctx, min(every(), verifySettle))
+// Run compares both clusters as often as verify.every says, until ctx ends.
+func (v *verifier) Run(ctx context.Context) {
+	pause.For(ctx, min(v.every(), verifySettle))
 	var failure grace.Failure
-	l.follow(ctx, schedule{
+	v.follow(ctx, schedule{
 		poll: verifyPoll,
 		every: func() time.Duration {
-			if l.Verified.LastRun().Failed > 0 {
-				return min(every(), verifyRetry)
+			if v.Verified.LastRun().Failed > 0 {
+				return min(v.every(), verifyRetry)
 			}
-			return every()
+			return v.every()
 		},
-		last: func() time.Time { return l.Verified.LastRun().At },
+		last: func() time.Time { return v.Verified.LastRun().At },
 		run: func(ctx context.Context) {
-			problem, err := l.scheduledStep(ctx)
+			problem, err := v.scheduledStep(ctx)
 			if err != nil {
 				problem = err.Error()
 			}
 			if problem == "" {
 				failure.Ended(time.Now())
 			} else if failure.Failed(time.Now(), "", true) && ctx.Err() == nil {
-				l.log.Warn("scheduled verification is incomplete", "error", problem)
+				v.log.Warn("scheduled verification is incomplete", "error", problem)
 			}
 			if err != nil {
-				pause.For(ctx, min(every(), verifyRetry))
+				pause.For(ctx, min(v.every(), verifyRetry))
 			}
 		},
 	})
 }
 
+func (v *verifier) every() time.Duration { return time.Duration(v.selection.Load().Verify.Every) }
+
 // scheduledStep compares the next part of the scheduled run, which stays due until a step reaches the end of every lane. The
 // first result says why a lane could not be read.
-func (l *link) scheduledStep(ctx context.Context) (string, error) {
+func (v *verifier) scheduledStep(ctx context.Context) (string, error) {
 	select {
-	case l.verifying <- struct{}{}:
-		defer func() { <-l.verifying }()
+	case v.busy <- struct{}{}:
+		defer func() { <-v.busy }()
 	default:
 		return "", nil // a requested run has the rate to itself
 	}
-	cfg := l.selection.Load().Verify
+	cfg := v.selection.Load().Verify
 	reading, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
 	wg.Go(func() { // a compacted partition can make a step long
 		defer stop()
-		for l.selection.Load().Verify == cfg && l.holdsSettings() == "" && pause.For(reading, verifyPoll) {
+		for v.selection.Load().Verify == cfg && v.holdsSettings() == "" && pause.For(reading, verifyPoll) {
 		}
 	})
-	report, err := l.verifyStep(ctx, reading, verify.Options{Resume: l.Verified.Positions()}, &l.verified)
+	report, err := v.step(ctx, reading, verify.Options{Resume: v.Verified.Positions()}, true)
 	if err != nil && reading.Err() != nil {
 		return "", nil
 	}
 	return laneError(report), err
 }
 
-// verifyStep compares as much as one step may, at the configured rate, until reading ends, and stores the outcome. It adds to totals,
-// unless that is nil, before status can show the outcome.
-func (l *link) verifyStep(ctx, reading context.Context, o verify.Options, totals *verifyTotals) (verify.Report, error) {
-	cfg := *l.selection.Load()
+// step compares as much as one step may, at the configured rate, until reading ends, and stores the outcome. A scheduled step
+// is counted before status can show the outcome.
+func (v *verifier) step(ctx, reading context.Context, o verify.Options, scheduled bool) (verify.Report, error) {
+	cfg := *v.selection.Load()
 	o.BytesPerSecond, o.MaxBytes = cfg.Verify.BytesPerSecond, verifyStepBytes
 	if rate := o.BytesPerSecond; rate > 0 && rate < verifyStepBytes/verifyStepSeconds {
 		o.MaxBytes = rate * verifyStepSeconds
 	}
-	recorder, before := l.Verified.NewRecorder(o), l.Verified.Mismatches()
-	report, err := l.Verify(reading, l.src, cfg, l.manager.Rules(), o)
-	if totals != nil {
-		totals.records.Add(report.Records)
-		totals.bytes.Add(report.Bytes)
+	recorder, before := v.Verified.NewRecorder(o), v.Verified.Mismatches()
+	report, err := v.Verify(reading, v.src, cfg, v.manager.Rules(), o)
+	if scheduled {
+		v.records.Add(report.Records)
+		v.bytes.Add(report.Bytes)
 	}
 	if err != nil {
 		return report, err
@@ -110,7 +116,7 @@ func (l *link) verifyStep(ctx, reading context.Context, o verify.Options, totals
 	if err := recorder.Store(ctx, report); err != nil {
 		return report, err
 	}
-	l.logMismatches(before)
+	v.logMismatches(before)
 	return report, nil
 }
 
@@ -123,34 +129,40 @@ func laneError(report verify.Report) string {
 }
 
 // logMismatches logs the first open mismatch of a link that had none.
-func (l *link) logMismatches(before []verify.Mismatch) {
+func (v *verifier) logMismatches(before []verify.Mismatch) {
 	open := func(m verify.Mismatch) bool { return m.Ack == nil }
-	now := l.Verified.Mismatches()
+	now := v.Verified.Mismatches()
 	if i := slices.IndexFunc(now, open); i >= 0 && !slices.ContainsFunc(before, open) {
-		l.log.Error("the target differs from the source", "detail", now[i].String(), "remedy", apiview.MismatchAdvice(l.cfg, now[i]).String())
+		v.log.Error("the target differs from the source", "detail", now[i].String(), "remedy", apiview.MismatchAdvice(v.cfg, now[i]).String())
 	}
 }
 
-// verifySummary reports false for a link that has neither a schedule nor results.
-func (l *link) verifySummary() (verify.Summary, bool) {
-	cfg := l.selection.Load()
-	if cfg.Verify.Every == 0 && l.Verified.Empty() {
+// summary reports false for a link that has neither a schedule nor results.
+func (v *verifier) summary() (verify.Summary, bool) {
+	cfg := v.selection.Load()
+	if cfg.Verify.Every == 0 && v.Verified.Empty() {
 		return verify.Summary{}, false
 	}
-	return l.VerifySummary(*cfg), true
+	return v.VerifySummary(*cfg), true
+}
+
+// status returns nil if there is nothing to show.
+func (v *verifier) status() *api.Verification {
+	s, ok := v.summary()
+	if !ok {
+		return nil
+	}
+	return new(apiview.Verification(v.cfg, s, shownMismatches))
 }
 
 // verifications returns the metrics of the links that this node leads.
 func (s *links) verifications() (out []verify.LinkMetrics) {
-	for _, r := range s.now() {
-		if !r.syncs() {
-			continue
-		}
-		l := r.link
-		if summary, ok := l.verifySummary(); ok {
-			m := verify.LinkMetrics{Link: r.cfg.Name, Summary: summary, Records: l.verified.records.Load(), Bytes: l.verified.bytes.Load()}
-			if l.holdsSettings() == "" {
-				m.Every = time.Duration(l.selection.Load().Verify.Every)
+	for _, l := range s.synced() {
+		v := l.verifier
+		if summary, ok := v.summary(); ok {
+			m := verify.LinkMetrics{Link: v.cfg.Name, Summary: summary, Records: v.records.Load(), Bytes: v.bytes.Load()}
+			if v.holdsSettings() == "" {
+				m.Every = v.every()
 			}
 			out = append(out, m)
 		}
@@ -158,11 +170,10 @@ func (s *links) verifications() (out []verify.LinkMetrics) {
 	return out
 }
 
-// apiVerification returns the link's results for its status; nil if there is nothing to show.
-func (l *link) apiVerification() *api.Verification {
-	s, ok := l.verifySummary()
-	if !ok {
-		return nil
+func (v *verifier) removeNoopMismatches(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	if err := v.Verified.RemoveNoops(ctx, v.Dst); err != nil {
+		v.log.Debug("cannot remove the mismatches of a schema registry's starts", "error", err)
 	}
-	return new(apiview.Verification(l.cfg, s, shownMismatches))
 }

@@ -49,20 +49,24 @@ func (v *verifyRun) show() *api.VerificationRun {
 	return new(v.shown)
 }
 
-// verifyRequested runs a verification, unless another requested one is running. It sends to started which of these it does.
-func (l *link) verifyRequested(ctx context.Context, req api.VerificationRequest, started chan<- error) {
+// runRequested runs a verification, unless another requested one is running. It sends to started which of these it does.
+func (v *verifier) runRequested(ctx context.Context, req api.VerificationRequest, started chan<- error) {
+	if _, err := v.Verified.Open(req.Topics); err != nil {
+		started <- badTopics(v.cfg.Name, err)
+		return
+	}
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	run := &verifyRun{cancel: cancel, done: make(chan struct{}),
 		shown: api.VerificationRun{State: api.VerificationRunning, By: req.By, Began: time.Now().UTC(), FromStart: req.FromStart, Topics: req.Topics}}
-	if old := l.verifyRun.Load(); old != nil && old.show().State == api.VerificationRunning || !l.verifyRun.CompareAndSwap(old, run) {
-		started <- api.Refused("wait for it, or cancel it", "a verification of link %s is running", l.cfg.Name)
+	if old := v.requested.Load(); old != nil && old.show().State == api.VerificationRunning || !v.requested.CompareAndSwap(old, run) {
+		started <- api.Refused("wait for it, or cancel it", "a verification of link %s is running", v.cfg.Name)
 		return
 	}
 	started <- nil
 	defer close(run.done)
 	defer time.AfterFunc(verifyRunLimit, func() { cancel(errVerifyTooLong) }).Stop()
-	result, problem, err := l.verifySteps(ctx, reading, req, run)
+	result, problem, err := v.requestedSteps(ctx, reading, req, run)
 	state := string(result)
 	switch {
 	case err == nil:
@@ -74,21 +78,21 @@ func (l *link) verifyRequested(ctx context.Context, req api.VerificationRequest,
 		state, problem = api.VerificationFailed, err.Error()
 	}
 	run.update(func(r *api.VerificationRun) { r.State, r.Error, r.Ended = state, problem, time.Now().UTC() })
-	l.log.Info("requested verification ended", "by", req.By, "result", state, "detail", problem)
+	v.log.Info("requested verification ended", "by", req.By, "result", state, "detail", problem)
 }
 
-// verifySteps compares until a step reaches the end of every lane. problem says why a lane could not be read.
-func (l *link) verifySteps(ctx, reading context.Context, req api.VerificationRequest, run *verifyRun) (result verify.Result, problem string, err error) {
+// requestedSteps compares until a step reaches the end of every lane. problem says why a lane could not be read.
+func (v *verifier) requestedSteps(ctx, reading context.Context, req api.VerificationRequest, run *verifyRun) (result verify.Result, problem string, err error) {
 	result = verify.Incomplete
 	select {
-	case l.verifying <- struct{}{}:
-		defer func() { <-l.verifying }()
+	case v.busy <- struct{}{}:
+		defer func() { <-v.busy }()
 	case <-reading.Done():
 		return result, "", context.Cause(reading)
 	}
 	o := verify.Options{Topics: req.Topics, Resume: map[model.Lane]verify.Position{}}
 	if !req.FromStart {
-		o.Resume = l.Verified.Positions()
+		o.Resume = v.Verified.Positions()
 	}
 	for {
 		before := run.show()
@@ -97,7 +101,7 @@ func (l *link) verifySteps(ctx, reading context.Context, req api.VerificationReq
 				r.OffsetsDone, r.OffsetsTotal, r.Bytes = before.OffsetsDone+p.Done, before.OffsetsDone+p.Total, before.Bytes+p.Bytes
 			})
 		}
-		report, err := l.verifyStep(ctx, reading, o, nil)
+		report, err := v.step(ctx, reading, o, false)
 		if err != nil {
 			return result, "", err
 		}
@@ -110,7 +114,7 @@ func (l *link) verifySteps(ctx, reading context.Context, req api.VerificationReq
 		}
 		for _, lane := range report.Lanes {
 			if lane.Next != nil {
-				o.Resume[model.Lane{Link: l.cfg.Name, Topic: lane.Topic, Partition: lane.Partition}] = *lane.Next
+				o.Resume[model.Lane{Link: v.cfg.Name, Topic: lane.Topic, Partition: lane.Partition}] = *lane.Next
 			}
 		}
 	}
@@ -125,7 +129,7 @@ func (b *nodeBackend) Verification(ctx context.Context, name string) (v api.Veri
 		return v, nil, err
 	}
 	if r.link != nil {
-		run = r.link.verifyRun.Load().show() // first: the results of a run that has ended are stored
+		run = r.link.verifier.requested.Load().show() // first: the results of a run that has ended are stored
 	}
 	err = b.withState(ctx, r, func(s *standby.State) error {
 		cfg, _ := b.n.links.config().Link(name)
@@ -149,13 +153,7 @@ func (b *nodeBackend) StartVerification(ctx context.Context, name string, req ap
 		return api.Refused(model.Remedy(model.ReasonSourceReplaced, model.Lane{Link: name}), "%s", replaced)
 	}
 	started := make(chan error, 1)
-	if err := l.start(ctx, "lockstep verify "+name, func(ctx context.Context) {
-		if _, err := l.Verified.Open(req.Topics); err != nil {
-			started <- badTopics(name, err)
-			return
-		}
-		l.verifyRequested(ctx, req, started)
-	}); err != nil {
+	if err := l.requested.start(ctx, "lockstep verify "+name, func(ctx context.Context) { l.verifier.runRequested(ctx, req, started) }); err != nil {
 		return err
 	}
 	return <-started
@@ -167,7 +165,7 @@ func (b *nodeBackend) CancelVerification(ctx context.Context, name string) error
 	if err != nil {
 		return err
 	}
-	run := l.verifyRun.Load()
+	run := l.verifier.requested.Load()
 	if run == nil || run.show().State != api.VerificationRunning {
 		return api.Refused("verify.every controls scheduled runs", "no requested verification of link %s is running", name)
 	}

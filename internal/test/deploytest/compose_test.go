@@ -150,7 +150,7 @@ func TestCompose_KafkaClustersAreTwo(t *testing.T) {
 // cleanEndTakes is how long a node may take to end when nobody answers: the sum of the times that it gives its steps.
 func cleanEndTakes(t *testing.T) (sum time.Duration) {
 	t.Helper()
-	for name, file := range map[string]string{"moveTime": "internal/app/service/member/member.go", "lastWord": "internal/app/service/member/member.go", "leaveTime": "internal/app/service/link.go",
+	for name, file := range map[string]string{"moveTime": "internal/app/service/member/member.go", "lastWord": "internal/app/service/member/member.go", "leaveTime": "internal/app/service/topicpasses.go",
 		"lastFlushTimeout": "replicator/drain.go", "shutdownGrace": "api/server.go"} {
 		m := regexp.MustCompile(`(?m)^\s*(?:const )?` + name + `\s*=\s*([0-9]+) \* time\.Second`).FindStringSubmatch(readFile(t, root+"/"+file))
 		if m == nil {
