@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/bucket"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
@@ -90,11 +91,7 @@ func (s *archives) retune(next *config.Config, what []config.Change) {
 // run writes the archives until ctx ends.
 func (s *archives) run(ctx context.Context) {
 	s.cfg.run(ctx, func(ctx context.Context, cfg *config.Config) {
-		var wg sync.WaitGroup
-		for _, a := range cfg.Archives {
-			wg.Go(func() { s.write(ctx, cfg, a) })
-		}
-		wg.Wait()
+		parallel.For(len(cfg.Archives), len(cfg.Archives), func(i int) { s.write(ctx, cfg, cfg.Archives[i]) })
 	})
 }
 
@@ -127,16 +124,13 @@ func (s *archives) once(ctx context.Context) error {
 	s.pending.Store(true)
 	defer s.pending.Store(false)
 	errs := make([]error, len(s.n.cfg.Archives))
-	var wg sync.WaitGroup
-	for i, a := range s.n.cfg.Archives {
-		wg.Go(func() {
-			errs[i] = withWriter(s.n.clients, s.n.cfg, a, s.n.log, func(w *archive.Writer) error {
-				s.set(a.Name, w.Status)
-				return w.Once(ctx)
-			})
+	parallel.For(len(errs), len(errs), func(i int) {
+		a := s.n.cfg.Archives[i]
+		errs[i] = withWriter(s.n.clients, s.n.cfg, a, s.n.log, func(w *archive.Writer) error {
+			s.set(a.Name, w.Status)
+			return w.Once(ctx)
 		})
-	}
-	wg.Wait()
+	})
 	return errors.Join(errs...)
 }
 

@@ -115,15 +115,9 @@ func (g *groupSync) syncOnce(ctx context.Context) error {
 const onceAttempts = 5
 
 // undone returns the groups whose offsets could not be committed, for a reason other than a consumer's or an operator's action.
-func (g *groupSync) undone() (out []checkpoint.Summary) {
-	for _, s := range g.Last().Summaries(nil) {
-		switch s.State {
-		case checkpoint.StatePending, checkpoint.StateUnstable, checkpoint.StateTargetUnreadable, checkpoint.StateSourceUnreadable, checkpoint.StateNotAuthorized:
-			out = append(out, s)
-		default:
-		}
-	}
-	return out
+func (g *groupSync) undone() []checkpoint.Summary {
+	failed := []checkpoint.State{checkpoint.StatePending, checkpoint.StateUnstable, checkpoint.StateTargetUnreadable, checkpoint.StateSourceUnreadable, checkpoint.StateNotAuthorized}
+	return xslices.Filter(g.Last().Summaries(nil), func(s checkpoint.Summary) bool { return slices.Contains(failed, s.State) })
 }
 
 // groupLanes gives group sync the link's lanes: their stored offset maps, and the offsets of both logs from their status. A

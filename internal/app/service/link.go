@@ -27,10 +27,9 @@ import (
 // link constructs the components and tasks of one configured link on a node, runs them, and collects their reports.
 type link struct {
 	linkEnv
-	clients      *standby.Pool
-	firstRefresh *Refresh     // see Mode.Refresh
-	period       model.Period // see Mode.Period
-	followed     atomic.Bool  // View has been started for copying, or to watch the old source
+	clients  *standby.Pool
+	how      Mode        // when the link was constructed
+	followed atomic.Bool // View has been started for copying, or to watch the old source
 
 	// These run on every node.
 	startCheck      *startCheck
@@ -38,7 +37,7 @@ type link struct {
 	splitBrainWatch *splitBrainWatch
 	readers         *readers.Watcher
 
-	// These run on the leader. Their reports outlast a change of leader, but not a restart of the link.
+	// These run on the leader, again after each election. A restart of the link replaces them.
 	topicPasses     *topicPasses
 	syncer          *topicsync.Syncer // of topicPasses
 	configSync      *configSync
@@ -62,7 +61,7 @@ type link struct {
 // newLink constructs a link. It sends no requests.
 func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, err error) {
 	l := &link{linkEnv: linkEnv{cfg: cfg, log: n.log.With("link", cfg.Name), clusters: all.Clusters, node: n.cfg.Node.ID},
-		clients: n.clients, firstRefresh: how.Refresh, period: how.Period}
+		clients: n.clients, how: how}
 	defer func() {
 		if err != nil {
 			l.close()
@@ -89,7 +88,7 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 		Budget: n.budget, Metrics: n.metrics, ReadUncommitted: cfg.Isolation == "read_uncommitted", PreserveOffsets: cfg.PreservesOffsets(),
 		Limits: l.limits, Remake: l.remake, Refusal: l.refusal, Differs: l.Verified.Differs, Foreign: l.Verified.StoreForeign, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
 		SyncConfigs: func(ctx context.Context, topic string) error { return l.placement.SyncConfigs(ctx, topic) },
-		Adopting:    l.adopting(how), TakeOver: how.TakeOver, Wait: how.Wait, Shared: n.member != nil, Staging: cfg.Staging(), MergeLimit: l.readers.Limit,
+		Adopting:    l.adopting(), TakeOver: how.TakeOver, Wait: how.Wait, Shared: n.member != nil, Staging: cfg.Staging(), MergeLimit: l.readers.Limit,
 		Cuts: l.cutter.followed,
 	})
 	if err != nil {
@@ -151,14 +150,11 @@ func (l *link) retune(cfg config.Link, all []config.Link) error {
 	return nil
 }
 
-func tuningOf(cfg config.Link) (replicator.Tuning, error) {
-	t := replicator.Tuning{PauseOnGap: cfg.OnGap == "pause", BytesPerSecond: cfg.Limits.BytesPerSecond, SharedLimit: !cfg.Allows().LimitPerNode}
-	err := tuneSlice(&t, cfg)
-	return t, err
-}
-
-// close releases the link's clients. The link may be partly constructed.
+// close releases the link's clients. The link may be nil, or partly constructed.
 func (l *link) close() {
+	if l == nil {
+		return
+	}
 	if l.StateLog != nil {
 		l.StateLog.Close()
 	}
@@ -215,8 +211,7 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 const retryEvery = 2 * time.Second
 
 func (l *link) wrap(err error) error {
-	var owned *replicator.OwnedError
-	if err == nil || errors.As(err, &owned) { // an OwnedError names the link already
+	if _, owned := errors.AsType[*replicator.OwnedError](err); err == nil || owned { // an OwnedError names the link already
 		return err
 	}
 	return fmt.Errorf("link %s: %w", l.cfg.Name, err)
@@ -278,6 +273,18 @@ func (l *link) attend(ctx context.Context) error {
 	g.Go(func() error { return l.watchClusters(ctx) })
 	g.Go(func() error { return l.placement.Run(ctx, l.keep) })
 	return g.Wait()
+}
+
+// watchClusters checks the identity of both clusters until ctx ends. Another source stops the lanes; another target is
+// ErrClusterChanged. A cluster that does not respond shows in the lanes.
+func (l *link) watchClusters(ctx context.Context) error {
+	for pause.For(ctx, recheckEvery) {
+		if id, err := l.Dst.ID(ctx); err == nil && id != l.dstID {
+			return fmt.Errorf("check cluster %s: %w: id %s, before %s", l.cfg.Target, topicsync.ErrClusterChanged, id, l.dstID)
+		}
+		_, _ = l.manager.LookAtSource(ctx)
+	}
+	return nil
 }
 
 // keep runs the leader's tasks until ctx ends: the sync of topics, groups, topic configs, schemas and MirrorMaker 2's topics,

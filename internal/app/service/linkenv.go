@@ -17,7 +17,7 @@ import (
 	"lockstep/replicator"
 )
 
-// linkEnv is what the tasks of a link share. Each task embeds it, and holds its own state.
+// linkEnv is what the tasks of a link share. A task embeds it, and holds its own state.
 type linkEnv struct {
 	standby.State
 	cfg       config.Link // at the link's start

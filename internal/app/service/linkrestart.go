@@ -26,14 +26,13 @@ func restartReason(err error) string {
 // revive restarts the links that have a restartReason.
 func (s *links) revive(ctx, hard context.Context, how Mode) {
 	cfgs, list := s.config(), s.now()
-	next := byName(cfgs.Links)
 	for i, r := range list {
-		cfg, configured := next[r.cfg.Name]
+		cfg, configured := cfgs.Link(r.cfg.Name)
 		if how.Once || !r.over() || restartReason(r.err) == "" || !configured {
 			continue
 		}
 		r.stop()
-		s.free(r)
+		r.link.close()
 		list[i] = s.remake(cfg, cfgs, how)
 		s.set(slices.Clone(list))
 		if list[i].link != nil {

@@ -134,7 +134,7 @@ func (s *links) topics() []topicsync.LinkTopics {
 
 // syncs reports whether this node syncs the link's topics and groups.
 func (r *running) syncs() bool {
-	return r.link != nil && r.link.placement.Leads() && r.failedOver.Load() == nil
+	return r.leads() && r.failedOver.Load() == nil
 }
 
 // over reports whether the link has ended.
@@ -231,13 +231,10 @@ func (s *links) judge(ctx context.Context, once bool) (over bool, err error) {
 			continue
 		}
 		all = append(all, r.err)
-		if r.noted {
-			continue
-		}
-		r.noted = true
-		if r.err != nil {
+		if !r.noted && r.err != nil {
 			s.n.log.Error("link stopped", "link", r.cfg.Name, "error", r.err)
 		}
+		r.noted = true
 	}
 	if !over {
 		return false, nil
@@ -275,12 +272,6 @@ func end(rs []*running) {
 // close releases the links' clients. No link may be running.
 func (s *links) close() {
 	for _, r := range s.now() {
-		s.free(r)
-	}
-}
-
-func (s *links) free(r *running) {
-	if r.link != nil {
 		r.link.close()
 	}
 }

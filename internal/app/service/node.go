@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
-	"sync"
 
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,6 +24,7 @@ import (
 	"lockstep/internal/app/service/member"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/model"
 	"lockstep/internal/schemas"
 	"lockstep/replicator"
@@ -104,7 +104,7 @@ func newNode(set *Settings, o Options, rules ruleSets, home *cluster.Home) *Node
 	n.registry.MustRegister(replicator.NewCollector(cfg.Metrics.PerLane, n.links.ownStatus))
 	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), linkCollector{n.links}, drill.NewCollector(n.links.drills))
 	n.registry.MustRegister(verify.NewCollector(n.links.verifications), schemas.NewCollector(n.links.schemaStatuses))
-	n.snaps, n.archives = newSnapshots(n), newArchives(n)
+	n.snaps, n.archives = &snapshots{n: n, cfg: newTaskConfig(cfg)}, newArchives(n)
 	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status), archiveCollector{n.archives})
 	n.reload = newReloader(set, n.apply, n.registry, log)
 	n.tokens = &tokens{log: log, cfg: cfg}
@@ -114,10 +114,8 @@ func newNode(set *Settings, o Options, rules ruleSets, home *cluster.Home) *Node
 }
 
 func buildInfo(version string) prometheus.Collector {
-	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: "lockstep_build_info", Help: "Always 1; the version is a label.",
-		ConstLabels: prometheus.Labels{"version": version}})
-	g.Set(1)
-	return g
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "lockstep_build_info", Help: "Always 1; the version is a label.",
+		ConstLabels: prometheus.Labels{"version": version}}, func() float64 { return 1 })
 }
 
 func (n *Node) bufferGauge() prometheus.Collector {
@@ -279,14 +277,8 @@ func (n *Node) work(ctx, hard context.Context, asked <-chan os.Signal, how Mode)
 	if how.Once {
 		return n.workOnce(ctx, hard, how)
 	}
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	tasks.Go(func() { n.reload.run(ctx, asked) })
-	tasks.Go(func() { n.recordTraffic(ctx) })
-	tasks.Go(func() { n.whileLeader(ctx, n.snaps.run) })
-	tasks.Go(func() { n.whileLeader(ctx, n.archives.run) })
+	reload := func(ctx context.Context) { n.reload.run(ctx, asked) }
+	defer parallel.Start(ctx, reload, n.recordTraffic, n.onLeader(n.snaps.run), n.onLeader(n.archives.run))()
 	return n.links.run(ctx, hard, how)
 }
 
@@ -302,13 +294,12 @@ func (n *Node) workOnce(ctx, hard context.Context, how Mode) (err error) {
 	return errors.Join(err, archiving.Wait())
 }
 
-// whileLeader runs task until ctx ends; in a cluster, whenever this node is the leader.
-func (n *Node) whileLeader(ctx context.Context, task func(context.Context)) {
+// onLeader limits a task of a cluster node to the times when that node is the leader.
+func (n *Node) onLeader(task func(context.Context)) func(context.Context) {
 	if n.member == nil {
-		task(ctx)
-		return
+		return task
 	}
-	n.member.WhileLeader(ctx, task)
+	return func(ctx context.Context) { n.member.WhileLeader(ctx, task) }
 }
 
 // workTogether is work for a cluster node: it waits for the cluster, copies the lanes assigned to this node, and hands them

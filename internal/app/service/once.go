@@ -11,6 +11,7 @@ import (
 
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -67,8 +68,6 @@ func (l *link) copyOnce(ctx context.Context) error {
 		return model.Partial(err)
 	}
 	failed := l.failedTopics()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		done, stopped := l.manager.Reached(ends)
 		if err := l.schemaSync.syncLearned(ctx); err != nil {
@@ -90,10 +89,8 @@ func (l *link) copyOnce(ctx context.Context) error {
 			}
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return model.Partial(fmt.Errorf("interrupted before everything was copied"))
+		if !pause.For(ctx, 20*time.Millisecond) {
+			return model.Partial(errors.New("interrupted before everything was copied"))
 		}
 	}
 }
@@ -107,7 +104,7 @@ func (l *link) beginOnce(ctx context.Context) (err error) {
 		return err
 	}
 	l.ready.Store(true)
-	r := l.firstRefresh
+	r := l.how.Refresh
 	if r == nil {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"weak"
 
 	"lockstep/api"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 	"lockstep/verify"
@@ -137,10 +138,8 @@ func (r *running) withActions(lanes []api.Lane) []api.Lane {
 	if r.link == nil || r.over() || r.failedOver.Load() != nil {
 		return lanes
 	}
-	paused, hasRules := make(map[string]bool), r.link.selection.Load().HasRules()
-	for _, p := range r.link.View.Pauses() {
-		paused[p.Topic] = true
-	}
+	paused := xslices.Set(r.link.View.Pauses(), func(p model.Pause) string { return p.Topic })
+	hasRules := r.link.selection.Load().HasRules()
 	accepted := func(l *api.Lane, o model.Order) bool {
 		ofLanes := o.Kind != model.OrderResume && len(o.Lanes)+len(o.Topics) > 0
 		return !(ofLanes && (paused[""] || paused[l.Topic]) || o.Match && hasRules)

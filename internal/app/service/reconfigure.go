@@ -3,10 +3,10 @@ package service
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/xslices"
 )
 
@@ -58,7 +58,7 @@ func (s *links) take(ctx, hard context.Context, how Mode, c *renewal) {
 	for _, name := range f.keep { // first, since ending links takes time; a key file may have changed without any setting
 		there[name].link.manager.SetRules(c.rules[name])
 	}
-	s.endThese(there, f, byName(c.cfg.Links))
+	s.endThese(there, f, c.cfg)
 	s.retune(ctx, there, f.keep, c)
 	list := make([]*running, len(c.cfg.Links))
 	for i, cfg := range c.cfg.Links {
@@ -78,9 +78,10 @@ func (s *links) take(ctx, hard context.Context, how Mode, c *renewal) {
 }
 
 // endThese stops the links that are removed or restarted, and drops them from the list.
-func (s *links) endThese(there map[string]*running, f fate, next map[string]config.Link) {
+func (s *links) endThese(there map[string]*running, f fate, next *config.Config) {
 	for _, name := range f.again {
-		if r := there[name]; r.link != nil && r.cfg.Target == next[name].Target {
+		cfg, _ := next.Link(name)
+		if r := there[name]; r.link != nil && r.cfg.Target == cfg.Target {
 			r.link.manager.KeepClaim() // a waiting instance must not claim the link during its restart
 		}
 	}
@@ -88,7 +89,7 @@ func (s *links) endThese(there map[string]*running, f fate, next map[string]conf
 	end(rs)
 	s.set(slices.DeleteFunc(s.now(), func(r *running) bool { return slices.Contains(rs, r) }))
 	for _, r := range rs {
-		s.free(r)
+		r.link.close()
 		if !r.noted && r.err != nil {
 			s.n.log.Warn("link did not stop cleanly", "link", r.cfg.Name, "error", r.err)
 		}
@@ -110,20 +111,16 @@ func (s *links) retune(ctx context.Context, there map[string]*running, names []s
 	}
 	ctx, cancel := context.WithTimeout(ctx, narrowTime)
 	defer cancel()
-	next := byName(c.cfg.Links)
-	var wg sync.WaitGroup
-	for _, name := range names {
-		l := there[name].link
-		wg.Go(func() {
-			if err := l.syncer.Narrow(ctx, next[name]); err != nil {
-				l.log.Warn("cannot stop excluded topics yet; they stop later", "error", err)
-			}
-		})
-	}
-	wg.Wait()
-	for _, name := range names {
-		if err := there[name].link.retune(next[name], c.cfg.Links); err != nil {
-			s.n.log.Error("cannot apply the link's new configuration; the old one stays active", "link", name, "error", err)
+	next := xslices.Filter(c.cfg.Links, func(cfg config.Link) bool { return slices.Contains(names, cfg.Name) })
+	parallel.For(len(next), len(next), func(i int) {
+		l := there[next[i].Name].link
+		if err := l.syncer.Narrow(ctx, next[i]); err != nil {
+			l.log.Warn("cannot stop excluded topics yet; they stop later", "error", err)
+		}
+	})
+	for _, cfg := range next {
+		if err := there[cfg.Name].link.retune(cfg, c.cfg.Links); err != nil {
+			s.n.log.Error("cannot apply the link's new configuration; the old one stays active", "link", cfg.Name, "error", err)
 		}
 	}
 }
@@ -140,12 +137,4 @@ func (s *links) remake(cfg config.Link, all *config.Config, how Mode) *running {
 	}
 	r.link = l
 	return r
-}
-
-func byName(links []config.Link) map[string]config.Link {
-	out := make(map[string]config.Link, len(links))
-	for _, l := range links {
-		out[l.Name] = l
-	}
-	return out
 }

@@ -48,16 +48,15 @@ func (r *refresher) refresh(ctx context.Context, o model.Order) ([]model.OrderSt
 	if err != nil {
 		return nil, err
 	}
-	whole := len(o.Topics) == 0
 	// One lane that cannot be refreshed keeps its whole topic as it is.
 	if err := r.orderRefresh(ctx, o, plan, true); err != nil || o.DryRun {
 		return standby.Steps(plan), err
 	}
-	topics := possibleTopics(plan)
+	topics, refused := splitPlan(plan)
 	if len(topics) == 0 {
 		return standby.Steps(plan), nil
 	}
-	if whole && len(topics) == len(plan) {
+	if len(o.Topics) == 0 && len(refused) == 0 {
 		topics = nil // also for topics that are found later
 	}
 	defer r.restoreConfigsLocked(context.WithoutCancel(ctx))
@@ -78,30 +77,28 @@ func (r *refresher) refresh(ctx context.Context, o model.Order) ([]model.OrderSt
 
 // storePeriod gives the order's period to the topics that are refreshed. An order without one returns them to the link's slice.
 func (r *refresher) storePeriod(ctx context.Context, o model.Order, plan []standby.RefreshStep) error {
+	possible, refused := splitPlan(plan)
 	if len(o.Topics) > 0 {
-		return r.Slices.SetPeriod(ctx, o.Period, possibleTopics(plan))
-	}
-	var refused []string
-	for _, s := range plan {
-		if s.Refused != "" {
-			refused = append(refused, s.Topic)
-		}
+		return r.Slices.SetPeriod(ctx, o.Period, possible)
 	}
 	return r.Slices.SetLinkPeriod(ctx, o.Period, refused)
 }
 
-func possibleTopics(plan []standby.RefreshStep) (topics []string) {
+func splitPlan(plan []standby.RefreshStep) (possible, refused []string) {
 	for _, s := range plan {
 		if s.Refused == "" {
-			topics = append(topics, s.Topic)
+			possible = append(possible, s.Topic)
+		} else {
+			refused = append(refused, s.Topic)
 		}
 	}
-	return topics
+	return possible, refused
 }
 
 // orderRefresh gives the order to the lanes of the steps that are not refused, and notes their outcomes in the steps.
 func (r *refresher) orderRefresh(ctx context.Context, o model.Order, plan []standby.RefreshStep, dryRun bool) error {
-	o.Topics, o.DryRun = possibleTopics(plan), dryRun
+	o.Topics, _ = splitPlan(plan)
+	o.DryRun = dryRun
 	if len(o.Topics) == 0 {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/repartition"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -38,15 +39,15 @@ func (l *link) hasLanes(topic string) (dst string, ok bool) {
 	return dst, ok && !l.cfg.Repartitions(topic) && !l.repartitioning.copier.Has(topic)
 }
 
-// withOwn adds the partitions of repartitioned topics to lanes that are in order.
-func (p *repartitioning) withOwn(lanes []model.LaneStatus) []model.LaneStatus {
+// addCopied adds the partitions of repartitioned topics to lanes that are in order.
+func (p *repartitioning) addCopied(lanes []model.LaneStatus) []model.LaneStatus {
 	copied := p.copier.Status()
 	if len(copied) == 0 {
 		return lanes
 	}
-	topics := make(map[string]bool)
+	topics := xslices.Set(copied, func(s model.LaneStatus) string { return s.Topic })
 	for i := range copied {
-		if topics[copied[i].Topic] = true; p.Shared() {
+		if p.Shared() {
 			copied[i].Node = p.node
 		}
 	}
@@ -84,7 +85,7 @@ func (p *repartitioning) Leave(ctx context.Context, topics []string) {
 }
 
 func (p *repartitioning) WithOthers(own []model.LaneStatus) []model.LaneStatus {
-	return p.withOwn(p.placement.WithOthers(own))
+	return p.addCopied(p.placement.WithOthers(own))
 }
 
 // Order executes the part of a command that is about repartitioned topics, and passes on the rest.

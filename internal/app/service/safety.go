@@ -1,11 +1,14 @@
 package service
 
 import (
+	"fmt"
 	"time"
 
 	"lockstep/api"
 	"lockstep/failover"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/grace"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 )
@@ -48,4 +51,45 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 		out.Answer = "no"
 	}
 	return out, found
+}
+
+// missingInput says what the verdict still waits for after this node started to lead, "" for nothing.
+func (l *link) missingInput() string {
+	if l.targetWatch.check.Load().at.IsZero() {
+		return "the target has not been checked yet"
+	}
+	if groups := l.groups.Last().Lasting(); l.selection.Load().Groups.Sync && groups.At.IsZero() && groups.Err == nil {
+		return "the source's groups have not been read yet"
+	}
+	if s := l.Schemas.Status(); l.schemaSync.registry != nil && !l.cfg.Schemas.Sync && s.At.IsZero() && s.Error == "" && l.inventoryKeeper.sourceErr.Load() == nil && l.holdsSettings() == "" {
+		return "the schemas of the records have not been checked yet"
+	}
+	return ""
+}
+
+// oldInputs names what this node knows too little of to say yes. A plan reads all of it from the clusters.
+func (l *link) oldInputs(now time.Time) (out []model.Finding) {
+	old := func(format string, args ...any) {
+		out = append(out, finding.InputsOld.New(fmt.Sprintf(format, args...),
+			model.CmdFailoverPlan.With(l.cfg.Name, "").In("", " reads the clusters directly")))
+	}
+	if check := l.targetWatch.check.Load(); !check.at.IsZero() && now.After(check.expires) {
+		old("the target was last checked at %s", check.at.UTC().Format(time.RFC3339))
+	}
+	if err := l.targetWatch.stateErr.Load(); err != nil {
+		old("this node has not read the state topic to its end for more than %s: %v", grace.Period, err)
+	}
+	cfg, groups := l.selection.Load().Groups, l.groups.Last()
+	overdue := now.Sub(groups.At) > groupsLate+time.Duration(cfg.Interval)+2*groups.Took
+	if cfg.Sync && !groups.At.IsZero() && overdue && l.inventoryKeeper.sourceErr.Load() == nil {
+		old("the source's groups were last read at %s", groups.At.UTC().Format(time.RFC3339))
+	}
+	return out
+}
+
+// inputsText changes whenever the inputs of missingInput and oldInputs could change the verdict.
+func (l *link) inputsText(now time.Time) string {
+	health := l.targetWatch.check.Load().health
+	return fmt.Sprintln(l.inventoryKeeper.sourceErr.Load() == nil, health.Err == nil, health.Faults, health.NoController, l.missingInput(), len(l.oldInputs(now)),
+		l.groups.Last().Steady == nil)
 }

@@ -18,11 +18,12 @@ import (
 	"lockstep/replicator"
 )
 
-// tuneSlice sets the start and stop_at of a link and its rules.
-func tuneSlice(t *replicator.Tuning, cfg config.Link) (err error) {
+// tuningOf returns the replicator's settings, with the start and stop_at of a link and its rules.
+func tuningOf(cfg config.Link) (t replicator.Tuning, err error) {
+	t = replicator.Tuning{PauseOnGap: cfg.OnGap == "pause", BytesPerSecond: cfg.Limits.BytesPerSecond, SharedLimit: !cfg.Allows().LimitPerNode}
 	t.Start, t.Stop, err = parseSlice(cfg)
 	if err != nil {
-		return err
+		return t, err
 	}
 	for i, r := range cfg.Rules {
 		if r.Start+r.StopAt == "" {
@@ -30,7 +31,7 @@ func tuneSlice(t *replicator.Tuning, cfg config.Link) (err error) {
 		}
 		start, stop, err := parseSlice(config.Link{Start: r.Start, StopAt: r.StopAt})
 		if err != nil {
-			return fmt.Errorf("rules[%d]: %w", i, err)
+			return t, fmt.Errorf("rules[%d]: %w", i, err)
 		}
 		if t.RuleSlices == nil {
 			t.RuleSlices = &replicator.RuleSlices{ByRule: make([]replicator.RuleSlice, len(cfg.Rules)), Index: cfg.RuleIndex}
@@ -42,7 +43,7 @@ func tuneSlice(t *replicator.Tuning, cfg config.Link) (err error) {
 			t.RuleSlices.ByRule[i].Stop = &stop
 		}
 	}
-	return nil
+	return t, nil
 }
 
 func parseSlice(cfg config.Link) (start replicator.Start, stop when.Moment, err error) {
@@ -67,18 +68,18 @@ func parseSlice(cfg config.Link) (start replicator.Start, stop when.Moment, err 
 // sliceOnce stores the slice of a run with Mode.Once, before any lane starts. A relative stop_at counts from this run, so that a daily
 // run copies the next day's records.
 func (l *link) sliceOnce(ctx context.Context) error {
-	if r := l.firstRefresh; r != nil {
+	if r := l.how.Refresh; r != nil {
 		if len(r.Order.Topics) > 0 {
 			return nil
 		}
 		// Topics that are copied for the first time start in the period. The others get it when they are emptied.
 		return l.Slices.SetLinkPeriod(ctx, r.Order.Period, slices.Collect(maps.Keys(l.CopiedMirrors(l.cfg))))
 	}
-	if !l.period.IsZero() {
+	if !l.how.Period.IsZero() {
 		if err := l.checkContinues(ctx); err != nil {
 			return err
 		}
-		if err := l.Slices.SetLinkPeriod(ctx, l.period, nil); err != nil {
+		if err := l.Slices.SetLinkPeriod(ctx, l.how.Period, nil); err != nil {
 			return fmt.Errorf("store the period: %w", err)
 		}
 	}
@@ -91,7 +92,7 @@ func (l *link) checkContinues(ctx context.Context) error {
 	refuse := func(topic, why string) error {
 		return model.Refused(fmt.Errorf("topic %s is already copied %s; to replace the copy, give --from and --to to lockstep links refresh %s", topic, why, l.cfg.Name))
 	}
-	p, copied, cursors := l.period, l.CopiedMirrors(l.cfg), make(map[kafka.Part]int64)
+	p, copied, cursors := l.how.Period, l.CopiedMirrors(l.cfg), make(map[kafka.Part]int64)
 	next := l.Repartitioned.Cursors()
 	for _, id := range l.View.Lanes() {
 		if st, ok := l.View.Lane(id); ok {
@@ -126,14 +127,14 @@ func (l *link) checkContinues(ctx context.Context) error {
 
 // logPeriod says that an earlier --from or --to still applies.
 func (l *link) logPeriod() {
-	if p := l.Slices.Period(""); l.cfg.Allows().Slices && !p.IsZero() && l.period.IsZero() && l.firstRefresh == nil {
+	if p := l.Slices.Period(""); l.cfg.Allows().Slices && !p.IsZero() && l.how.Period.IsZero() && l.how.Refresh == nil {
 		l.log.Info("an earlier --from or --to applies until the link is refreshed", "slice", standby.SliceText(standby.WithPeriod(l.cfg, p)))
 	}
 }
 
 // warnOfLostKeys logs the compacted topics of which a run has left out records. A refresh has them in its plan.
 func (l *link) warnOfLostKeys(ctx context.Context) {
-	if !l.cfg.Allows().Slices || l.firstRefresh != nil {
+	if !l.cfg.Allows().Slices || l.how.Refresh != nil {
 		return
 	}
 	check := standby.KeyCheck{Source: l.src, Slice: func(topic string) config.Link { return l.SliceOf(l.cfg, topic) }}

@@ -21,10 +21,6 @@ type snapshots struct {
 	keeper atomic.Pointer[snapshot.Keeper] // nil while this node takes no snapshots
 }
 
-func newSnapshots(n *Node) *snapshots {
-	return &snapshots{n: n, cfg: newTaskConfig(n.cfg)}
-}
-
 // retune applies a configuration whose clusters or snapshot settings have changed.
 func (s *snapshots) retune(next *config.Config, what []config.Change) {
 	if slices.ContainsFunc(what, func(c config.Change) bool { return c.Cluster != "" || strings.HasPrefix(c.Key, "snapshots.") }) {

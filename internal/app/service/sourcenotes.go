@@ -37,7 +37,7 @@ func newSourceNotes(e *linkEnv) *sourceNotes {
 	return &sourceNotes{e, make(map[model.Lane]earlierProducer)}
 }
 
-// Run stores them periodically until ctx ends.
+// Run stores the offsets periodically until ctx ends.
 func (n *sourceNotes) Run(ctx context.Context) {
 	for wait := time.Second; n.cfg.Allows().Failover && pause.For(ctx, wait); {
 		wait = n.note(ctx)

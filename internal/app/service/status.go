@@ -10,6 +10,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -139,10 +140,10 @@ func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkSta
 	s.Link = r.cfg.Name
 	if r.link != nil {
 		s = r.link.manager.StatusInto(buffer)
-		s.Lanes = r.link.repartitioning.withOwn(s.Lanes)
-	}
-	if r.link != nil && slices.ContainsFunc(r.link.startCheck.lacks.Load(), kafka.Lack.NoSeal) {
-		s.Seal = term.WayNone // known before the first seal is needed
+		s.Lanes = r.link.repartitioning.addCopied(s.Lanes)
+		if slices.ContainsFunc(r.link.startCheck.lacks.Load(), kafka.Lack.NoSeal) {
+			s.Seal = term.WayNone // known before the first seal is needed
+		}
 	}
 	if r.failedOver.Load() != nil {
 		clearSpeed(&s)
@@ -247,15 +248,9 @@ func (l *link) withoutRule() []string {
 	return cfg.WithoutRule(skipped)
 }
 
-func countAlarms(as []checkpoint.Alarm) (n api.AlarmCounts) {
-	for _, a := range as {
-		if a.Severity == checkpoint.Critical {
-			n.Critical++
-		} else {
-			n.Warning++
-		}
-	}
-	return n
+func countAlarms(as []checkpoint.Alarm) api.AlarmCounts {
+	critical := xslices.Count(as, func(a checkpoint.Alarm) bool { return a.Severity == checkpoint.Critical })
+	return api.AlarmCounts{Critical: critical, Warning: len(as) - critical}
 }
 
 // groupsUnread returns why the link's groups have not been read; "" once they have.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -53,21 +53,19 @@ func (p *topicPasses) Run(ctx context.Context) error {
 // syncUntil runs passes over the topics until ctx ends or changed is closed.
 func (p *topicPasses) syncUntil(ctx context.Context, changed <-chan struct{}) error {
 	ctx, cancel := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	defer watching.Wait()
 	defer cancel()
-	watching.Go(func() {
+	defer parallel.Start(ctx, func(ctx context.Context) {
 		defer cancel()
 		select {
 		case <-changed:
 		case <-ctx.Done():
 		}
-	})
+	})()
 	err := p.syncer.Once(ctx)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, topicsync.ErrClusterChanged) {
-		p.log.Warn("not every topic is ready", "error", err)
-	}
 	if !errors.Is(err, topicsync.ErrClusterChanged) && ctx.Err() == nil {
+		if err != nil {
+			p.log.Warn("not every topic is ready", "error", err)
+		}
 		p.ready.Store(true)
 		p.placement.Tidy(ctx)
 		err = p.syncer.Run(ctx)

@@ -63,17 +63,6 @@ func (c *configSync) syncTopic(ctx context.Context, topic string) error {
 	return nil
 }
 
-// trimmable returns the topics whose mirrors may be trimmed now.
-func (c *configSync) trimmable() []drift.Topic {
-	s, ok := c.scope()
-	if !ok || c.holdsSettings() != "" || !s.Link.Configs.Trims() {
-		return nil
-	}
-	s.Topics = c.withoutFinished(s.Topics)
-	unwatched := c.namedTopics(s.Topics, func(lane *model.LaneStatus) bool { return lane.State != model.StateCopying })
-	return slices.DeleteFunc(s.Topics, func(t drift.Topic) bool { return unwatched[t.Src] }) // only a copying lane would notice a recreated topic
-}
-
 // order executes lockstep topics sync.
 func (c *configSync) order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	if err := c.atWork(); err != nil {
@@ -204,23 +193,4 @@ func (c *configSync) mayBeRecreated(s *model.LaneStatus) bool {
 		return s.Reason == model.ReasonRecreated || s.Reason == model.ReasonTargetLost
 	}
 	return s.Opening == 0 && c.View.Mapped(s.Lane).Map != nil
-}
-
-// withoutFinished removes the topics of which a lane has reached stop_at. Their mirrors keep the slice when the source deletes it.
-func (c *configSync) withoutFinished(topics []drift.Topic) []drift.Topic {
-	link := *c.selection.Load()
-	return slices.DeleteFunc(topics, func(t drift.Topic) bool {
-		if c.SliceOf(link, t.Src).StopAt == "" {
-			return false
-		}
-		for p := range int32(t.Partitions) {
-			id := model.Lane{Link: c.cfg.Name, Topic: t.Src, Partition: p}
-			if end, ok := c.Slices.End(id); ok {
-				if st, found := c.View.Lane(id); found && st.Cursor.Src == end.Src {
-					return true
-				}
-			}
-		}
-		return false
-	})
 }

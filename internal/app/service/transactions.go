@@ -9,7 +9,7 @@ import (
 	"lockstep/internal/feature/atrisk"
 )
 
-// stableOffsets stores up to where the copied transactions are whole. Each time as the leader has a new one.
+// stableOffsets stores up to where the copied transactions are whole. A node makes a new one each time it starts to lead.
 type stableOffsets struct {
 	*linkEnv
 	tracker *atrisk.Tracker
@@ -20,7 +20,7 @@ func newStableOffsets(e *linkEnv) *stableOffsets {
 	return &stableOffsets{e, &atrisk.Tracker{Source: e.src, Log: e.Stable, Cursors: cursors}}
 }
 
-// Run stores them until ctx ends. The interval grows with the link, from two to ten seconds.
+// Run stores the offsets until ctx ends. The interval grows with the link, from two to ten seconds.
 func (s *stableOffsets) Run(ctx context.Context) {
 	for s.cfg.Allows().Failover && pause.For(ctx, min(2*time.Second+time.Duration(len(s.View.Lanes()))*2*time.Millisecond, 10*time.Second)) {
 		s.store(ctx)

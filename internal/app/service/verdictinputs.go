@@ -2,17 +2,19 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"lockstep/checkpoint"
 	"lockstep/failover"
-	"lockstep/internal/base/finding"
+	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/grace"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/topicsync"
 )
 
 // targetWatch checks that the target would accept a failover, and that this node reads the state topic to its end. Lanes notice an
@@ -41,10 +43,9 @@ func (w *targetWatch) Run(ctx context.Context) {
 	if !w.cfg.Allows().Failover {
 		return
 	}
-	var wg sync.WaitGroup
-	wg.Go(func() { w.watchHealth(ctx) })
-	wg.Go(func() { w.watchStateReader(ctx) })
-	wg.Wait()
+	stop := parallel.Start(ctx, w.watchStateReader)
+	w.watchHealth(ctx)
+	stop()
 	w.check.Store(targetCheck{}) // this node may lead again much later
 	w.stateErr.Store(nil)
 }
@@ -95,43 +96,82 @@ func (w *addressWatch) Run(ctx context.Context) {
 	}
 }
 
-// missingInput says what the verdict still waits for after this node started to lead, "" for nothing.
-func (l *link) missingInput() string {
-	if l.targetWatch.check.Load().at.IsZero() {
-		return "the target has not been checked yet"
-	}
-	if groups := l.groups.Last().Lasting(); l.selection.Load().Groups.Sync && groups.At.IsZero() && groups.Err == nil {
-		return "the source's groups have not been read yet"
-	}
-	if s := l.Schemas.Status(); l.schemaSync.registry != nil && !l.cfg.Schemas.Sync && s.At.IsZero() && s.Error == "" && l.inventoryKeeper.sourceErr.Load() == nil && l.holdsSettings() == "" {
-		return "the schemas of the records have not been checked yet"
-	}
-	return ""
+// inventoryKeeper stores the source's topics and groups for a failover without the source, and reports what it sees to the verdict.
+type inventoryKeeper struct {
+	*linkEnv
+	topics func() []topicsync.TopicStatus
+	groups func() checkpoint.Pass
+
+	sourceErr    latest[error] // nil while the source is reachable
+	targetStarts latest[map[model.Lane]int64]
 }
 
-// oldInputs names what this node knows too little of to say yes. A plan reads all of it from the clusters.
-func (l *link) oldInputs(now time.Time) (out []model.Finding) {
-	old := func(format string, args ...any) {
-		out = append(out, finding.InputsOld.New(fmt.Sprintf(format, args...),
-			model.CmdFailoverPlan.With(l.cfg.Name, "").In("", " reads the clusters directly")))
+// Run stores the source's topics and groups whenever they change, and reads the mirrors' log start offsets, until ctx ends.
+func (k *inventoryKeeper) Run(ctx context.Context) {
+	var startsDue time.Time
+	for ctx.Err() == nil {
+		began := time.Now()
+		if err := k.store(ctx, k.groups().Lasting()); err != nil && ctx.Err() == nil {
+			k.log.Debug("cannot store the source's topics and groups", "error", err)
+		}
+		k.expireShiftAcks(ctx)
+		if began.After(startsDue) {
+			lanes := k.View.Lanes()
+			k.readTargetStarts(ctx, lanes)
+			byLanes := time.Duration(len(lanes)) * 5 * time.Millisecond
+			startsDue = began.Add(min(max(10*time.Second, byLanes), 50*time.Second))
+		}
+		pause.For(ctx, min(max(time.Second, 200*time.Since(began)), 3*time.Second))
 	}
-	if check := l.targetWatch.check.Load(); !check.at.IsZero() && now.After(check.expires) {
-		old("the target was last checked at %s", check.at.UTC().Format(time.RFC3339))
-	}
-	if err := l.targetWatch.stateErr.Load(); err != nil {
-		old("this node has not read the state topic to its end for more than %s: %v", grace.Period, err)
-	}
-	cfg, groups := l.selection.Load().Groups, l.groups.Last()
-	overdue := now.Sub(groups.At) > groupsLate+time.Duration(cfg.Interval)+2*groups.Took
-	if cfg.Sync && !groups.At.IsZero() && overdue && l.inventoryKeeper.sourceErr.Load() == nil {
-		old("the source's groups were last read at %s", groups.At.UTC().Format(time.RFC3339))
-	}
-	return out
 }
 
-// inputsText changes whenever the inputs in this file could change the verdict.
-func (l *link) inputsText(now time.Time) string {
-	health := l.targetWatch.check.Load().health
-	return fmt.Sprintln(l.inventoryKeeper.sourceErr.Load() == nil, health.Err == nil, health.Faults, health.NoController, l.missingInput(), len(l.oldInputs(now)),
-		l.groups.Last().Steady == nil)
+// store stores the source's topics and groups as the link saw them last.
+func (k *inventoryKeeper) store(ctx context.Context, groups checkpoint.Pass) error {
+	if !k.cfg.Allows().Failover {
+		return nil // only a failover reads it
+	}
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	inv := k.Inventory.Stored().WithTopics(k.topics(), time.Now().UTC().Truncate(time.Second)).WithGroups(groups)
+	// Probe the source afterwards: errors caused by a failing source must not replace the stored inventory.
+	err := k.sourceWithin(ctx, 3*time.Second)
+	k.sourceErr.Store(err)
+	if err != nil {
+		return err
+	}
+	return k.Inventory.Store(ctx, inv)
+}
+
+func (k *inventoryKeeper) readTargetStarts(ctx context.Context, ids []model.Lane) {
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	lanes := make(map[kafka.Part]model.Lane)
+	var parts []kafka.Part
+	for _, id := range ids {
+		p := kafka.Part{Topic: k.View.Mapped(id).Identity.DstTopic, Partition: id.Partition}
+		lanes[p], parts = id, append(parts, p)
+	}
+	if len(parts) == 0 {
+		return
+	}
+	starts, before := make(map[model.Lane]int64), k.targetStarts.Load()
+	for p, o := range k.Dst.ListOffsets(ctx, parts, kafka.AtStart, false) {
+		if o.Err == nil && o.Offset > 0 {
+			starts[lanes[p]] = o.Offset
+		} else if o.Err != nil && before[lanes[p]] > 0 {
+			starts[lanes[p]] = before[lanes[p]] // a failed request brings no deleted record back
+		}
+	}
+	k.targetStarts.Store(starts)
+	if err := k.Verified.Expire(ctx, starts); err != nil && ctx.Err() == nil {
+		k.log.Debug("cannot remove expired mismatches", "error", err)
+	}
+}
+
+func (k *inventoryKeeper) expireShiftAcks(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	if err := k.Shifts.Expire(ctx, k.cfg.Name); err != nil {
+		k.log.Debug("cannot remove the acknowledgements of past shifts", "error", err)
+	}
 }

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"lockstep/internal/app/service/apiview"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/grace"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/verify"
 )
@@ -79,14 +79,12 @@ func (v *verifier) scheduledStep(ctx context.Context) (string, error) {
 	}
 	cfg := v.selection.Load().Verify
 	reading, stop := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	defer wg.Wait()
 	defer stop()
-	wg.Go(func() { // a compacted partition can make a step long
+	defer parallel.Start(reading, func(ctx context.Context) { // a compacted partition can make a step long
 		defer stop()
-		for v.selection.Load().Verify == cfg && v.holdsSettings() == "" && pause.For(reading, verifyPoll) {
+		for v.selection.Load().Verify == cfg && v.holdsSettings() == "" && pause.For(ctx, verifyPoll) {
 		}
-	})
+	})()
 	report, err := v.step(ctx, reading, verify.Options{Resume: v.Verified.Positions()}, true)
 	if err != nil && reading.Err() != nil {
 		return "", nil
