@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
@@ -21,23 +22,23 @@ func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, liste
 	if !o.Planned && len(o.Topics) == 0 {
 		return nil
 	}
-	v := &verdict{options: o, link: s.Link.Name, index: make(map[string]int)}
-	v.Source = p.Source
-	v.FailedOver = p.FailedOver
+	v := newVerdict(Picture{Link: s.Link, Source: p.Source, FailedOver: p.FailedOver, scope: p.scope}, o)
+	withOffsets := xslices.Set(p.Groups, func(r checkpoint.Row) string { return r.Topic }) // those of an opposite link's mirrors move too
+	moves := func(topic string) bool { return v.covers(topic) && (v.selects(topic) || withOffsets[topic]) }
 	groups, topics := checkpoint.LastSource(s.Bases.All(), nil).Groups, slices.Collect(maps.Keys(s.Inventory.Stored().Topics))
 	if listed.groups != nil && listed.meta != nil {
 		groups, topics = maps.Clone(listed.groups.Groups), slices.Collect(maps.Keys(listed.meta.Topics))
 	}
 	checkpoint.MarkStreams(groups, slices.Values(topics))
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		v.checkApplication(name, groups[name], topics)
+		v.checkApplication(name, groups[name], topics, moves)
 	}
 	for _, held := range heldOutcomes(p.Groups) {
 		v.add(draft{kind: finding.GroupHeld, key: held.Group, noun: "pipeline", text: "would process input again: " + held.Detail,
 			remedy: model.Say("let that topic copy again before the failover")}, held.Group)
 	}
 	if len(o.Topics) > 0 && s.Applications != nil {
-		v.checkProducers(s.Applications(o.Topics), s.mirrorNames(nil))
+		v.checkProducers(s.Applications(o.Topics), s.mirrorNames(linkstate.Scope{}))
 		v.checkStillSynced(p.Promotes)
 	}
 	return v.findings()
@@ -45,20 +46,20 @@ func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, liste
 
 // checkApplication reports a group that uses one of the failover's topics, if it also uses topics that stay on the source, or
 // still has members there in a planned failover. topics are all topics of the source.
-func (v *verdict) checkApplication(name string, g checkpoint.Group, topics []string) {
+func (v *verdict) checkApplication(name string, g checkpoint.Group, topics []string, moves func(topic string) bool) {
 	used := xslices.SortedKeys(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) string { return k.Topic })
 	if g.Streams {
 		used = slices.Sorted(xslices.Union(slices.Values(used), slices.Values(internalTopics(name, topics))))
 	}
 	used = slices.DeleteFunc(used, func(topic string) bool { return slices.Contains(v.FailedOver, topic) })
-	if !slices.ContainsFunc(used, v.covers) {
+	if !slices.ContainsFunc(used, moves) {
 		return
 	}
 	if hasMembers(g) && v.options.Planned {
 		v.add(draft{kind: finding.GroupOnSource, noun: "group", text: "with members on the source: what they read after the failover is read again on the target",
 			remedy: model.Say("stop them after the producers; the run waits up to " + consumersTimeout.String() + " for them to read the rest")}, name)
 	}
-	if left := slices.DeleteFunc(used, v.covers); len(left) > 0 {
+	if left := slices.DeleteFunc(used, v.covers); len(left) > 0 && len(v.options.Topics) > 0 {
 		v.addLeftBehind("group", name, "also using", left)
 	}
 }

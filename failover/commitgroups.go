@@ -53,7 +53,7 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 			l.Err = l.State.Fault
 		}
 	}
-	rows, unread, err = j.planGroups(ctx, j.opts, lanes, j.Journal.Frozen(j.Link.Name, run.ID), j.offsetsOfCut(run), !j.resumed || j.observed.Source == nil)
+	rows, unread, err = j.planGroups(ctx, j.opts, j.observed.scope, lanes, j.Journal.Frozen(j.Link.Name, run.ID), j.offsetsOfCut(run), !j.resumed || j.observed.Source == nil)
 	if err != nil {
 		return nil, nil, err
 	}

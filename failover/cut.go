@@ -39,7 +39,7 @@ const pendingTimeout = 20 * time.Second
 // storedCut returns nil for a link without the option. The state topic counts too, since the nodes may have another configuration.
 func (s *Standby) storedCut() *cutFacts {
 	c, progress := s.Cuts.Newest()
-	if _, over := LinkStop(s.View); over || c == nil && !s.Link.KeepsTransactions() {
+	if s.State().Stop != nil || c == nil && !s.Link.KeepsTransactions() {
 		return nil
 	}
 	return &cutFacts{cut: c, progress: progress}

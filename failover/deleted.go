@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -66,7 +67,7 @@ func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	src, err := s.Src.Metadata(ctx, p.Hidden...)
-	mirrors := s.mirrorNames(p.Hidden)
+	mirrors := s.mirrorNames(linkstate.Scope{Topics: p.Hidden})
 	p.Hidden = slices.DeleteFunc(p.Hidden, func(topic string) bool {
 		return err == nil && errors.Is(src.Topics[topic].Err, kerr.UnknownTopicOrPartition) &&
 			errors.Is(p.Meta.Topics[mirrors[topic]].Err, kerr.UnknownTopicOrPartition)

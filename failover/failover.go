@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -48,15 +49,7 @@ func Check(o model.FailoverOptions) error {
 type UnderwayError struct{ Run model.FailoverRun }
 
 // Error implements error.
-func (e *UnderwayError) Error() string { return e.state() + ": " + e.remedy().String() }
-
-func (e *UnderwayError) state() string {
-	return fmt.Sprintf("run %s of link %s started at %s and is %s", e.Run.ID, e.Run.Plan.Link, timeText(e.Run.Began), e.Run.State)
-}
-
-func (e *UnderwayError) remedy() model.Advice {
-	return model.CmdResumeRun.With(string(e.Run.Plan.Kind.Command()), e.Run.Plan.Link).In("", " finishes it")
-}
+func (e *UnderwayError) Error() string { return linkstate.Unfinished(e.Run).Error() }
 
 // New reads both clusters and plans a failover. It changes nothing.
 func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error) {
@@ -77,17 +70,17 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	if s.Link.PreservesOffsets() {
 		j.reserve = j.planReserve(ctx)
 	}
-	done, failedOver := s.linkFailover()
-	if run, ok := s.Journal.Open(); ok && (failedOver || len(s.alreadyFailedOver(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
-		p.Problems = append(p.Problems, finding.RunOpen.New((&UnderwayError{run}).state(), (&UnderwayError{run}).remedy()))
-	} else if failedOver {
-		p.Problems = append(p.Problems, finding.FailedOver.New(fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID),
-			model.CmdFailbackPlan.With(s.Link.Name).In("", " shows how to reverse it")))
-	} else {
+	state := s.State()
+	switch r := state.Check(linkstate.RunFailover, o.Topics...); {
+	case r == nil:
 		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.checkHangingTransactions(ctx), j.reserveFindings())
+	case r.Unfinished:
+		p.Problems = append(p.Problems, finding.RunOpen.New(r.Cause, r.Next))
+	default:
+		p.Problems = append(p.Problems, finding.FailedOver.New(r.Cause, r.Next, r.Topics...))
 	}
 	plan := buildPlan(p, o, j.actions())
-	if !failedOver { // otherwise the run has them
+	if state.Whole == nil { // otherwise the run has them
 		plan.Transactions = p.planCut(j.recordsAtRisk(ctx, p.Lanes))
 	}
 	plan.Clients = j.clientsText()
@@ -97,7 +90,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 // buildPlan returns the steps, the expected loss and the verdict of a failover from the observed state p.
 func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
 	found := Judge(p, o)
-	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
+	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, Excluded: p.scope.Excluded, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
 		Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...), Findings: found,
 		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Groups: outcomes(p.Groups), Offsets: p.offsets.compared}
 	if len(plan.Because) > 0 {
@@ -108,20 +101,10 @@ func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.Failo
 
 // LinkStop returns the stop of the whole link, if there is one that has not been lifted.
 func LinkStop(view *offsetsync.View) (offsetsync.Stop, bool) {
-	for _, s := range view.Stops() {
-		if !s.Lifted && len(s.Topics) == 0 {
-			return s, true
-		}
+	if stop := linkstate.Of(linkstate.Records{Stops: view.Stops()}).Stop; stop != nil {
+		return *stop, true
 	}
 	return offsetsync.Stop{}, false
-}
-
-// linkFailover returns the run that has failed over the whole link, unless its stop was lifted.
-func (s *Standby) linkFailover() (model.FailoverRun, bool) {
-	if stop, ok := LinkStop(s.View); ok {
-		return s.Journal.Run(stop.ID)
-	}
-	return model.FailoverRun{}, false
 }
 
 func unknownTopics(p Picture, topics []string) (unknown []string) {
@@ -135,7 +118,7 @@ func unknownTopics(p Picture, topics []string) (unknown []string) {
 
 func (s *Standby) unknownTopicsError(unknown []string) error {
 	text := "link " + s.Link.Name + " copies no topic " + phrase.List(unknown)
-	if near := input.Nearest(unknown[0], slices.Sorted(maps.Keys(s.mirrorNames(nil)))); near != "" && near != unknown[0] {
+	if near := input.Nearest(unknown[0], slices.Sorted(maps.Keys(s.mirrorNames(linkstate.Scope{})))); near != "" && near != unknown[0] {
 		text += "; did you mean " + near + "?"
 	}
 	return errors.New(text)
@@ -152,7 +135,11 @@ func (s *Standby) Resume(ctx context.Context) (*Job, error) {
 
 // JobOf checks both clusters and returns the job of a stored failover.
 func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error) {
-	p, err := s.Look(ctx, run.Plan.Options)
+	scope := linkstate.ScopeOf(run.Plan)
+	if freeze := run.Step(StepFreeze); freeze != nil && freeze.State != model.RunDone && !run.Started(StepStop) {
+		scope = s.newScope(scope.Topics) // an operator may have excluded a topic that the run was waiting for
+	}
+	p, err := s.look(ctx, run.Plan.Options, scope)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -25,8 +26,8 @@ const (
 // planGroups decides at which target offset each group resumes. A planned failover with readSource fetches the committed
 // offsets from the source. Otherwise, or where that fails, the stored offsets are used; unread is the error of that fetch.
 // frozen is nil in a plan, and not nil in a run.
-func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes []Lane, frozen map[model.Lane]Frozen, atCut []pending.Offset,
-	readSource bool) (rows []checkpoint.Row, unread, err error) {
+func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope, lanes []Lane, frozen map[model.Lane]Frozen,
+	atCut []pending.Offset, readSource bool) (rows []checkpoint.Row, unread, err error) {
 	filter, err := s.Link.Groups.Filter()
 	if err != nil || !s.Link.Groups.Sync {
 		return nil, nil, err
@@ -94,9 +95,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		}
 		r.Blocked = r.Blocked && (filter.Excludes(r.Group) == "" || sinks[r.Group] != "")
 	}
-	if len(o.Topics) > 0 {
-		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })
-	}
+	rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !scope.Has(r.Topic) })
 	moved, sinkExcluded := s.HandedOver(), excludedSinks(s.Link)
 	own := xslices.Set(lanes, func(l Lane) string { return l.Topic }) // not the opposite link's mirrors
 	unsynced := func(r checkpoint.Row) bool {                         // the stored offset is stale, because the link no longer syncs it

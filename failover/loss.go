@@ -13,6 +13,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -64,8 +65,8 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if err := s.View.Barrier(ctx); err != nil { // read the state topic to its end
 		return Aftermath{}, err
 	}
-	p := Picture{At: run.Stopped(), waves: s.waveLosses()} // lag is measured up to the stop, not up to now
-	parts, meta, err := s.mirrorPartitions(ctx, run.Plan.Options.Topics)
+	p := Picture{At: run.Stopped(), waves: s.waveLosses(), scope: linkstate.ScopeOf(run.Plan)} // lag is measured up to the stop, not up to now
+	parts, meta, err := s.mirrorPartitions(ctx, p.scope)
 	if err != nil {
 		return Aftermath{}, err
 	}
@@ -80,7 +81,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	counted := a.Source == nil
 	if counted {
-		a.Intruder, a.Source = NewWatch(s.Src, s.View, s.Journal, s.Link.Name).Look(ctx, stop)
+		a.Intruder, a.Source = s.newWatch().Look(ctx, stop)
 	}
 	a.addLanes(p.Lanes, run, s.Journal.Frozen(s.Link.Name, run.ID), uncertain)
 	estimates := countsByTopic(run.Plan.RPO)
@@ -197,14 +198,14 @@ func (a Aftermath) unknownFor(d uncertainty) []string {
 func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[model.Lane]uncertainty, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*watchTimeout)
 	defer cancel()
-	if err := s.addUnmirrored(ctx, p, stop.Topics); err != nil {
+	if err := s.addUnmirrored(ctx, p); err != nil {
 		return nil, err
 	}
 	recreated, err := s.recreatedKeys(ctx, p.Lanes)
 	if err != nil {
 		return nil, err
 	}
-	w, parts := NewWatch(s.Src, s.View, s.Journal, s.Link.Name), sourceParts(p.Lanes)
+	w, parts := s.newWatch(), sourceParts(p.Lanes)
 	cursors, starts := w.cursors(stop), s.Src.ListOffsets(ctx, parts, kafka.AtStart, false)
 	for i, part := range parts {
 		if l := &p.Lanes[i]; !l.Found && l.Err == nil {
@@ -245,12 +246,12 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 
 // addUnmirrored adds a lane for each selected partition of the source that the target lacks, such as one created while
 // Lockstep was down.
-func (s *Standby) addUnmirrored(ctx context.Context, p *Picture, topics []string) error {
-	meta, err := s.Src.Metadata(ctx, topics...)
+func (s *Standby) addUnmirrored(ctx context.Context, p *Picture) error {
+	meta, err := s.Src.Metadata(ctx, p.scope.Topics...)
 	mirrored, selects := xslices.SetOf(sourceParts(p.Lanes)), selector(s.Link)
 	for name, t := range meta.Topics {
 		for n := range int32(len(t.Parts)) {
-			if !mirrored[kafka.Part{Topic: name, Partition: n}] && !t.Internal && selects(name) {
+			if !mirrored[kafka.Part{Topic: name, Partition: n}] && !t.Internal && selects(name) && p.scope.Has(name) {
 				l := Lane{Lane: model.Lane{Link: s.Link.Name, Topic: name, Partition: n}, Readable: -1}
 				l.State, l.Found = s.View.Lane(l.Lane)
 				if l.Found && !replicator.Ended(l.State) { // the failover did not find its mirror either

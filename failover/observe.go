@@ -15,6 +15,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -65,6 +66,7 @@ type Picture struct {
 	// Problems are findings from outside [Judge], which adds them to the verdict.
 	Problems []model.Finding
 
+	scope     linkstate.Scope
 	undeleted map[model.Lane]bool // see findUndeleted
 	waves     map[string]waveLoss
 	offsets   offsetFacts
@@ -111,9 +113,16 @@ const sourceTimeout = 2 * time.Second
 
 // Look returns the observed state of the link, or of the topics in o. It writes nothing, and the source may be unreachable.
 // Reads of a healthy target that fail are retried for a few seconds.
-func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (p Picture, err error) {
+func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (Picture, error) {
+	if err := s.View.Barrier(ctx); err != nil {
+		return Picture{}, err
+	}
+	return s.look(ctx, o, s.newScope(o.Topics))
+}
+
+func (s *Standby) look(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope) (p Picture, err error) {
 	confirm(ctx, func() bool {
-		p, err = s.observeOnce(ctx, o)
+		p, err = s.observeOnce(ctx, o, scope)
 		return err != nil || !p.Target.OK() || !p.failedRead()
 	})
 	return p, cmp.Or(err, ctx.Err())
@@ -130,20 +139,20 @@ func (p *Picture) failedRead() bool {
 }
 
 // observeOnce is one attempt of Look. It queries source and target in parallel, so that their timeouts overlap.
-func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Picture, error) {
-	p, err := s.readStoredState(ctx, o)
+func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope) (Picture, error) {
+	p, err := s.readStoredState(ctx, o, scope)
 	if err != nil {
 		return Picture{}, err
 	}
 	p.waves = s.waveLosses()
 	beat, _ := s.View.LastBeat()
-	parts, meta, err := s.mirrorPartitions(ctx, o.Topics)
+	parts, meta, err := s.mirrorPartitions(ctx, scope)
 	if err != nil {
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", s.Dst.Name(), err)
 	}
 	p.Meta = meta
 	p.Lanes = s.buildLanes(parts, meta)
-	p.Hidden = s.hiddenTopics(parts, o.Topics)
+	p.Hidden = s.hiddenTopics(parts, scope)
 	var wg, source sync.WaitGroup
 	defer wg.Wait()
 	var ends map[kafka.Part]kafka.Offset
@@ -165,15 +174,15 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 		}
 	})
 	var offsets connectOffsets
-	wg.Go(func() { offsets = s.findConnectOffsets(ctx, o) })
+	wg.Go(func() { offsets = s.findConnectOffsets(ctx, o, scope) })
 	var sinks externalSinks
 	wg.Go(func() { sinks = s.findExternalSinks(ctx) })
 	var health TargetHealth
-	wg.Go(func() { health = s.CheckTarget(ctx, o.Topics) })
+	wg.Go(func() { health = s.checkTarget(ctx, scope) })
 	wg.Go(func() { dstAddresses = AddressFindings(ctx, s.Dst) })
 	wg.Go(func() { dstQuotas = s.smallQuotas(ctx, s.Dst) })
 	wg.Go(func() { dstLacks = s.unsupportedRequests(ctx, s.Dst, kafka.Target) })
-	wg.Go(func() { p.Promotes = s.runPromotion(ctx, o, meta, true) })
+	wg.Go(func() { p.Promotes = s.runPromotion(ctx, scope, meta, true) })
 	if s.Registry != nil {
 		ended := xslices.SetOf(p.FailedOver)
 		wg.Go(func() { schemaStatus = s.Registry.Check(ctx, s.Link, ended) })
@@ -195,7 +204,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
 	p.offsets = s.observeOffsets(&p)
-	p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.cut.offsets(), p.Source == nil)
+	p.Groups, p.Unread, err = s.planGroups(ctx, o, scope, p.Lanes, nil, p.cut.offsets(), p.Source == nil)
 	if err != nil {
 		return p, err
 	}
@@ -236,9 +245,9 @@ func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, sid
 }
 
 // readStoredState is storedState at the end of the state topic.
-func (s *Standby) readStoredState(ctx context.Context, o model.FailoverOptions) (Picture, error) {
+func (s *Standby) readStoredState(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope) (Picture, error) {
 	err := s.View.Barrier(ctx)
-	p := s.storedState(o.Topics)
+	p := s.storedState(scope)
 	if o.Planned {
 		p.cut = nil
 	}
@@ -248,11 +257,11 @@ func (s *Standby) readStoredState(ctx context.Context, o model.FailoverOptions) 
 	return p, err
 }
 
-// storedState returns the link-wide fields of a Picture from the state topic. The inventory is narrowed to topics, unless that
-// is empty.
-func (s *Standby) storedState(topics []string) Picture {
+// storedState returns the link-wide fields of a Picture from the state topic. The inventory is narrowed to the topics of a wave.
+func (s *Standby) storedState(scope linkstate.Scope) Picture {
 	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
-		Problems: slices.Clone(s.Problems), cut: s.storedCut()}
+		Problems: slices.Clone(s.Problems), cut: s.storedCut(), scope: scope, FailedOver: slices.Sorted(maps.Keys(s.State().Stopped())),
+		Pauses: xslices.Filter(s.View.Pauses(), func(p model.Pause) bool { return !p.Final })}
 	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
 		p.Reported = beat.At
 	}
@@ -262,14 +271,7 @@ func (s *Standby) storedState(topics []string) Picture {
 	if s.Registry != nil {
 		p.Schemas = s.Registry.Stored()
 	}
-	narrow(p.Inventory.Topics, topics)
-	for _, pause := range s.View.Pauses() {
-		if pause.Final {
-			p.FailedOver = append(p.FailedOver, pause.Topic)
-		} else {
-			p.Pauses = append(p.Pauses, pause)
-		}
-	}
+	narrow(p.Inventory.Topics, scope.Topics)
 	return p
 }
 
@@ -347,13 +349,13 @@ func (l *Lane) markStopped(r model.Reason) {
 
 // hiddenTopics returns the copied topics that nodes last reported on and whose mirror partitions are not among parts. It omits
 // topics that were deleted on the source too.
-func (s *Standby) hiddenTopics(parts map[model.Lane]kafka.Part, topics []string) (names []string) {
+func (s *Standby) hiddenTopics(parts map[model.Lane]kafka.Part, scope linkstate.Scope) (names []string) {
 	selects, moved := selector(s.Link), s.HandedOver()
 	for id, x := range s.Seen.All(s.Link.Name) {
 		_, shown := parts[id]
 		_, copied := s.View.Lane(id)
 		hidden := copied && !shown && !moved[id.Topic] && selects(id.Topic) && x.Reason != model.ReasonSourceDeleted
-		if hidden && !slices.Contains(names, id.Topic) && (len(topics) == 0 || slices.Contains(topics, id.Topic)) {
+		if hidden && !slices.Contains(names, id.Topic) && scope.Has(id.Topic) {
 			names = append(names, id.Topic)
 		}
 	}
@@ -449,12 +451,12 @@ func (s *Standby) timestampAt(ctx context.Context, part kafka.Part, from, end in
 }
 
 // runPromotion prepares the target's topic configs, ACLs and quotas for clients. With dryRun it only reports the changes.
-func (s *Standby) runPromotion(ctx context.Context, o model.FailoverOptions, meta kafka.Meta, dryRun bool) map[drift.Kind]drift.Outcome {
-	scope := s.promotionScope(o.Topics, meta, dryRun)
-	scope.Now = time.Now()
+func (s *Standby) runPromotion(ctx context.Context, scope linkstate.Scope, meta kafka.Meta, dryRun bool) map[drift.Kind]drift.Outcome {
+	promoted := s.promotionScope(scope, meta, dryRun)
+	promoted.Now = time.Now()
 	out := make(map[drift.Kind]drift.Outcome)
 	for _, part := range s.Parts {
-		out[part.Kind()] = part.Pass(ctx, scope)
+		out[part.Kind()] = part.Pass(ctx, promoted)
 	}
 	return out
 }

@@ -9,12 +9,12 @@ import (
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/opentxn"
+	"lockstep/internal/feature/quiet"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
 
-// findOpenTransactions says of each partition that has responded in ends whether it has an open transaction now. The high watermarks
-// are listed first, so that a plain write in between is not taken for one.
+// findOpenTransactions says of each partition that has responded in ends whether it has an open transaction now.
 func (s *Standby) findOpenTransactions(ctx context.Context, ends map[kafka.Part]kafka.Offset) map[kafka.Part]bool {
 	parts := xslices.Filter(slices.Collect(maps.Keys(ends)), func(p kafka.Part) bool { return ends[p].Err == nil })
 	if len(parts) == 0 || s.Src.IsArchive() || s.Link.Isolation == "read_uncommitted" {
@@ -22,12 +22,10 @@ func (s *Standby) findOpenTransactions(ctx context.Context, ends map[kafka.Part]
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
-	highWatermarks := s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	poll := quiet.List(ctx, s.Src, parts)
 	open := make(map[kafka.Part]bool, len(parts))
-	for p, stable := range s.Src.ListOffsets(ctx, parts, kafka.AtEnd, true) {
-		if stable.Err == nil && highWatermarks[p].Err == nil {
-			open[p] = stable.Offset < highWatermarks[p].Offset
-		}
+	for p := range poll.Ends {
+		_, open[p] = poll.Open[p]
 	}
 	return open
 }

@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/opentxn"
+	"lockstep/internal/feature/quiet"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -35,8 +36,7 @@ const (
 	keptFenced = "fenced"
 	// defaultQuiet is the default of [QuietFor].
 	defaultQuiet = 10 * time.Second
-	// quietTimeout bounds waiting for the producers to stop, and drainTimeout waiting for the copy.
-	quietTimeout       = 5 * time.Minute
+	// drainTimeout bounds waiting for the copy.
 	drainTimeout       = 10 * time.Minute
 	sourcePollInterval = 300 * time.Millisecond
 	maxQuietSeconds    = 86400
@@ -44,18 +44,18 @@ const (
 
 // plannedActions returns the steps that a planned failover runs first, so that no record is lost: fence, quiet and drain.
 func (j *job) plannedActions() []Action {
-	quiet := "waits until " + j.Src.Name() + " has had no writes for " + QuietFor(j.opts).String()
+	waits := "waits until " + j.Src.Name() + " has had no writes for " + QuietFor(j.opts).String()
 	var out []Action
 	switch j.opts.Fence {
 	case "":
-		quiet += ": stop the producers now"
+		waits += ": stop the producers now"
 	case FenceACL:
 		out = append(out, Action{Name: StepFence, Does: "denies writes to " + phrase.Count(len(j.sourceTopics()), "topic") + " of " + j.Src.Name(), CanUndo: true, Do: j.fence, Undo: j.unfence})
 	case FenceQuota:
 		out = append(out, Action{Name: StepFence, Does: "throttles all producers of " + j.Src.Name() + "; stop them too", CanUndo: true, Do: j.fence, Undo: j.unfence})
 	}
 	return append(out,
-		Action{Name: StepQuiet, Does: quiet, CanUndo: true, Do: j.awaitQuiet},
+		Action{Name: StepQuiet, Does: waits, CanUndo: true, Do: j.awaitQuiet},
 		Action{Name: StepDrain, Does: "waits until all records are on " + j.Dst.Name() + ", and up to " + consumersTimeout.String() + " for consumers to finish", Lanes: len(j.observed.Lanes), CanUndo: true, Do: j.drain})
 }
 
@@ -137,14 +137,14 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	return quota.Unslow(ctx, j.Fence, f.Limits)
 }
 
-// sourceLanes returns the source's partitions that the run has to wait for: its lanes, and selected topics and partitions that
-// have appeared since the plan.
-func (j *job) sourceLanes(ctx context.Context) (map[kafka.Part]model.Lane, error) {
+// pollSource lists the end offsets of the source's partitions that the run has to wait for: its lanes, and selected topics and
+// partitions that have appeared since the plan.
+func (j *job) pollSource(ctx context.Context) quiet.Poll {
 	meta, err := j.Src.Metadata(ctx, j.opts.Topics...)
 	if err != nil {
-		return nil, fmt.Errorf("list the topics of cluster %s: %w", j.Src.Name(), err)
+		return quiet.Poll{Err: fmt.Errorf("list the topics of cluster %s: %w", j.Src.Name(), err)}
 	}
-	return j.observed.awaited(meta), nil
+	return quiet.List(ctx, j.Src, slices.Collect(maps.Keys(j.observed.awaited(meta))))
 }
 
 // awaited returns the partitions of meta, the source's present topics, that a run planned from p waits for.
@@ -152,7 +152,7 @@ func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
 	lanes := make(map[kafka.Part]model.Lane, len(p.Lanes))
 	selects := selector(p.Link)
 	for name, t := range meta.Topics {
-		if t.Internal || !selects(name) || slices.Contains(p.FailedOver, name) {
+		if t.Internal || !selects(name) || !p.scope.Has(name) || slices.Contains(p.FailedOver, name) {
 			continue
 		}
 		planned := p.Inventory.Topics[name]
@@ -175,60 +175,10 @@ func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
 	return lanes
 }
 
-// listEndOffsets returns the high watermarks of source partitions, or with committed their last stable offsets.
-func (j *job) listEndOffsets(ctx context.Context, lanes map[kafka.Part]model.Lane, committed bool) (map[model.Lane]int64, error) {
-	parts := slices.Collect(maps.Keys(lanes))
-	out := make(map[model.Lane]int64, len(parts))
-	for p, o := range j.Src.ListOffsets(ctx, parts, kafka.AtEnd, committed) {
-		if o.Err != nil {
-			return nil, fmt.Errorf("list the end offset of %s/%d on cluster %s: %w", p.Topic, p.Partition, j.Src.Name(), o.Err)
-		}
-		out[lanes[p]] = o.Offset
-	}
-	return out, nil
-}
-
-// awaitQuiet waits until the source's high watermarks have not changed for [QuietFor]. An error restarts that period.
+// awaitQuiet waits until the source's high watermarks have not changed for [QuietFor]. The drain step waits for open transactions.
 func (j *job) awaitQuiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
-	var last map[model.Lane]int64
-	began := time.Now()
-	quietSince := time.Now()
-	reason := "no response yet"
-	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", QuietFor(j.opts), j.Src.Name()))
-	defer wait.End(ctx)
-	for poll := pause.NewPoll(sourcePollInterval); ; {
-		var now map[model.Lane]int64
-		lanes, err := j.sourceLanes(ctx)
-		if err == nil {
-			now, err = j.listEndOffsets(ctx, lanes, false)
-		}
-		for id, end := range now {
-			if was := last[id]; last != nil && was != end {
-				quietSince = time.Now()
-				reason = fmt.Sprintf("%s/%d went from %d to %d", id.Topic, id.Partition, was, end)
-				wait.Because(reason)
-			}
-		}
-		switch {
-		case err != nil:
-			last = nil
-			quietSince = time.Now()
-			reason = err.Error()
-			wait.Because(reason)
-		case last != nil && time.Since(quietSince) >= QuietFor(j.opts):
-			return Result{Detail: "no writes for " + QuietFor(j.opts).String()}, nil
-		default:
-			last = now
-		}
-		if late := time.Since(began) > quietTimeout+QuietFor(j.opts); late && err != nil {
-			return Result{}, fmt.Errorf("%w; resume the run once cluster %s responds, or abort it", err, j.Src.Name())
-		} else if late {
-			return Result{}, fmt.Errorf("producers still write to cluster %s: %s; stop them, then resume the run", j.Src.Name(), reason)
-		}
-		if !poll.Wait(ctx, err) {
-			return Result{}, context.Cause(ctx)
-		}
-	}
+	wait := quiet.Wait{Cluster: j.Src, Period: QuietFor(j.opts), Poll: j.pollSource}
+	return Result{Detail: "no writes for " + wait.Period.String()}, wait.Run(ctx)
 }
 
 // drain waits for the copy, and then for the source's consumers, which may write more.
@@ -292,48 +242,35 @@ func (j *job) drainedText() string {
 
 // describeBacklog names the partitions that have open transactions or uncopied records. left is "" if all are copied.
 func (j *job) describeBacklog(ctx context.Context) (left string, open opentxn.Report, _ error) {
-	lanes, err := j.sourceLanes(ctx)
-	if err != nil {
-		return "", open, err
+	poll := j.pollSource(ctx)
+	if poll.Err != nil {
+		return "", open, poll.Err
 	}
-	highWatermarks, err := j.listEndOffsets(ctx, lanes, false)
-	if err != nil {
-		return "", open, err
+	if len(poll.Open) > 0 && j.Link.Isolation != "read_uncommitted" {
+		open = opentxn.Describe(ctx, j.Src, poll.Open)
+		return open.Detail, open, nil
 	}
-	readable := highWatermarks
-	if j.Link.Isolation != "read_uncommitted" {
-		if readable, err = j.listEndOffsets(ctx, lanes, true); err != nil {
-			return "", open, err
-		}
+	laneOf := func(p kafka.Part) model.Lane {
+		return model.Lane{Link: j.Link.Name, Topic: p.Topic, Partition: p.Partition}
 	}
 	stored := make(map[model.Lane]offsetsync.LaneState)
-	for id := range highWatermarks {
-		if st, ok := j.View.Lane(id); ok {
-			stored[id] = st
+	for p := range poll.Ends {
+		if st, ok := j.View.Lane(laneOf(p)); ok {
+			stored[laneOf(p)] = st
 		}
 	}
 	landed, _ := replicator.Landed(ctx, j.Dst, stored)
 	var late []string
-	stable := make(map[kafka.Part]int64)
-	for id, end := range highWatermarks {
-		name := fmt.Sprintf("%s/%d", id.Topic, id.Partition)
-		st, ok := landed[id]
-		switch {
-		case readable[id] < end:
-			stable[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = readable[id]
-		case ok && st.Cursor.Src >= end, !ok && end == 0 && slices.ContainsFunc(j.observed.Lanes, func(l Lane) bool { return l.Lane == id }):
-			// Nothing is left to copy: the lane has caught up, or the partition is empty and its mirror exists.
-		default:
-			late = append(late, name)
+	for p, end := range poll.Ends {
+		st, ok := landed[laneOf(p)]
+		emptyWithMirror := !ok && end == 0 && slices.ContainsFunc(j.observed.Lanes, func(l Lane) bool { return l.Lane == laneOf(p) })
+		if caughtUp := ok && st.Cursor.Src >= end; !caughtUp && !emptyWithMirror {
+			late = append(late, p.String())
 		}
 	}
-	slices.Sort(late)
-	switch {
-	case len(stable) > 0:
-		open = opentxn.Describe(ctx, j.Src, stable)
-		return open.Detail, open, nil
-	case len(late) > 0:
-		return fmt.Sprintf("%s not copied up to the end offset (%s)", phrase.Count(len(late), "lane"), phrase.List(late)), open, nil
+	if len(late) == 0 {
+		return "", open, nil
 	}
-	return "", open, nil
+	slices.Sort(late)
+	return fmt.Sprintf("%s not copied up to the end offset (%s)", phrase.Count(len(late), "lane"), phrase.List(late)), open, nil
 }

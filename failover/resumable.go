@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -44,7 +43,7 @@ func (s *Standby) observeResumable(ctx context.Context, filter checkpoint.Filter
 
 // awaitedInRun selects the topics that pipelines wait for in a run. Nothing more is copied of those that earlier waves moved.
 func (s *Standby) awaitedInRun(o model.FailoverOptions) func(topic string) bool {
-	moved := ownership.Of(s.View.Pauses())
+	moved := s.State().WaveTopics()
 	return func(topic string) bool { return !moved[topic] || slices.Contains(o.Topics, topic) }
 }
 

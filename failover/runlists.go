@@ -17,6 +17,7 @@ type runLists struct {
 	RPO      []model.TopicRisk    `json:"rpo"`
 	Groups   []model.GroupOutcome `json:"groups,omitempty"`
 	Unsealed []string             `json:"unsealed,omitempty"`
+	Excluded []string             `json:"excluded_topics,omitempty"`
 
 	Transactions *model.Transactions `json:"transactions,omitempty"`
 }
@@ -27,7 +28,7 @@ func (h *Hold) prepareRecord(ctx context.Context, run model.FailoverRun) (stateR
 	if whole, err := json.Marshal(rec); err != nil || len(whole) <= maxRecordBytes {
 		return rec, err
 	}
-	lists, err := json.Marshal(runLists{run.Plan.RPO, run.Plan.Groups, run.Unsealed, run.Plan.Transactions})
+	lists, err := json.Marshal(runLists{run.Plan.RPO, run.Plan.Groups, run.Unsealed, run.Plan.Excluded, run.Plan.Transactions})
 	if err != nil {
 		return rec, err
 	}
@@ -36,6 +37,7 @@ func (h *Hold) prepareRecord(ctx context.Context, run model.FailoverRun) (stateR
 	rec.Run.Plan.RPO = []model.TopicRisk{}
 	rec.Run.Plan.Groups = nil
 	rec.Run.Unsealed = nil
+	rec.Run.Plan.Excluded = nil
 	rec.Run.Plan.Transactions = nil
 	if bytes.Equal(bytes.Join(h.journal.Kept(h.run, rec.Lists), nil), lists) {
 		return rec, nil
@@ -54,6 +56,7 @@ func (j *Journal) withListsLocked(rec stateRecord) model.FailoverRun {
 		run.Plan.RPO = lists.RPO
 		run.Plan.Groups = lists.Groups
 		run.Unsealed = lists.Unsealed
+		run.Plan.Excluded = lists.Excluded
 		run.Plan.Transactions = lists.Transactions
 	}
 	return run

@@ -160,13 +160,13 @@ var ErrFinal = errors.New("the run can no longer be undone")
 // [ErrFinal].
 func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, actions []Action) (model.FailoverRun, error) {
 	for _, a := range actions {
-		if s := run.Step(a.Name); s != nil && !a.CanUndo && s.State != "" && s.State != model.RunWaiting && s.State != model.RunSkipped {
+		if !a.CanUndo && run.Started(a.Name) && run.Step(a.Name).State != model.RunSkipped {
 			return run, fmt.Errorf("run %s: step %s was started: %w", run.ID, a.Name, ErrFinal)
 		}
 	}
 	for i := len(actions) - 1; i >= 0; i-- {
 		a, s := actions[i], run.Step(actions[i].Name)
-		if s == nil || a.Undo == nil || s.State == "" || s.State == model.RunWaiting || s.State == model.RunAborted {
+		if a.Undo == nil || !run.Started(a.Name) || s.State == model.RunAborted {
 			continue
 		}
 		if err := a.Undo(ctx, &run); err != nil {

@@ -28,7 +28,7 @@ type Known struct {
 // FromNode builds the input of [Judge] from a running node's memory, without I/O. Unlike [Standby.Look], it leaves out the
 // parts that need requests, such as Hidden, Meta and TargetGroups.
 func (s *Standby) FromNode(k Known) Picture {
-	p := s.storedState(nil)
+	p := s.storedState(s.newScope(nil))
 	p.Running = true
 	p.Source = k.Source
 	p.Target = k.Target
@@ -47,7 +47,7 @@ func (s *Standby) FromNode(k Known) Picture {
 	seen, moved := s.Seen.All(s.Link.Name), s.HandedOver()
 	p.Lanes = make([]Lane, 0, len(k.Lanes))
 	for _, st := range k.Lanes {
-		if st.State == model.StateClosed && st.Reason != model.ReasonSourceDeleted {
+		if !p.scope.Has(st.Topic) || st.State == model.StateClosed && st.Reason != model.ReasonSourceDeleted {
 			continue // the topic is no longer selected, or was failed over
 		}
 		old := seen[st.Lane]

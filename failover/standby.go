@@ -7,14 +7,17 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
@@ -56,6 +59,8 @@ type Standby struct {
 	Problems []model.Finding
 	// Copies returns the names of the mirrors that the link created or manages, by source topic.
 	Copies func() map[string]string
+	// Claimed returns the mirrors that nodes have not released, by source topic. Without it, a run covers all mirrors.
+	Claimed func() map[string]string
 	// Settings returns a source topic's last known config overrides.
 	Settings func(topic string) map[string]string
 	// Applications returns the groups and users of source topics. Optional.
@@ -68,30 +73,37 @@ type Standby struct {
 	Log   *slog.Logger
 }
 
-// mirrorNames returns the mirror of each named source topic, or of all if none is named. It includes mirrors without a stored
-// lane, since a running node may open one at any time.
-func (s *Standby) mirrorNames(topics []string) map[string]string {
+// State returns the state of the link and of its topics.
+func (s *Standby) State() linkstate.State { return linkstate.Read(s.Link, s.View, s.Journal) }
+
+// newScope returns the scope of a new failover of some topics, or of the whole link. That leaves out a topic only once a node has
+// released its mirror: this configuration may be older than the nodes'.
+func (s *Standby) newScope(topics []string) linkstate.Scope {
+	if len(topics) > 0 || s.Claimed == nil {
+		return linkstate.Scope{Topics: topics}
+	}
+	copied := xslices.Set(s.View.Lanes(), func(id model.Lane) string { return id.Topic })
+	excluded := xslices.Filter(slices.Sorted(xslices.Union(maps.Keys(copied), maps.Keys(s.Copies()))), s.State().Excludes)
+	claimed := sync.OnceValue(s.Claimed)
+	return linkstate.Scope{Excluded: xslices.Filter(excluded, func(topic string) bool { return claimed()[topic] == "" })}
+}
+
+// mirrorNames returns the mirror of each source topic of a scope. It includes mirrors without a stored lane, since a running node
+// may open one at any time.
+func (s *Standby) mirrorNames(scope linkstate.Scope) map[string]string {
 	mirrors := s.Copies()
 	for _, id := range s.View.Lanes() {
 		if st, ok := s.View.Lane(id); ok {
 			mirrors[id.Topic] = st.Opening.Identity.DstTopic
 		}
 	}
-	if len(topics) == 0 {
-		return mirrors
-	}
-	out := make(map[string]string, len(topics))
-	for _, t := range topics {
-		if dst, ok := mirrors[t]; ok {
-			out[t] = dst
-		}
-	}
-	return out
+	maps.DeleteFunc(mirrors, func(topic, _ string) bool { return !scope.Has(topic) })
+	return mirrors
 }
 
-// mirrorPartitions returns the partitions of the topics' mirrors by lane, and the target's metadata for those mirrors.
-func (s *Standby) mirrorPartitions(ctx context.Context, topics []string) (map[model.Lane]kafka.Part, kafka.Meta, error) {
-	mirrors := s.mirrorNames(topics)
+// mirrorPartitions returns the partitions of a scope's mirrors by lane, and the target's metadata for those mirrors.
+func (s *Standby) mirrorPartitions(ctx context.Context, scope linkstate.Scope) (map[model.Lane]kafka.Part, kafka.Meta, error) {
+	mirrors := s.mirrorNames(scope)
 	out := make(map[model.Lane]kafka.Part)
 	if len(mirrors) == 0 {
 		return out, kafka.Meta{}, nil // a metadata request without names would return all topics
@@ -113,14 +125,14 @@ func (s *Standby) mirrorPartitions(ctx context.Context, topics []string) (map[mo
 }
 
 // promotionScope returns the topics and applications that a promotion covers. It sends no request to the source.
-func (s *Standby) promotionScope(topics []string, meta kafka.Meta, dryRun bool) drift.Scope {
-	sc := drift.Scope{Link: s.Link, Order: &drift.Order{Topics: topics, Promote: true, DryRun: dryRun}}
+func (s *Standby) promotionScope(scope linkstate.Scope, meta kafka.Meta, dryRun bool) drift.Scope {
+	sc := drift.Scope{Link: s.Link, Order: &drift.Order{Topics: scope.Topics, Promote: true, DryRun: dryRun}}
 	if s.Applications != nil {
-		sc.Moved = s.Applications(topics)
+		sc.Moved = s.Applications(scope.Topics)
 	}
 	moved := s.HandedOver()
-	for src, dst := range s.mirrorNames(topics) {
-		if moved[src] {
+	for src, dst := range s.mirrorNames(linkstate.Scope{Topics: scope.Topics}) {
+		if moved[src] || !scope.Has(src) {
 			sc.Orphans = append(sc.Orphans, dst)
 			continue
 		}

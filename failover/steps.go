@@ -107,19 +107,20 @@ func promotionText(byKind map[drift.Kind]drift.Outcome) string {
 	return strings.Join(out, ", ")
 }
 
-// freeze stores the lanes' cursors. Once the stop step has started they are not stored again, because by then the mirrors may
+// freeze stores the run's scope and the lanes' cursors. Once the stop step has started they are not stored again, because by then the mirrors may
 // hold other producers' records.
 func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	if len(j.Journal.Kept(run.ID, keptFrozen)) > 0 && run.Step(StepStop).State != model.RunWaiting {
+	if len(j.Journal.Kept(run.ID, keptFrozen)) > 0 && run.Started(StepStop) {
 		return Result{Detail: "already recorded when the run started"}, nil
 	}
 	if run.Step(StepDrain) != nil || run.Step(StepBefore) != nil { // those steps can take minutes, in which topics may be created
-		p, err := j.Look(ctx, j.opts)
+		p, err := j.look(ctx, j.opts, j.observed.scope)
 		if err != nil {
 			return Result{}, err
 		}
 		j.observed = p
 	}
+	run.Plan.Excluded = j.observed.scope.Excluded
 	if err := j.storeUncommitted(ctx, j.observed.Groups); err != nil { // the inventory drops these offsets once the link is stopped
 		return Result{}, err
 	}
@@ -136,7 +137,8 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 // stop stores the record that makes nodes stop copying. It is durable before the run takes a term, so any node that takes a
 // newer term reads it.
 func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	s := offsetsync.Stop{ID: run.ID, By: string(run.Plan.Kind) + " " + run.ID, Reason: run.Reason, At: run.Stopped(), Topics: run.Plan.Options.Topics}
+	s := offsetsync.Stop{ID: run.ID, By: string(run.Plan.Kind) + " " + run.ID, Reason: run.Reason, At: run.Stopped(), Topics: run.Plan.Options.Topics,
+		Restores: run.Plan.Kind == model.KindFailback}
 	if s.Reason == "" {
 		s.Reason = "failover"
 	}
@@ -159,17 +161,17 @@ func (j *job) liftStop(ctx context.Context, run *model.FailoverRun) error {
 
 // promotedMirrors returns the mirrors that this run promotes, which are not those of earlier waves.
 func (j *job) promotedMirrors(meta kafka.Meta) []string {
-	return xslices.SortedKeys(j.promotionScope(j.opts.Topics, meta, true).Topics, func(t drift.Topic) string { return t.Dst })
+	return xslices.SortedKeys(j.promotionScope(j.observed.scope, meta, true).Topics, func(t drift.Topic) string { return t.Dst })
 }
 
 // promote prepares the mirrors for clients. A change that the target rejects is reported but does not keep the run open, since
 // a retry cannot help.
 func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	_, meta, err := j.mirrorPartitions(ctx, j.opts.Topics)
+	_, meta, err := j.mirrorPartitions(ctx, j.observed.scope)
 	if err != nil {
 		return Result{}, err
 	}
-	out := j.runPromotion(ctx, j.opts, meta, false)
+	out := j.runPromotion(ctx, j.observed.scope, meta, false)
 	var left, rejected, limits []string
 	// The target may still have the ACL fence of an earlier failover in the other direction.
 	if denying, err := acl.Fenced(ctx, j.Dst, j.promotedMirrors(meta)); err == nil && len(denying) > 0 {

@@ -16,6 +16,7 @@ import (
 
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/statelog"
 	"lockstep/replicator"
@@ -79,20 +80,22 @@ func confirm(ctx context.Context, check func() (ok bool)) {
 
 // CheckTarget checks the partitions that a failover of the topics, or of the whole link if there are none, would write to. It
 // writes nothing, and takes a few seconds longer when it finds a fault.
-func (s *Standby) CheckTarget(ctx context.Context, topics []string) (h TargetHealth) {
+func (s *Standby) CheckTarget(ctx context.Context, topics []string) TargetHealth {
+	return s.checkTarget(ctx, s.newScope(topics))
+}
+
+func (s *Standby) checkTarget(ctx context.Context, scope linkstate.Scope) (h TargetHealth) {
 	confirm(ctx, func() bool {
-		h = s.checkTargetOnce(ctx, topics)
+		h = s.checkTargetOnce(ctx, scope)
 		return h.OK()
 	})
 	return h
 }
 
-func (s *Standby) checkTargetOnce(ctx context.Context, topics []string) TargetHealth {
-	mirrors := s.mirrorNames(topics)
-	for _, p := range s.View.Pauses() {
-		if p.Final {
-			delete(mirrors, p.Topic)
-		}
+func (s *Standby) checkTargetOnce(ctx context.Context, scope linkstate.Scope) TargetHealth {
+	mirrors := s.mirrorNames(scope)
+	for topic := range s.State().Stopped() {
+		delete(mirrors, topic)
 	}
 	state := statelog.Topic(s.Link.Name)
 	request, cancel := context.WithTimeout(ctx, targetTimeout)

@@ -26,14 +26,14 @@ func (j *job) recordsAtRisk(ctx context.Context, own []Lane) *model.Transactions
 		return j.riskFromEarlierWaves(ctx, own)
 	case !seen: // a wave can still cut the first one
 		open := topicsWhere(own, func(l Lane) bool { return l.Seen.OpenTransaction })
-		if len(open) > 0 && len(j.lanesOutsideWave()) > 0 {
+		if len(open) > 0 && len(j.opts.Topics) > 0 && len(j.lanesOutsideScope()) > 0 {
 			return withIncomplete(model.Transactions{}, open)
 		}
 		return &model.Transactions{Summary: "none at risk: no transactional record has been seen"}
 	}
 	observation := j.copiedObservation()
 	copies := j.stillCopied()
-	others := j.lanesOutsideWave()
+	others := j.lanesOutsideScope()
 	all := slices.Concat(own, others)
 	now := j.compareWithSource(ctx, xslices.Filter(all, func(l Lane) bool { return !copies(l.Topic) || slices.Contains(j.opts.Topics, l.Topic) }))
 	left := j.leftBehind(all, observation, now)
@@ -51,7 +51,7 @@ func (j *job) recordsAtRisk(ctx context.Context, own []Lane) *model.Transactions
 // riskFromEarlierWaves is for a planned failover, which cuts no transaction itself. It returns nil if no earlier wave may have.
 func (j *job) riskFromEarlierWaves(ctx context.Context, own []Lane) *model.Transactions {
 	moved := j.HandedOver()
-	lanes := xslices.Filter(slices.Concat(own, j.lanesOutsideWave()), func(l Lane) bool { return l.Moved })
+	lanes := xslices.Filter(slices.Concat(own, j.lanesOutsideScope()), func(l Lane) bool { return l.Moved })
 	left := xslices.Filter(j.leftBehind(lanes, atrisk.Observation{}, j.compareWithSource(ctx, lanes)), func(topic string) bool { return moved[topic] })
 	if len(left) == 0 {
 		return nil
@@ -96,11 +96,11 @@ func (j *job) rangesOf(lanes []Lane, o atrisk.Observation, stale func(Lane) bool
 	return ranges
 }
 
-// lanesOutsideWave returns the link's other lanes, as the state topic has them. A failover of the whole link has none.
-func (j *job) lanesOutsideWave() []Lane {
+// lanesOutsideScope returns the link's other lanes, as the state topic has them. A transaction can reach into them.
+func (j *job) lanesOutsideScope() []Lane {
 	parts := make(map[model.Lane]kafka.Part)
 	for _, id := range j.View.Lanes() {
-		if len(j.opts.Topics) > 0 && !slices.Contains(j.opts.Topics, id.Topic) {
+		if !j.observed.scope.Has(id.Topic) {
 			parts[id] = kafka.Part{}
 		}
 	}

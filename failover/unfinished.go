@@ -14,7 +14,7 @@ func OpenRuns(runs []model.FailoverRun) (open []model.FailoverRun) {
 		if !r.State.Over() && (i == 0 || r.Plan.Kind == model.KindFailover && !model.Discarded(runs[:i], r.ID)) {
 			open = append(open, r)
 		}
-		if r.Plan.Kind == model.KindFailback && len(r.Plan.Options.Topics) == 0 && r.State != model.RunAborted {
+		if r.Reverses() {
 			break
 		}
 	}
@@ -46,10 +46,4 @@ func (j *Journal) Open() (model.FailoverRun, bool) {
 		return open[0], true
 	}
 	return model.FailoverRun{}, false
-}
-
-// onlyGroupsLeft reports whether a run is done except for committed offsets.
-func onlyGroupsLeft(run model.FailoverRun) bool {
-	return run.State == model.RunPartly &&
-		!slices.ContainsFunc(run.Plan.Steps, func(s model.FailoverStep) bool { return s.State == model.RunPartly && s.Name != StepGroups })
 }

@@ -18,7 +18,7 @@ import (
 // status, drill, validate and the metric, and it is pure.
 func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	p.Groups = withoutOverriddenSuspects(p.Groups)
-	v := &verdict{Picture: p, options: o, link: p.Link.Name, selects: selector(p.Link), index: make(map[string]int)}
+	v := newVerdict(p, o)
 	if v.link == "" && len(p.Lanes) > 0 {
 		v.link = p.Lanes[0].Link
 	}
@@ -52,6 +52,11 @@ type verdict struct {
 
 	found []draft
 	index map[string]int // into found, by level, kind and key
+}
+
+func newVerdict(p Picture, o model.FailoverOptions) *verdict {
+	p.scope.Topics = o.Topics
+	return &verdict{Picture: p, options: o, link: p.Link.Name, selects: selector(p.Link), index: make(map[string]int)}
 }
 
 // draft is a finding that is still collecting items. Items with the same level, kind and key share one, with the text and
@@ -135,9 +140,7 @@ func (v *verdict) command(u model.Usage) model.Command {
 }
 
 // covers reports whether the failover is about a source topic.
-func (v *verdict) covers(topic string) bool {
-	return len(v.options.Topics) == 0 || slices.Contains(v.options.Topics, topic)
-}
+func (v *verdict) covers(topic string) bool { return v.scope.Has(topic) }
 
 // checkLink adds the link-wide findings, including how old the information about the source is.
 func (v *verdict) checkLink() {
@@ -148,7 +151,7 @@ func (v *verdict) checkLink() {
 		add(finding.StopAt, "the link has stop_at "+v.Link.StopAt+": later records are not copied", v.forceAdvice("remove stop_at from the link; or "))
 	}
 	if len(v.Lanes) == 0 && len(v.Hidden) == 0 {
-		add(finding.NoTopics, "the target has no topic of this link", model.CmdValidate.With().In("", " shows what the link selects"))
+		add(finding.NoTopics, "the target has no topic that this link selects", model.CmdValidate.With().In("", " shows what the link selects"))
 	}
 	if v.options.Planned && v.Source != nil {
 		add(finding.SourceNeeded, "a planned failover needs the source: "+v.Source.Error(), v.command(model.CmdFailover).In("", " works without the source"))

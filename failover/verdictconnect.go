@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -34,13 +35,13 @@ type connectOffsets struct {
 }
 
 // findConnectOffsets searches all mirrors, also those outside a wave. A planned failover of the whole link needs no search.
-func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOptions) connectOffsets {
+func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope) connectOffsets {
 	if o.Planned && len(o.Topics) == 0 {
 		return connectOffsets{}
 	}
 	ctx, done := waiting.Optional(ctx, listTimeout)
 	defer done()
-	lanes, meta, listErr := s.mirrorPartitions(ctx, nil)
+	lanes, meta, listErr := s.mirrorPartitions(ctx, linkstate.Scope{Excluded: scope.Excluded})
 	mirrors, err := connect.OffsetsTopics(ctx, s.Dst, ledPartitions(lanes, meta))
 	c := connectOffsets{topics: make(map[string][]kafka.Part), err: cmp.Or(listErr, err)}
 	selects := selector(s.Link)

@@ -38,7 +38,7 @@ func (s *Standby) observeOffsets(p *Picture) offsetFacts {
 		}
 	}
 	for name, t := range p.Inventory.Topics {
-		if !moved[name] {
+		if !moved[name] && p.scope.Has(name) {
 			partitions[name] = t.Partitions
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -29,7 +30,7 @@ type externalSinks struct {
 func (s *Standby) findExternalSinks(ctx context.Context) externalSinks {
 	ctx, done := waiting.Optional(ctx, listTimeout)
 	defer done()
-	lanes, meta, listErr := s.mirrorPartitions(ctx, nil)
+	lanes, meta, listErr := s.mirrorPartitions(ctx, linkstate.Scope{})
 	selects := selector(s.Link)
 	maps.DeleteFunc(lanes, func(id model.Lane, _ kafka.Part) bool { return !selects(id.Topic) })
 	sinks, err := connect.ExternalSinks(ctx, s.Dst, ledPartitions(lanes, meta))

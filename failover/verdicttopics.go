@@ -30,6 +30,9 @@ func (v *verdict) checkTopics() {
 	for _, name := range slices.Sorted(maps.Keys(v.Inventory.Topics)) {
 		t, have := v.Inventory.Topics[name], onTarget[name]
 		switch {
+		case slices.Contains(v.scope.Excluded, name):
+			v.add(draft{kind: finding.TopicExcluded, key: "stale", noun: "topic",
+				text: "no longer selected by the configuration: the mirror lacks everything written since, and a failover leaves it as it is"}, name)
 		case !v.covers(name), slices.Contains(v.Hidden, name), slices.Contains(v.FailedOver, name):
 		case !v.selects(name) && t.Problem == "":
 			v.addExcludedTopic(name, have > 0)
@@ -43,16 +46,16 @@ func (v *verdict) checkTopics() {
 	}
 }
 
-// addExcludedTopic reports a topic that the link does not select. stale says that the target still has a mirror of it.
-func (v *verdict) addExcludedTopic(name string, stale bool) {
+// addExcludedTopic reports a topic that the link does not select. claimed says that no node has released its mirror yet.
+func (v *verdict) addExcludedTopic(name string, claimed bool) {
 	by, why := v.Link.Excludes(name)
-	if !stale && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
+	if !claimed && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
 		return
 	}
 	e := draft{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
-	if stale {
-		e.key = "stale"
-		e.text = "no longer selected by the configuration: the mirror lacks everything written since"
+	if claimed {
+		e.key = "claimed"
+		e.text = "no longer selected by this configuration, which no node has applied yet: a failover includes the mirror"
 	}
 	v.add(e, name)
 }

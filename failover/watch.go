@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -33,6 +34,9 @@ func (i Intruder) String() string {
 
 // Watch detects producers that still write to the old source after a failover. It is for one goroutine.
 type Watch struct {
+	// Ignores reports whether a topic may still be written to. Optional.
+	Ignores func(topic string) bool
+
 	src  *kafka.Cluster
 	view *offsetsync.View
 	runs *Journal
@@ -48,6 +52,12 @@ func NewWatch(src *kafka.Cluster, view *offsetsync.View, runs *Journal, link str
 	return &Watch{src: src, view: view, runs: runs, link: link, firstEnds: make(map[kafka.Part]int64), emptyRanges: make(map[kafka.Part][2]int64)}
 }
 
+func (s *Standby) newWatch() *Watch {
+	w := NewWatch(s.Src, s.View, s.Journal, s.Link.Name)
+	w.Ignores = s.State().Excludes
+	return w
+}
+
 // Look polls the old source, and returns a record that was written to one of the stop's topics after the stop. It returns nil
 // if there is none, or if a failback has reversed the link. An unreachable source is an error.
 func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, error) {
@@ -55,6 +65,7 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 		return nil, nil // a failback writes to the deleted topics that it restores
 	}
 	cursors := w.cursors(stop)
+	maps.DeleteFunc(cursors, func(p kafka.Part, _ int64) bool { return w.Ignores != nil && w.Ignores(p.Topic) })
 	if len(cursors) == 0 || w.runs.Returning(stop) {
 		return nil, nil
 	}
@@ -143,12 +154,4 @@ const watchTimeout = 5 * time.Second
 
 // Returning reports whether a failback has started to release the reverse link since the stop. From then on the reverse link
 // writes to the old source, and reports other producers there itself.
-func (j *Journal) Returning(stop offsetsync.Stop) bool {
-	for _, r := range j.Runs() {
-		s := r.Step("release")
-		if r.Plan.Kind == model.KindFailback && len(r.Plan.Options.Topics) == 0 && r.Began.After(stop.At) && s != nil && s.State != "" && s.State != model.RunWaiting {
-			return true
-		}
-	}
-	return false
-}
+func (j *Journal) Returning(stop offsetsync.Stop) bool { return linkstate.Returning(j.Runs(), stop) }

@@ -1,10 +1,10 @@
 package failover
 
 import (
+	"maps"
 	"slices"
 
 	"lockstep/internal/base/finding"
-	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
@@ -14,26 +14,13 @@ import (
 
 // IsWave reports whether a pause belongs to a topic that a wave has failed over. It is false for the same kind of pause on a
 // topic that a failback restores.
-func (j *Journal) IsWave(p model.Pause) bool { return ownership.IsWave(p) }
+func (j *Journal) IsWave(p model.Pause) bool { return p.Final && !p.Restores }
 
-// WaveTopics returns the topics that waves have failed over.
-func (s *Standby) WaveTopics() []string { return ownership.Of(s.View.Pauses()).Topics() }
-
-// alreadyFailedOver returns those of the topics that an earlier wave has failed over.
-func (s *Standby) alreadyFailedOver(topics []string) []string {
-	return slices.DeleteFunc(s.WaveTopics(), func(t string) bool { return !slices.Contains(topics, t) })
-}
+// WaveTopics returns, in order, the topics that waves have failed over.
+func (s *Standby) WaveTopics() []string { return slices.Sorted(maps.Keys(s.State().WaveTopics())) }
 
 // HandedOver returns the topics of the waves that are done, so that no run has anything left to do in them.
-func (s *Standby) HandedOver() map[string]bool {
-	topics := make(map[string]bool)
-	for _, p := range s.View.Pauses() {
-		if run, known := s.Journal.Run(p.ID); ownership.IsWave(p) && (!known || run.State == model.RunDone) {
-			topics[p.Topic] = true
-		}
-	}
-	return topics
-}
+func (s *Standby) HandedOver() map[string]bool { return s.State().HandedOver() }
 
 // waveLoss is what a wave counted in one of its topics.
 type waveLoss struct {
@@ -45,9 +32,9 @@ type waveLoss struct {
 // waveLosses returns the results of the waves in effect, by topic. The journal may no longer have the oldest.
 func (s *Standby) waveLosses() map[string]waveLoss {
 	losses := make(map[string]waveLoss)
-	for _, stop := range s.View.Stops() {
-		run, known := s.Journal.Run(stop.ID)
-		if !known || stop.Lifted || len(stop.Topics) == 0 || run.Plan.Kind != model.KindFailover {
+	for _, f := range s.State().Failovers {
+		run := f.Run
+		if !f.IsWave() {
 			continue
 		}
 		for _, r := range run.Plan.RPO {
@@ -79,10 +66,6 @@ func (w waveLoss) floor(later model.TopicRisk, deleted bool) model.TopicRisk {
 func (s *Standby) waveFindings(o model.FailoverOptions) []model.Finding {
 	if len(o.Topics) == 0 {
 		return nil
-	}
-	if again := s.alreadyFailedOver(o.Topics); len(again) > 0 {
-		return []model.Finding{finding.FailedOver.New("already failed over: "+phrase.ListUpTo(namedItems, again),
-			model.Say("name only other topics in --topics"), again...)}
 	}
 	found := []model.Finding{finding.PartialFailover.New(phrase.Count(len(o.Topics), "topic")+" ("+phrase.List(o.Topics)+") will have no standby",
 		model.WaveAdvice(s.Link.Name), o.Topics...)}

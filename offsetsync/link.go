@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/internal/model"
@@ -62,6 +63,8 @@ type Stop struct {
 	Lifted bool      `json:"lifted,omitempty"`
 	// Reversed says that a failback has handed the mirrors to the reverse link. It is set only if the link renames topics.
 	Reversed bool `json:"reversed,omitempty"`
+	// Restores says that the stop is no failover's: a failback has stopped the topics until they are restored.
+	Restores bool `json:"restores,omitempty"`
 }
 
 // BirthStop is the id of the initial stop that keeps a reverse link idle until its first failback. No other link has it.
@@ -171,7 +174,12 @@ func (s *linkState) apply(key string, parts []string, value []byte, now time.Tim
 		return true, applyValue(key, value, &v, func() error { s.terms[key] = v.Term; return nil }, func() { delete(s.terms, key) })
 	case parts[0] == kindStop && len(parts) == 2:
 		var v stopValue
-		return true, applyValue(key, value, &v, func() error { s.stops[key] = v.Stop; return nil }, func() { delete(s.stops, key) })
+		set := func() error {
+			v.Restores = v.Restores || strings.HasPrefix(v.By, "failback ") // as releases up to 0.5.0 stored it
+			s.stops[key] = v.Stop
+			return nil
+		}
+		return true, applyValue(key, value, &v, set, func() { delete(s.stops, key) })
 	case parts[0] == kindPause && len(parts) == 2:
 		var v pauseValue
 		return true, applyValue(key, value, &v, func() error { s.pauses[key] = v.Pause; return nil }, func() { delete(s.pauses, key) })
@@ -237,7 +245,7 @@ func (s *linkState) activePauses() []model.Pause {
 	for _, st := range s.sortedStops() {
 		for _, t := range st.Topics {
 			if !st.Lifted {
-				all = append(all, model.Pause{ID: st.ID, Topic: t, By: st.By, Reason: st.Reason, At: st.At, Final: true})
+				all = append(all, model.Pause{ID: st.ID, Topic: t, By: st.By, Reason: st.Reason, At: st.At, Final: true, Restores: st.Restores})
 			}
 		}
 	}

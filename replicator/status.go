@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	moved "lockstep/internal/base/ownership"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/internal/logread"
@@ -70,7 +69,7 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 				ls.Since = p.At
 			}
 			// The topic may have been paused before its failover. Later changes to a moved topic are no fault of its lanes.
-			if p.Final && ls.State == model.StatePaused || moved.IsWave(p) && ls.State == model.StateStopped {
+			if p.Final && ls.State == model.StatePaused || p.Final && !p.Restores && ls.State == model.StateStopped {
 				ls.State = model.StatePaused
 				ls.Reason = model.ReasonFailedOver
 				ls.Detail = orders.PauseText(p)

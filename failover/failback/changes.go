@@ -29,6 +29,11 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 			f.others = append(f.others, finding.ReversePaused.New(detail, p.Advice(j.Back.Name).Prefixed("after the failback: ")))
 		}
 	}
+	if topics := j.observed.unexpected; len(topics) > 0 {
+		f.others = append(f.others, finding.ReverseSelectsMore.New(
+			fmt.Sprintf("link %s selects %s that link %s had stopped copying", j.Back.Name, phrase.Count(len(topics), "topic"), j.Forth.Link.Name),
+			model.Say("if they are still in use on "+j.Forth.Src.Name()+", first add them to topics.exclude of link "+j.Back.Name), topics...))
+	}
 	all, err := j.handOver(ctx, true)
 	f.unchecked(err)
 	for _, h := range all {

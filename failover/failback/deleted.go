@@ -100,10 +100,9 @@ func (l *lane) tailDeleted(endAtFailover int64) bool {
 // topicsWithKnownEnds returns the topics whose end offsets a failover could still read on the source.
 func (j *job) topicsWithKnownEnds() map[string]bool {
 	seen := make(map[string]bool)
-	for _, stop := range j.Forth.View.Stops() {
-		run, _ := j.Forth.Journal.Run(stop.ID)
-		for _, r := range run.Plan.RPO {
-			if !stop.Lifted && r.Records != nil && !r.AsOf.Before(run.Plan.At) {
+	for _, f := range j.state.Failovers {
+		for _, r := range f.Run.Plan.RPO {
+			if r.Records != nil && !r.AsOf.Before(f.Run.Plan.At) {
 				seen[r.Topic] = true
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
@@ -122,6 +123,7 @@ type job struct {
 	Options
 	Back         config.Link
 	choices      model.FailoverOptions
+	state        linkstate.State // of the link that failed over
 	observed     observedState
 	reverseState *State // nil while the reverse link has no state topic
 	codecs       *batch.Codecs
@@ -130,7 +132,9 @@ type job struct {
 	hold         *failover.Hold      // the right to write to the run's journal; nil in a plan
 }
 
-func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {
+// newJob reads both clusters. run is the run that is resumed; a new one has only its options.
+func (o Options) newJob(ctx context.Context, run model.FailoverRun) (*job, error) {
+	c := run.Plan.Options
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return nil, err
@@ -150,12 +154,13 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 	if err := o.Forth.View.Barrier(ctx); err != nil {
 		return nil, err
 	}
+	j.state = o.Forth.State()
 	j.reverseState, err = o.Open(ctx, j.Back, false)
 	if err != nil {
 		return nil, err
 	}
 	j.findSinks(ctx)
-	j.observed, err = j.observe(ctx)
+	j.observed, err = j.observe(ctx, run)
 	return j, err
 }
 
@@ -171,7 +176,7 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 		}
 		return o.planRestore(ctx, c.Topics)
 	}
-	j, err := o.newJob(ctx, c)
+	j, err := o.newJob(ctx, model.FailoverRun{Plan: model.FailoverPlan{Options: c}})
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +199,7 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 		}
 		return r.asJob(run.Plan, &run), nil
 	}
-	j, err := o.newJob(ctx, run.Plan.Options)
+	j, err := o.newJob(ctx, run)
 	if err != nil {
 		return nil, err
 	}

@@ -55,6 +55,15 @@ func (j *job) writeDeniedTopics(ctx context.Context) ([]string, error) {
 	return acl.Fenced(ctx, j.Forth.Fence, barred) // the other topics lack an allow ACL, which the reverse link reports
 }
 
+// throttledQuotas returns the quotas that the failover and the waves before it have throttled, with their earlier values.
+func (j *job) throttledQuotas() []quota.Slowed {
+	var all []quota.Slowed
+	for _, f := range j.state.Failovers {
+		all = append(all, j.Forth.Journal.Throttled(f.ID)...)
+	}
+	return quota.Original(all)
+}
+
 // unblockWrites lets Lockstep write to the old source: it restores the throttled quotas, and deletes the deny ACLs that block
 // Lockstep. It returns the topics of those ACLs.
 func (j *job) unblockWrites(ctx context.Context) ([]string, error) {

@@ -69,7 +69,7 @@ func (j *job) handOverGroups(ctx context.Context, run *model.FailoverRun) (failo
 		return failover.Result{Detail: fmt.Sprintf("groups.sync of link %s is false", j.Back.Name), Skipped: true}, nil
 	}
 	released := run.Step(StepRelease).State == model.RunDone
-	if _, returned := j.laterReverseFailover(); released && (returned || j.observed.failoverID == "") {
+	if _, returned := j.laterReverseFailover(); released && (returned || j.state.Whole == nil) {
 		run.Plan.Groups = nil
 		return failover.Result{Detail: "cluster " + j.Forth.Src.Name() + " has taken over again since", Skipped: true}, nil
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -39,7 +38,7 @@ func (j *job) handOver(ctx context.Context, dryRun bool) (all []handoverResult, 
 		case *acl.Part:
 			items, err = p.HandOver(ctx, h, back.ACLs)
 		case *quota.Part:
-			items, err = p.HandOver(ctx, h, back.Quotas, j.Forth.Journal.Throttled(j.observed.failoverID))
+			items, err = p.HandOver(ctx, h, back.Quotas, j.Forth.Journal.Throttled(j.failover().ID))
 		default:
 			continue
 		}
@@ -79,7 +78,7 @@ func (j *job) applyHandover(ctx context.Context) (skipped []string, _ error) {
 	if j.reverseState.Configs == nil || j.reverseState.ACLs == nil || j.reverseState.Quotas == nil {
 		return nil, nil
 	}
-	if !slices.ContainsFunc(j.reverseState.View.Stops(), isActive) { // an interrupted run has released the link, which owns its journals now
+	if j.reverseIsReleased() { // an interrupted run has released the link, which owns its journals now
 		return nil, nil
 	}
 	all, err := j.handOver(ctx, false)

@@ -19,10 +19,7 @@ const (
 // The highest end offset shows whether the old source has lost uncopied records since.
 func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
 	out := make(map[model.Lane]failover.Frozen)
-	for _, s := range j.Forth.View.Stops() {
-		if s.Lifted {
-			continue
-		}
+	for _, s := range j.state.Failovers {
 		for id, f := range j.Forth.Journal.Frozen(j.Forth.Link.Name, s.ID) {
 			if was, ok := out[id]; ok { // a wave has failed the topic over earlier
 				end := max(was.Readable, f.Readable)

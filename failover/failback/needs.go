@@ -115,7 +115,7 @@ func grantsOn(r grants.Resource, names []string, step string, ops ...grants.Oper
 
 // checkNeeds checks the prerequisites of a failback's steps, from the export on.
 func (j *job) checkNeeds(ctx context.Context) (f findings) {
-	if _, returned := j.laterReverseFailover(); returned || j.observed.failoverID == "" || j.observed.onlyWaves {
+	if _, returned := j.laterReverseFailover(); returned || j.state.Whole == nil {
 		return f // there is nothing to reverse
 	}
 	onOldSource := grantsOn(grants.Topic, []string{statelog.Topic(j.Back.Name)}, StepTurn, grants.Read, grants.Write)

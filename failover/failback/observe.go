@@ -15,6 +15,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -28,8 +29,9 @@ type observedState struct {
 	at                time.Time
 	oldSourceReplaced bool // the old source has another cluster id than when it was copied
 	lanes             []*lane
-	failoverID        string // the run that failed over the whole link; "" if none did
-	onlyWaves         bool   // only some of the link's topics were failed over
+	excluded          []string // see [job.excludes]
+	// unexpected are the topics that the reverse link would copy back, although the link no longer copied them.
+	unexpected []string
 	// unprefixedTopics are topics of the new source that are not copied back, since their names do not fit the link's renaming.
 	unprefixedTopics []string
 }
@@ -109,14 +111,8 @@ func (o Options) checkSource(ctx context.Context) error {
 }
 
 // observe reads both clusters and measures every lane. It writes nothing.
-func (j *job) observe(ctx context.Context) (observedState, error) {
+func (j *job) observe(ctx context.Context, run model.FailoverRun) (observedState, error) {
 	p := observedState{at: time.Now()}
-	for _, s := range j.Forth.View.Stops() {
-		if !s.Lifted && s.ID != BirthStop && len(s.Topics) == 0 { // the initial stop of a reverse link is no failover
-			p.failoverID = s.ID
-		}
-	}
-	p.onlyWaves = p.failoverID == "" && len(j.Forth.WaveTopics()) > 0
 	newMeta, err := j.Forth.Dst.Metadata(ctx)
 	if err != nil {
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", j.Forth.Dst.Name(), err)
@@ -127,13 +123,38 @@ func (j *job) observe(ctx context.Context) (observedState, error) {
 	}
 	claim, ok := j.Forth.View.Claim()
 	p.oldSourceReplaced = ok && claim.SourceCluster != oldMeta.ClusterID
-	p.lanes = j.collectLanes(oldMeta, newMeta)
+	all := j.collectLanes(oldMeta, newMeta)
+	p.unexpected = topicsWhere(all, func(l *lane) bool {
+		return l.hasState && l.onOldSource && l.onNewSource && j.copiesBack(l) && j.state.Excludes(l.Topic)
+	})
+	p.excluded = topicsWhere(all, j.excludes)
+	if step := run.Step(StepQuiet); step != nil && step.State == model.RunDone {
+		p.excluded = run.Plan.Excluded
+	}
+	p.lanes = xslices.Filter(all, func(l *lane) bool { return linkstate.Scope{Excluded: p.excluded}.Has(l.Topic) })
 	p.unprefixedTopics = j.unprefixedTopics(newMeta)
 	if err := j.markRecreated(ctx, p.lanes); err != nil {
 		return p, err
 	}
 	return p, j.measureLanes(ctx, p.lanes)
 }
+
+// excludes reports whether a lane's topic is outside the failback's scope: the failover has left it alone, or neither link selects it.
+func (j *job) excludes(l *lane) bool {
+	return j.leftByFailover(l.Topic) || j.state.Excludes(l.Topic) && !j.copiesBack(l)
+}
+
+func (j *job) leftByFailover(topic string) bool {
+	return j.state.Whole != nil && !linkstate.ScopeOf(j.state.Whole.Run.Plan).Has(topic)
+}
+
+// topicsWhere returns, in order, the topics of the lanes that match.
+func topicsWhere(lanes []*lane, match func(*lane) bool) []string {
+	return xslices.SortedKeys(xslices.Filter(lanes, match), func(l *lane) string { return l.Topic })
+}
+
+// failover returns the failover of the whole link that is in effect, or the zero value.
+func (j *job) failover() linkstate.Failover { return *cmp.Or(j.state.Whole, new(linkstate.Failover)) }
 
 // collectLanes returns, sorted, the partitions that the forward link has copied or selects, and those of lostReverseMirrors.
 func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {

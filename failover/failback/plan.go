@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"time"
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -128,14 +128,12 @@ func (j *job) tailOffsets() (n int) {
 }
 
 func (j *job) tailTopics() []string {
-	lanes := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.tailOffsets() > 0 })
-	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
+	return topicsWhere(j.observed.lanes, func(l *lane) bool { return l.tailOffsets() > 0 })
 }
 
 // oldTopics returns the topics of the reversed lanes that still exist on the old source.
 func (j *job) oldTopics() []string {
-	lanes := xslices.Filter(j.reversedLanes(), func(l *lane) bool { return l.onOldSource })
-	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
+	return topicsWhere(j.reversedLanes(), func(l *lane) bool { return l.onOldSource })
 }
 
 // plan says what a run would do now, and whether that is safe.
@@ -143,7 +141,7 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	unfit, notes := j.checkTailTopic(ctx)
 	needs := j.checkNeeds(ctx)
 	because := append(j.blockers(ctx), slices.Concat(unfit, needs.blockers)...)
-	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, At: j.observed.at.UTC(), Safe: "yes", Because: because,
+	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.observed.excluded, At: j.observed.at.UTC(), Safe: "yes", Because: because,
 		Notes: slices.Concat(j.notes(), j.keptTailNotes(ctx), j.inexactNotes(), notes, needs.notes), Steps: failover.Steps(j.actions()), RPO: j.risks(ctx),
 		Transactions: j.partialTransactions(ctx)}
 	if len(because) > 0 {
@@ -156,14 +154,8 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 func (j *job) blockers(ctx context.Context) []string {
 	link := j.Forth.Link.Name
 	out := []string{}
-	if run, ok := j.Forth.Journal.Open(); ok && run.State != model.RunPartly { // the unsettled lanes of an incomplete run are reported below
-		out = append(out, fmt.Sprintf("%s %s of link %s is %s: lockstep %s resume %s finishes it", run.Plan.Kind, run.ID, link, run.State, run.Plan.Kind.Command(), link))
-	}
-	switch {
-	case j.observed.failoverID == "" && !j.observed.onlyWaves:
-		return append(out, fmt.Sprintf("link %s was not failed over: cluster %s is still its target", link, j.Forth.Dst.Name()))
-	case j.observed.onlyWaves:
-		return append(out, j.wavesRefusal(j.Forth.WaveTopics()))
+	if r := j.state.Check(linkstate.RunFailback); r != nil {
+		return append(out, r.Error())
 	}
 	if run, ok := j.laterReverseFailover(); ok {
 		return append(out, fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s: lockstep failback run %[3]s makes cluster %s its standby",
@@ -219,7 +211,7 @@ func (j *job) neverFailedBack() (names []string) {
 		st, _ := j.reverseState.View.Lane(id)
 		forth, _ := j.Forth.Link.Selects(j.Back.TargetTopic(id.Topic))
 		back, _ := j.Back.Selects(id.Topic)
-		if back && !forth && replicator.Ended(st) && !slices.Contains(names, id.Topic) {
+		if back && (!forth || j.leftByFailover(j.Back.TargetTopic(id.Topic))) && replicator.Ended(st) && !slices.Contains(names, id.Topic) {
 			names = append(names, id.Topic)
 		}
 	}
@@ -228,8 +220,16 @@ func (j *job) neverFailedBack() (names []string) {
 
 // reverseIsCopying reports whether the reverse link has lanes and no active stop. reverseState must not be nil.
 func (j *job) reverseIsCopying() bool {
-	stops := j.reverseState.View.Stops()
-	return len(j.reverseState.View.Lanes()) > 0 && !slices.ContainsFunc(stops, isActive)
+	return len(j.reverseState.View.Lanes()) > 0 && j.reverseIsReleased()
+}
+
+func (j *job) reverseIsReleased() bool {
+	state := stateOfStops(j.reverseState.View.Stops())
+	return state.Phase == linkstate.Copying && len(state.Stopped()) == 0
+}
+
+func stateOfStops(stops []offsetsync.Stop) linkstate.State {
+	return linkstate.Of(linkstate.Records{Stops: stops})
 }
 
 // laterReverseFailover returns the id of a failover of the reverse link that is newer than the forward link's. After one, the
@@ -243,18 +243,12 @@ func (j *job) laterReverseFailover() (run string, ok bool) {
 
 // laterFailover returns the id of an active failover among the reverse link's stops that is newer than all of the forward link's.
 func laterFailover(forward, reverse []offsetsync.Stop) (run string, ok bool) {
-	var failedOverAt time.Time
-	for _, s := range forward {
-		if isActive(s) && s.ID != BirthStop && s.At.After(failedOverAt) {
-			failedOverAt = s.At
-		}
+	ours, theirs := stateOfStops(forward).Failovers, stateOfStops(reverse).Failovers
+	if len(theirs) == 0 {
+		return "", false
 	}
-	for _, s := range reverse {
-		if isActive(s) && s.ID != BirthStop && s.At.After(failedOverAt) {
-			run, ok = s.ID, true
-		}
-	}
-	return run, ok
+	newest := theirs[len(theirs)-1]
+	return newest.ID, !slices.ContainsFunc(ours, func(f linkstate.Failover) bool { return !f.At.Before(newest.At) })
 }
 
 // notes returns the plan's remarks on partitions that are missing, have lost records or are not copied back. None blocks the run.

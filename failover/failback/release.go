@@ -26,22 +26,16 @@ func Withhold(ctx context.Context, view *offsetsync.View, store *offsetsync.Stor
 	return store.PutStop(ctx, offsetsync.Stop{ID: BirthStop, By: "lockstep", Reason: "it is the way back of a link that was not failed over", At: time.Now().UTC()})
 }
 
-func isActive(s offsetsync.Stop) bool { return !s.Lifted }
-
 // markReversed makes links in the opposite direction stop translating offsets through the failed-over link's map. That map
 // ends at the failover, and the reverse link commits the same offsets from now on.
 func (j *job) markReversed(ctx context.Context) error {
-	if !j.Forth.Link.Renames() {
+	stop := j.failover().Stop
+	if !j.Forth.Link.Renames() || stop.ID == "" || stop.Reversed {
 		return nil
 	}
-	for _, s := range j.Forth.View.Stops() {
-		if s.ID != j.observed.failoverID || s.Reversed {
-			continue
-		}
-		s.Reversed = true
-		if err := j.Forth.Store.PutStop(ctx, s); err != nil {
-			return fmt.Errorf("store that link %s is reversed: %w", j.Forth.Link.Name, err)
-		}
+	stop.Reversed = true
+	if err := j.Forth.Store.PutStop(ctx, stop); err != nil {
+		return fmt.Errorf("store that link %s is reversed: %w", j.Forth.Link.Name, err)
 	}
 	return nil
 }

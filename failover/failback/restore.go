@@ -14,6 +14,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -165,7 +166,9 @@ func (o Options) lostTopics(ctx context.Context, patterns []string) ([]string, e
 	if len(names) == 0 {
 		return nil, fmt.Errorf("link %s has copied no topic that matches %s", o.Forth.Link.Name, phrase.List(patterns))
 	}
-	moved := slices.DeleteFunc(o.Forth.WaveTopics(), func(t string) bool { return !slices.Contains(names, t) })
+	state := o.Forth.State()
+	refusal, moved := state.Check(linkstate.RunRestore, names...), state.WaveTopics()
+	namesWave := slices.ContainsFunc(names, func(name string) bool { return moved[name] })
 	srcMeta, err := o.Forth.Src.Metadata(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", o.Forth.Src.Name(), err)
@@ -181,8 +184,8 @@ func (o Options) lostTopics(ctx context.Context, patterns []string) ([]string, e
 		}
 		return true
 	})
-	if len(names) == 0 && len(moved) > 0 {
-		return nil, model.Refused(errors.New(o.wavesRefusal(moved)))
+	if len(names) == 0 && namesWave {
+		return nil, model.Refused(refusal)
 	} else if len(names) == 0 {
 		return nil, fmt.Errorf("cluster %s has every topic of link %s that matches %s: there is nothing to recreate", o.Forth.Src.Name(), o.Forth.Link.Name, phrase.List(patterns))
 	}
@@ -265,7 +268,7 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 
 // check returns the blockers and warnings of the restore's plan.
 func (r *restorer) check(ctx context.Context) (findings, error) {
-	out := r.facts().blockers()
+	out := r.blockers(r.Forth.State())
 	out = append(out, r.compactionBlockers(ctx)...)
 	rows, active, err := r.syncedOffsets(ctx)
 	if len(active) > 0 {
@@ -275,21 +278,6 @@ func (r *restorer) check(ctx context.Context) (findings, error) {
 	f.blockers = append(out, f.blockers...)
 	f.others = append(f.others, r.undeletedRecords(ctx, r.mirrors(), true)...)
 	return f, err
-}
-
-// facts reads the link's runs and stops. It sends no request.
-func (r *restorer) facts() restoreFacts {
-	f := restoreFacts{link: r.Forth.Link.Name, dst: r.Forth.Dst.Name(), topics: r.topics, restoring: make(map[string]bool)}
-	if run, ok := r.Forth.Journal.Open(); ok {
-		f.unfinished = &run
-	}
-	f.stops = r.Forth.View.Stops()
-	_, f.failedOver = failover.LinkStop(r.Forth.View)
-	for _, s := range f.stops {
-		run, _ := r.Forth.Journal.Run(s.ID)
-		f.restoring[s.ID] = run.Plan.Kind == model.KindFailback
-	}
-	return f
 }
 
 // compactionBlockers returns a blocker for each compacted topic that has new records on the source, since the restored values

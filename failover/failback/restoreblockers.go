@@ -2,46 +2,20 @@ package failback
 
 import (
 	"fmt"
-	"slices"
 
-	"lockstep/failover"
-	"lockstep/internal/base/phrase"
-	"lockstep/internal/model"
-	"lockstep/offsetsync"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/topicsync"
 )
 
-// restoreFacts are the topics of a restore, and the runs and stops of their link.
-type restoreFacts struct {
-	link, dst  string // the names of the link and of its target cluster
-	topics     []restoredTopic
-	unfinished *model.FailoverRun // nil if no run is open
-	stops      []offsetsync.Stop
-	failedOver bool            // the whole link is stopped
-	restoring  map[string]bool // by id: the stops that a restore wrote
-}
-
-// blockers lists the unfinished run, the stops and the missing mirrors that rule out the restore.
-func (f restoreFacts) blockers() []string {
+// blockers lists what rules the restore out in the link's state, and the mirrors that are missing.
+func (r *restorer) blockers(state linkstate.State) []string {
 	out := []string{}
-	if f.unfinished != nil && f.unfinished.State != model.RunPartly {
-		out = append(out, (&failover.UnderwayError{Run: *f.unfinished}).Error())
+	if refusal := state.Check(linkstate.RunRestore, r.choices.Topics...); refusal != nil {
+		out = append(out, refusal.Error())
 	}
-	for _, s := range f.stops {
-		overlaps := slices.ContainsFunc(f.topics, func(t restoredTopic) bool { return slices.Contains(s.Topics, t.name) })
-		switch {
-		case s.Lifted:
-		case len(s.Topics) == 0:
-			out = append(out, fmt.Sprintf("link %s was failed over: lockstep failback run %[1]s without --topics recreates the missing topics", f.link))
-		case overlaps && f.restoring[s.ID]:
-			out = append(out, fmt.Sprintf("run %s is already restoring %s", s.ID, phrase.List(s.Topics)))
-		case overlaps:
-			out = append(out, wavesText(f.link, f.dst, s.Topics, f.failedOver))
-		}
-	}
-	for _, t := range f.topics {
+	for _, t := range r.topics {
 		if t.mirror.Err != nil {
-			out = append(out, fmt.Sprintf("cluster %s does not have topic %s either: %v", f.dst, t.mirror.Name, t.mirror.Err))
+			out = append(out, fmt.Sprintf("cluster %s does not have topic %s either: %v", state.Link.Target, t.mirror.Name, t.mirror.Err))
 		}
 	}
 	return out

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/config"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -13,29 +15,29 @@ import (
 )
 
 //lockstep:race
-func TestRestoreFacts_BlockedByRunsStopsAndMissingMirrors(t *testing.T) {
+func TestRestore_BlockedByRunsStopsAndMissingMirrors(t *testing.T) {
 	t.Parallel()
 	wave := offsetsync.Stop{ID: "run", Topics: []string{"orders"}}
+	stops := func(all ...offsetsync.Stop) linkstate.Records { return linkstate.Records{Stops: all} }
 	for name, c := range map[string]struct {
-		facts     restoreFacts
+		records   linkstate.Records
 		mirrorErr error
 		want      []string
 	}{
 		"copying":              {},
-		"unfinished run":       {facts: restoreFacts{unfinished: &model.FailoverRun{}}, want: []string{"finishes it"}},
-		"incomplete run":       {facts: restoreFacts{unfinished: &model.FailoverRun{State: model.RunPartly}}},
-		"lifted stop":          {facts: restoreFacts{stops: []offsetsync.Stop{{Lifted: true}}}},
-		"wave of other topics": {facts: restoreFacts{stops: []offsetsync.Stop{{Topics: []string{"users"}}}}},
-		"wave":                 {facts: restoreFacts{stops: []offsetsync.Stop{wave}}, want: []string{"to backup with --topics; " + model.WaveAdvice("dr").String()}},
-		"wave, then failover":  {facts: restoreFacts{stops: []offsetsync.Stop{wave, {}}, failedOver: true}, want: []string{"reverses the whole link", "dr was failed over"}},
-		"another restore":      {facts: restoreFacts{stops: []offsetsync.Stop{wave}, restoring: map[string]bool{"run": true}}, want: []string{"already restoring orders"}},
+		"unfinished run":       {records: linkstate.Records{Open: &model.FailoverRun{}}, want: []string{"finishes it"}},
+		"incomplete run":       {records: linkstate.Records{Open: &model.FailoverRun{State: model.RunPartly}}},
+		"lifted stop":          {records: stops(offsetsync.Stop{Lifted: true})},
+		"wave of other topics": {records: stops(offsetsync.Stop{Topics: []string{"users"}})},
+		"wave":                 {records: stops(wave), want: []string{"to backup with --topics: " + model.WaveAdvice("dr").String()}},
+		"wave, then failover":  {records: stops(wave, offsetsync.Stop{}), want: []string{"reverses the whole link"}},
+		"another restore":      {records: stops(offsetsync.Stop{Topics: wave.Topics, Restores: true}), want: []string{"already restoring orders"}},
 		"no mirror":            {mirrorErr: errors.New("unknown"), want: []string{"backup does not have topic primary.orders"}},
 	} {
-		f := c.facts
-		f.link = "dr"
-		f.dst = "backup"
-		f.topics = []restoredTopic{{name: "orders", mirror: kafka.TopicMeta{Name: "primary.orders", Err: c.mirrorErr}}}
-		if got := f.blockers(); got == nil || !slices.EqualFunc(got, c.want, strings.Contains) { // nil would be null in JSON
+		c.records.Link = config.Link{Name: "dr", Target: "backup"}
+		r := restorer{choices: model.FailoverOptions{Topics: wave.Topics},
+			topics: []restoredTopic{{name: "orders", mirror: kafka.TopicMeta{Name: "primary.orders", Err: c.mirrorErr}}}}
+		if got := r.blockers(linkstate.Of(c.records)); got == nil || !slices.EqualFunc(got, c.want, strings.Contains) { // nil would be null in JSON
 			t.Errorf("%s: got %#v, want %q", name, got, c.want)
 		}
 	}

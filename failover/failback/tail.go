@@ -62,7 +62,7 @@ func (j *job) keptTailNotes(ctx context.Context) []string {
 
 // inexactNotes warns if transactions stay that a cut left out, since applications have computed them again.
 func (j *job) inexactNotes() []string {
-	run, _ := j.Forth.Journal.Run(j.observed.failoverID)
+	run := j.failover().Run
 	transactional := j.Forth.Seen.TransactionalTopics()
 	topics := xslices.Filter(j.tailTopics(), func(topic string) bool { return transactional[topic] })
 	if run.Step(failover.StepComplete) == nil || j.choices.Tail == TailRebuild || len(topics) == 0 {

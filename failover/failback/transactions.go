@@ -21,7 +21,7 @@ const maxPartial = 10_000
 // link without transactions, and if planned failovers have copied all of them.
 func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
 	stored := j.recordsAtRisk()
-	if j.observed.failoverID == "" || len(stored.ranges)+len(j.Forth.Seen.TransactionalTopics()) == 0 {
+	if j.state.Whole == nil || len(stored.ranges)+len(j.Forth.Seen.TransactionalTopics()) == 0 {
 		return nil
 	}
 	if _, returned := j.laterReverseFailover(); returned || j.reverseState != nil && j.reverseIsCopying() {
@@ -99,14 +99,14 @@ type storedRisk struct {
 
 func (j *job) recordsAtRisk() storedRisk {
 	stored := storedRisk{ranges: make(map[model.Lane]model.RecordsAtRisk)}
-	for _, stop := range j.Forth.View.Stops() {
-		run, ok := j.Forth.Journal.Run(stop.ID)
-		if !ok || stop.Lifted || run.Plan.Kind != model.KindFailover || run.Plan.Options.Planned && run.Plan.Transactions == nil {
+	for _, f := range j.state.Failovers {
+		run := f.Run
+		if run.ID == "" || run.Plan.Options.Planned && run.Plan.Transactions == nil {
 			continue
 		}
 		stored.possible = true
 		switch t := run.Plan.Transactions; {
-		case len(stop.Topics) > 0: // readWaves finds what it has cut
+		case f.IsWave(): // readWaves finds what it has cut
 		case t == nil || t.Incomplete && len(t.IncompleteTopics) == 0:
 			stored.doubt = errors.New("an earlier release ran the failover, and did not store all records at risk")
 		default:

@@ -18,11 +18,11 @@ type waves struct {
 
 // readWaves looks for transactions in the tails of the waves' topics. Even a planned wave has some if a producer did not move.
 func (j *job) readWaves(ctx context.Context) waves {
-	w := waves{moved: xslices.SetOf(j.Forth.WaveTopics())}
+	w := waves{moved: j.state.WaveTopics()}
 	lanes := xslices.Filter(j.observed.lanes, func(l *lane) bool { return w.moved[l.Topic] && !l.logGone() && l.tailOffsets() > 0 })
 	uncopied := atrisk.TransactionalTails(ctx, xslices.Map(lanes, j.tailOf))
-	for _, stop := range j.Forth.View.Stops() {
-		if !stop.Lifted && slices.ContainsFunc(stop.Topics, func(topic string) bool { return uncopied[topic] }) {
+	for _, stop := range j.state.Failovers {
+		if slices.ContainsFunc(stop.Topics, func(topic string) bool { return uncopied[topic] }) {
 			w.cutting = append(w.cutting, j.Forth.Journal.ObservationBefore(stop.ID))
 		}
 	}

@@ -51,13 +51,10 @@ func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result
 // failoverTimes returns when the topic of each lane was failed over. The reverse link's lag counts from then.
 func (j *job) failoverTimes(lanes []offsetsync.Turned) map[model.Lane]time.Time {
 	out := make(map[model.Lane]time.Time, len(lanes))
-	for _, s := range j.Forth.View.Stops() {
-		if s.Lifted || s.ID == BirthStop {
-			continue
-		}
+	for _, s := range j.state.Failovers {
 		for _, l := range lanes {
 			at, ok := out[l.Lane]
-			covered := len(s.Topics) == 0 || slices.Contains(s.Topics, l.Identity.DstTopic)
+			covered := !s.IsWave() || slices.Contains(s.Topics, l.Identity.DstTopic)
 			if covered && (!ok || s.At.Before(at)) {
 				out[l.Lane] = s.At
 			}
@@ -69,12 +66,12 @@ func (j *job) failoverTimes(lanes []offsetsync.Turned) map[model.Lane]time.Time 
 // checkStillQuiet fails if an end offset of the old source has moved since the quiet step. It then resets that step, so that a
 // resumed run restarts there.
 func (j *job) checkStillQuiet(ctx context.Context, run *model.FailoverRun) error {
-	ends, _, err := j.listOldEnds(ctx)
-	if err != nil {
-		return err
+	poll := j.pollOldSource(ctx)
+	if poll.Err != nil {
+		return poll.Err
 	}
 	for _, l := range j.observed.lanes {
-		if end, ok := ends[l.oldPart]; ok && l.onOldSource && end != l.End {
+		if end, ok := poll.Ends[l.oldPart]; ok && l.onOldSource && end != l.End {
 			run.Step(StepQuiet).State = model.RunWaiting
 			return fmt.Errorf("a producer wrote to %s of cluster %s again: its end offset went from %d to %d; stop that producer, then resume", l.oldPart, j.Forth.Src.Name(), l.End, end)
 		}

@@ -97,10 +97,12 @@ type FailoverPlan struct {
 	Link    string          `json:"link"`
 	Kind    FailoverKind    `json:"kind"`
 	Options FailoverOptions `json:"options,omitzero"`
-	At      time.Time       `json:"at"`
-	Safe    string          `json:"safe"`    // yes or no
-	Because []string        `json:"because"` // why it is not safe
-	Notes   []string        `json:"notes,omitempty"`
+	// Excluded are the topics, in order, that the link has copied and no longer selects. A run of the whole link leaves them alone.
+	Excluded []string  `json:"excluded_topics,omitempty"`
+	At       time.Time `json:"at"`
+	Safe     string    `json:"safe"`    // yes or no
+	Because  []string  `json:"because"` // why it is not safe
+	Notes    []string  `json:"notes,omitempty"`
 	// Findings are Because and Notes with levels, kinds and all their items. A stored run does not keep them.
 	Findings []Finding      `json:"findings,omitempty"`
 	Steps    []FailoverStep `json:"steps"`
@@ -162,6 +164,17 @@ func (r *FailoverRun) Stopped() time.Time {
 		return s.Began.UTC()
 	}
 	return r.Began
+}
+
+// Started reports whether the run has begun a step.
+func (r *FailoverRun) Started(step string) bool {
+	s := r.Step(step)
+	return s != nil && s.State != "" && s.State != RunWaiting
+}
+
+// Reverses reports whether the run is a failback of the whole link that was not aborted.
+func (r *FailoverRun) Reverses() bool {
+	return r.Plan.Kind == KindFailback && len(r.Plan.Options.Topics) == 0 && r.State != RunAborted
 }
 
 // Discarded reports whether one of the runs has discarded a failover, or has begun to.

@@ -88,4 +88,6 @@ type Pause struct {
 	Lifted bool      `json:"lifted,omitempty"`
 	// Final says that the topic was failed over, and cannot be resumed.
 	Final bool `json:"-"`
+	// Restores says, with Final, that a failback has stopped the topic until it is restored.
+	Restores bool `json:"-"`
 }

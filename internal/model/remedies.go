@@ -3,7 +3,6 @@ package model
 import (
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // Automatic is the remedy of what needs no operator.
@@ -125,7 +124,7 @@ func RemovalAdvice(link, kind string, count int) Advice {
 // Advice says how the pause is lifted.
 func (p Pause) Advice(link string) Advice {
 	switch {
-	case p.Final && strings.HasPrefix(p.By, string(KindFailback)):
+	case p.Restores:
 		return CmdResumeRun.With(string(KindFailback), link).In("the topic is being restored: ", " finishes that")
 	case p.Final:
 		return WaveAdvice(link)

@@ -17,6 +17,9 @@ var (
 	ReversePaused = Failback.add(Kind{Name: "reverse_paused", Level: warning, Runbook: "lanes#pauses",
 		Meaning: "The reverse link, or a topic of it, is still paused from when it last copied.",
 		Action:  "[Resume it](lanes.md#pauses) after the failback."})
+	ReverseSelectsMore = Failback.add(Kind{Name: "reverse_selects_more", Level: warning, Runbook: "failback#excluded-topics",
+		Meaning: "The reverse link selects a topic that the link had stopped copying, and that may still be in use on the old source.",
+		Action:  "Add it to the reverse link's `topics.exclude` before the failback."})
 	GrantsMissing = Failback.add(Kind{Name: "grants_missing", Level: warning,
 		Meaning: "Lockstep lacks an ACL to export the tail, to commit a group's offsets on the old source, or to delete revoked ACLs there.",
 		Action:  "Grant it, best before the failback. `lockstep validate` prints the commands."})

@@ -4,7 +4,7 @@ package finding
 var (
 	// The link, and the failover itself.
 	NoTopics = Failover.add(Kind{Name: "no_topics", Level: unsafe,
-		Meaning: "The target has no topic of this link.",
+		Meaning: "The target has no topic that this link selects.",
 		Action:  "Check that you named the right link and target. `lockstep validate` shows what the link selects."})
 	StopAt = Failover.add(Kind{Name: "stop_at", Level: unsafe,
 		Meaning: "The link copies only a [slice](staging.md#slices), so later records are missing.",

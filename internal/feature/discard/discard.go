@@ -11,9 +11,8 @@ import (
 	"slices"
 
 	"lockstep/failover"
-	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/tail"
 	"lockstep/internal/model"
 	"lockstep/topicsync/configs"
@@ -86,25 +85,23 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 // choose returns the failover to discard. Without an id that is only ever the newest one, so that a repeated command does not discard
 // a wave that production has followed.
 func (o Options) choose(id string) (model.FailoverRun, error) {
-	s, link := o.Standby, o.Standby.Link.Name
-	runs := s.Journal.Runs()
-	if open, ok := s.Journal.Open(); ok && (open.State != model.RunPartly || open.Plan.Kind == model.KindDiscard) {
-		return open, &failover.UnderwayError{Run: open}
+	state, link := o.Standby.State(), o.Standby.Link.Name
+	if r := state.Check(linkstate.RunDiscard); r != nil {
+		return model.FailoverRun{}, r
 	}
-	for i, run := range slices.Backward(runs) {
-		if run.Plan.Kind != model.KindFailover || run.State == model.RunAborted || id != "" && run.ID != id {
-			continue
-		}
-		whole, stopped := failover.LinkStop(s.View)
+	if open := state.Open; open != nil && open.Plan.Kind == model.KindDiscard {
+		return *open, linkstate.Unfinished(*open)
+	}
+	for i, run := range slices.Backward(state.Runs) {
 		switch {
-		case model.Discarded(runs, run.ID):
+		case run.Plan.Kind != model.KindFailover || run.State == model.RunAborted || id != "" && run.ID != id:
+			continue
+		case model.Discarded(state.Runs, run.ID):
 			return run, fmt.Errorf("failover %s of link %s is already discarded; to discard an earlier one, name it: lockstep failover list %[2]s shows them", run.ID, link)
-		case slices.ContainsFunc(runs[i:], reverses) && !stopped:
-			return run, fmt.Errorf("a failback has followed failover %s, and link %s copies from %s again: there is nothing to discard", run.ID, link, s.Src.Name())
-		case slices.ContainsFunc(runs[i:], reverses):
-			return run, fmt.Errorf("a failback has followed failover %s, so %s is the active cluster; a planned failover of the reverse link returns to %s", run.ID, s.Dst.Name(), s.Src.Name())
-		case stopped && whole.ID != run.ID:
-			return run, fmt.Errorf("another run has failed over the whole link: discard failover %s first", whole.ID)
+		case slices.ContainsFunc(state.Runs[i:], func(r model.FailoverRun) bool { return r.Reverses() }):
+			return run, fmt.Errorf("a failback has followed failover %s of link %s: there is nothing to discard", run.ID, link)
+		case state.Stop != nil && state.Stop.ID != run.ID:
+			return run, fmt.Errorf("another run has failed over the whole link: discard failover %s first", state.Stop.ID)
 		}
 		return run, nil
 	}
@@ -112,10 +109,6 @@ func (o Options) choose(id string) (model.FailoverRun, error) {
 		return model.FailoverRun{}, fmt.Errorf("%q is neither a link nor a failover of link %s; lockstep failover list %[2]s shows its runs", id, link)
 	}
 	return model.FailoverRun{}, fmt.Errorf("link %s was not failed over", link)
-}
-
-func reverses(r model.FailoverRun) bool {
-	return r.Plan.Kind == model.KindFailback && len(r.Plan.Options.Topics) == 0 && r.State != model.RunAborted
 }
 
 func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (_ *job, err error) {
@@ -134,17 +127,14 @@ func (j *job) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failover.J
 
 // covers returns a function that reports whether the discarded failover has moved a topic.
 func (j *job) covers() func(topic string) bool {
-	if len(j.chosen.Topics) > 0 {
-		own := xslices.SetOf(j.chosen.Topics)
-		for _, stop := range j.View.Stops() {
-			if stop.ID == j.failover.ID && !stop.Lifted {
-				own = xslices.SetOf(stop.Topics) // without those that were deleted since
-			}
+	state, scope := j.State(), linkstate.ScopeOf(j.failover.Plan)
+	for _, f := range state.Failovers {
+		if f.ID == j.failover.ID {
+			scope.Topics = f.Topics // without those that were deleted since
 		}
-		return func(topic string) bool { return own[topic] }
 	}
-	waves := ownership.Stopped(j.View.Pauses())
-	return func(topic string) bool { return !waves[topic] }
+	others := state.Stopped()
+	return func(topic string) bool { return scope.Has(topic) && (len(scope.Topics) > 0 || !others[topic]) }
 }
 
 // staying returns the topics of the other waves.

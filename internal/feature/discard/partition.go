@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/feature/pending"
+	"lockstep/internal/feature/quiet"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -253,18 +254,18 @@ func (j *job) stillWritten(ctx context.Context, period time.Duration) error {
 
 // unchanged returns a refusal if a mirror does not end where it was measured.
 func (j *job) unchanged(ctx context.Context) error {
-	ends, stable := j.Dst.ListOffsets(ctx, j.existing(), kafka.AtEnd, false), j.Dst.ListOffsets(ctx, j.existing(), kafka.AtEnd, true)
+	measured := make(map[kafka.Part]int64, len(j.parts))
 	for _, p := range j.parts {
-		end, lso := ends[p.dst()], stable[p.dst()]
-		switch err := cmp.Or(end.Err, lso.Err); {
-		case p.Missing:
-		case err != nil:
-			return fmt.Errorf("list the end offset of %s on cluster %s: %w", p.dst(), j.Dst.Name(), err)
-		case end.Offset != p.End:
-			return model.Refused(fmt.Errorf("a client still writes to %s on cluster %s, whose end offset went from %d to %d: stop it first", p.dst(), j.Dst.Name(), p.End, end.Offset))
-		case lso.Offset < p.End:
-			return model.Refused(opentxn.Describe(ctx, j.Dst, map[kafka.Part]int64{p.dst(): lso.Offset}).Err())
-		}
+		measured[p.dst()] = p.End
+	}
+	poll := quiet.List(ctx, j.Dst, j.existing())
+	switch written := poll.WrittenSince(measured); {
+	case poll.Err != nil:
+		return poll.Err
+	case written != "":
+		return model.Refused(fmt.Errorf("a client still writes to cluster %s, where %s: stop it first", j.Dst.Name(), written))
+	case len(poll.Open) > 0:
+		return model.Refused(opentxn.Describe(ctx, j.Dst, poll.Open).Err())
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -65,18 +66,13 @@ func Reading(ctx context.Context, s *failover.Standby) (names []string) {
 
 // endedLanes returns the lanes of the failovers that are done. One that is not commits the newest offsets when it is resumed.
 func endedLanes(s *failover.Standby) map[checkpoint.Key]offsetsync.Mapped {
-	stop, whole := failover.LinkStop(s.View)
-	if whole && s.Journal.Returning(stop) {
-		return nil
-	}
-	run, _ := s.Journal.Run(stop.ID)
-	moved, all := s.HandedOver(), whole && run.State == model.RunDone
-	if !all && len(moved) == 0 {
+	state := s.State()
+	if state.Phase != linkstate.InWaves && state.Phase != linkstate.FailedOver {
 		return nil
 	}
 	lanes := make(map[checkpoint.Key]offsetsync.Mapped)
 	for id, m := range s.View.Maps() {
-		if m.Fault == nil && (all || moved[id.Topic]) {
+		if m.Fault == nil && state.Topic(id.Topic) == linkstate.Moved {
 			lanes[checkpoint.Key{Topic: id.Topic, Partition: id.Partition}] = m
 		}
 	}

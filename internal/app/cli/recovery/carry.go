@@ -18,8 +18,8 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/latecommit"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
-	"lockstep/offsetsync"
 )
 
 func (a *app) failoverCarryCommand() *cobra.Command {
@@ -60,9 +60,8 @@ type carrier struct {
 }
 
 func (c *carrier) plan(ctx context.Context) (steps []model.OrderStep, err error) {
-	link := c.s.Link.Name
-	if stop, whole := failover.LinkStop(c.s.View); whole && c.s.Journal.Returning(stop) || stop.ID == offsetsync.BirthStop || !whole && len(c.s.WaveTopics()) == 0 {
-		return nil, ui.Refused(fmt.Errorf("link %s is not failed over", link))
+	if r := c.s.State().Check(linkstate.Carry); r != nil {
+		return nil, ui.Refused(r)
 	}
 	c.rows, err = latecommit.Find(ctx, c.s)
 	if err != nil {
@@ -79,7 +78,7 @@ func (c *carrier) plan(ctx context.Context) (steps []model.OrderStep, err error)
 	steps = xslices.Map(c.rows, c.step)
 	for _, group := range c.groups {
 		if !slices.ContainsFunc(c.rows, func(r checkpoint.Row) bool { return r.Group == group }) {
-			steps = append(steps, model.OrderStep{Subject: link + ":" + group, Refused: "no group of that name has later commits to carry over"})
+			steps = append(steps, model.OrderStep{Subject: c.s.Link.Name + ":" + group, Refused: "no group of that name has later commits to carry over"})
 		}
 	}
 	return steps, nil

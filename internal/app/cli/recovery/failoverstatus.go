@@ -16,7 +16,6 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
-	"lockstep/offsetsync"
 )
 
 func (a *app) failoverStatusCommand() *cobra.Command {
@@ -35,19 +34,13 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 					ui.WriteNext(a.Stdout, fmt.Sprintf("this is the link's newest run, a %s; to see the failover before it", run.Plan.Kind), a.Line("failover status", command.Link(cmd), runs[i].ID))
 					return nil
 				}
-				if run.Plan.Kind != model.KindFailover || !hasSealed(run) {
+				if run.Plan.Kind != model.KindFailover || !run.Started(failover.StepSeal) {
 					return a.showFailoverRun(run)
 				}
 				return a.showAftermath(cmd, d, run, runs)
 			})
 		},
 	})
-}
-
-// hasSealed reports whether a run came so far that something may be lost by it.
-func hasSealed(run model.FailoverRun) bool {
-	s := run.Step(failover.StepSeal)
-	return s != nil && s.State != model.RunWaiting && s.State != ""
 }
 
 // aftermath is a failover with what it turned out to have lost.
@@ -85,7 +78,7 @@ func (a *aftermath) readClusters(ctx context.Context, o *standby.Offline) error 
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(s.View.Stops(), func(stop offsetsync.Stop) bool { return stop.ID == a.Run.ID && stop.Lifted }) {
+	if !s.State().InEffect(a.Run.ID) {
 		return nil // the link copies again, so its lanes say nothing of that run
 	}
 	found, err := s.After(ctx, a.Run)
@@ -141,7 +134,7 @@ func (a *app) writeAftermath(after aftermath) {
 // follower returns the finished failback or discard of a failover, or nil. runs start with the newest.
 func follower(run model.FailoverRun, runs []model.FailoverRun) *model.FailoverRun {
 	for _, next := range slices.Backward(runs) {
-		failsBack := next.Plan.Kind == model.KindFailback && next.Began.After(run.Began) && len(next.Plan.Options.Topics) == 0
+		failsBack := next.Reverses() && next.Began.After(run.Began)
 		if next.State == model.RunDone && (next.Plan.Options.Discards == run.ID || failsBack && !model.Discarded(runs, run.ID)) {
 			return &next
 		}

@@ -11,6 +11,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/repartition"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
@@ -73,12 +74,12 @@ func (c *mirrorCheck) run(ctx context.Context, claimer *claims.Claimer) error {
 	if err := c.readState(ctx); err != nil {
 		return err
 	}
-	stops := c.view.Stops()
-	switch i := slices.IndexFunc(stops, func(s offsetsync.Stop) bool { return !s.Lifted && len(s.Topics) == 0 }); {
-	case i >= 0 && stops[i].ID != offsetsync.BirthStop && !c.runs.Returning(stops[i]):
+	state := linkstate.Read(c.link, c.view, c.runs)
+	if state.Phase == linkstate.FailedOver {
 		c.found = append(c.found, finding{What: c.what, Result: resultOK, Detail: "the link was failed over, and copies nothing", main: true})
 		return nil
-	case i >= 0, c.link.ReverseOf != "" && len(stops) == 0:
+	}
+	if state.Rests() {
 		c.pair.idle = true
 		c.found = append(c.found, finding{What: c.what, Result: resultOK, Detail: "idle until a failback of the other direction", main: true})
 		return nil
@@ -90,11 +91,8 @@ func (c *mirrorCheck) run(ctx context.Context, claimer *claims.Claimer) error {
 			return nil
 		}
 	}
-	wanted := c.wanted()
-	pauses := c.view.Pauses()
-	wanted = slices.DeleteFunc(wanted, func(w topicsync.Wanted) bool {
-		return slices.ContainsFunc(pauses, func(p model.Pause) bool { return p.Final && p.Topic == w.Src.Name })
-	})
+	stopped := state.Stopped()
+	wanted := slices.DeleteFunc(c.wanted(), func(w topicsync.Wanted) bool { return stopped[w.Src.Name] })
 	refusals, warnings := claimer.Preview(ctx, claims.Request{Link: c.link, Src: c.src, Dst: c.dst, Topics: topicsync.ClaimsOf(wanted)}, standby.RequestTimeout)
 	for _, topic := range command.SortedKeys(refusals) {
 		r := refusals[topic]

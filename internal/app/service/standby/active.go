@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"lockstep/config"
-	"lockstep/offsetsync"
 )
 
 // ActiveOfPair returns the name of a reverse link or of the link that it reverses, whichever is not idle. A link that was
@@ -63,16 +62,5 @@ func isIdle(ctx context.Context, cfg *config.Config, name string) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	return idleByStops(link.ReverseOf != "", state.View.Stops(), state.Runs.Returning), nil
-}
-
-// idleByStops reports whether a link is idle: it is a reverse link that was never released, or it was failed over and then failed back.
-func idleByStops(isReverse bool, stops []offsetsync.Stop, failedBack func(offsetsync.Stop) bool) bool {
-	if isReverse && len(stops) == 0 {
-		return true
-	}
-	return slices.ContainsFunc(stops, func(s offsetsync.Stop) bool {
-		stopsLink := !s.Lifted && len(s.Topics) == 0
-		return stopsLink && (s.ID == offsetsync.BirthStop || failedBack(s))
-	})
+	return state.LinkState(link).Rests(), nil
 }

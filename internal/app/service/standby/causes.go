@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -38,19 +39,20 @@ func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 
 // markFailedOver gives a link the state that a running service shows between a failover of all its topics and the failback.
 func markFailedOver(ctx context.Context, link *api.Link, s *failover.Standby, sourceUp bool) {
-	for _, stop := range s.View.Stops() {
-		if stop.Lifted || len(stop.Topics) > 0 || s.Journal.Returning(stop) {
-			continue
-		}
-		link.State = api.LinkStateFailedOver
-		link.Reason = string(model.ReasonFailedOver)
-		link.Since = stop.At
-		if !sourceUp {
-			return
-		}
-		if i, _ := failover.NewWatch(s.Src, s.View, s.Journal, link.Name).Look(ctx, stop); i != nil { // the error is left to `failover status` to report
-			link.Reason, link.Detail = api.SplitBrain, i.String()
-		}
+	state := s.State()
+	if state.Phase != linkstate.FailedOver {
+		return
+	}
+	link.State = api.LinkStateFailedOver
+	link.Reason = string(model.ReasonFailedOver)
+	link.Since = state.Stop.At
+	if !sourceUp {
+		return
+	}
+	w := failover.NewWatch(s.Src, s.View, s.Journal, link.Name)
+	w.Ignores = state.Excludes
+	if i, _ := w.Look(ctx, *state.Stop); i != nil { // the error is left to `failover status` to report
+		link.Reason, link.Detail = api.SplitBrain, i.String()
 	}
 }
 

@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"lockstep/config"
-	"lockstep/failover"
 	"lockstep/failover/drill"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
-	"lockstep/offsetsync"
 	"lockstep/topicsync/drift"
 )
 
@@ -27,10 +26,11 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	if err != nil {
 		return drill.Report{}, err
 	}
-	if err := checkDrillAllowed(state, name); err != nil {
-		return drill.Report{}, err
-	}
 	link := state.Sinks.Apply(off.LinkConfig(name))
+	now := state.LinkState(link)
+	if r := now.Check(linkstate.RunDrill); r != nil {
+		return drill.Report{}, model.Refused(fmt.Errorf("there is no failover to test: %w", r))
+	}
 	filter, err := link.SyncFilter()
 	if err != nil {
 		return drill.Report{}, err
@@ -43,8 +43,7 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	o.Source = link.Source
 	o.Target = link.Target
 	o.NoGroups = !link.Groups.Sync || len(link.Groups.Include) == 0
-	stopped := state.EndedTopics()
-	o.Copied = func(topic string) bool { ok, _ := link.Selects(topic); return ok && !stopped[topic] }
+	o.Copied = func(topic string) bool { return now.Topic(topic) == linkstate.Copied }
 	o.StateRead = state.StateLog.Stats().Read
 	sides := drill.NewSides(drill.SidesOptions{Link: name, Source: src, Target: state.Dst, View: state.View, Filter: filter, Uncommitted: link.Isolation == "read_uncommitted",
 		Copied: o.Copied, Rules: off.rulesIfAny(link), Bases: state.Bases.All, Planned: func(ctx context.Context) (model.FailoverPlan, error) {
@@ -61,19 +60,6 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 		return r, &reportNotStoredError{err}
 	}
 	return r, nil
-}
-
-// checkDrillAllowed rejects a drill while the link has an unfinished run or is stopped as a whole.
-func checkDrillAllowed(state *State, name string) error {
-	if run, ok := state.Runs.Open(); ok {
-		return model.Refused(&failover.UnderwayError{Run: run})
-	}
-	if s, ok := state.FailedOver(); ok && s.ID == offsetsync.BirthStop {
-		return model.Refused(fmt.Errorf("link %s is idle until a failback of the other direction: there is no failover to test yet", name))
-	} else if ok {
-		return model.Refused(fmt.Errorf("link %s was failed over at %s: there is no failover left to test", name, s.At.UTC().Format(time.RFC3339)))
-	}
-	return nil
 }
 
 // reportNotStoredError says that a drill finished, but its report could not be written to the state topic.

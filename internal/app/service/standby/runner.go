@@ -94,7 +94,7 @@ func (r *Runner) plan(ctx context.Context, link string, o model.FailoverOptions)
 		return nil, err
 	}
 	if s, ok := p.(*failover.Standby); ok { // a failback matches its patterns itself
-		o.Topics, err = expandTopics(o.Topics, s.View.Lanes())
+		o.Topics, err = expandTopics(o.Topics, s.View.Lanes(), s.State().Excludes)
 		if err != nil {
 			return nil, api.BadRequest("lockstep topics list "+link+" shows the topics", "%v", err)
 		}
@@ -104,9 +104,9 @@ func (r *Runner) plan(ctx context.Context, link string, o model.FailoverOptions)
 
 var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]*$`)
 
-// expandTopics replaces each regular expression by the topics of the lanes that it matches. Names stay as they are.
-func expandTopics(patterns []string, lanes []model.Lane) (names []string, err error) {
-	copied := xslices.Map(lanes, func(l model.Lane) string { return l.Topic })
+// expandTopics replaces each regular expression by the topics of the lanes that it matches, apart from excluded ones. Names stay as they are.
+func expandTopics(patterns []string, lanes []model.Lane, excluded func(topic string) bool) (names []string, err error) {
+	copied := slices.DeleteFunc(xslices.SortedKeys(lanes, func(l model.Lane) string { return l.Topic }), excluded)
 	for _, p := range patterns {
 		if topicName.MatchString(p) {
 			names = append(names, p)
@@ -248,7 +248,7 @@ func (s *State) Standby(link config.Link) *failover.Standby {
 		return r.Source
 	}
 	return &failover.Standby{Link: s.Sinks.Apply(link), Sinks: s.Sinks, Dst: s.Dst, View: s.View, Bases: s.Bases, Journal: s.Runs, Seen: s.Seen, Inventory: s.Inventory, Shifts: s.Shifts,
-		Stable: s.Stable, Cuts: s.Cuts, Expires: s.Configs.Expires, Copies: s.Configs.Copies, Settings: settings, Applications: s.Applications, Verified: s.Verified, Problems: ClaimFindings(s.Claims)}
+		Stable: s.Stable, Cuts: s.Cuts, Expires: s.Configs.Expires, Copies: s.Configs.Copies, Claimed: s.Claims.Held, Settings: settings, Applications: s.Applications, Verified: s.Verified, Problems: ClaimFindings(s.Claims)}
 }
 
 // rulesIfAny returns a link's rules, or nil if they cannot be opened: that must not prevent a failover.

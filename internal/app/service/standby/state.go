@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/repartition"
 	"lockstep/internal/feature/shifts"
@@ -96,14 +97,19 @@ func (s *State) NewStore() *offsetsync.Store {
 	return offsetsync.NewStore(s.StateLog, s.View, uuid.NewString()[:8])
 }
 
-// FailedOver returns the active stop of the whole link, if any: a failover's, or the initial stop of a reverse link.
+// LinkState returns the state of the link and of its topics.
+func (s *State) LinkState(link config.Link) linkstate.State {
+	return linkstate.Read(link, s.View, s.Runs)
+}
+
+// FailedOver TEMP
 func (s *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(s.View) }
 
-// EndedTopics returns the topics that waves have failed over, or that are being restored.
-func (s *State) EndedTopics() map[string]bool { return ownership.Stopped(s.View.Pauses()) }
+// EndedTopics TEMP
+func (s *State) EndedTopics() map[string]bool { return s.LinkState(config.Link{}).Stopped() }
 
-// Moved returns the topics that waves have failed over.
-func (s *State) Moved() ownership.Moved { return ownership.Of(s.View.Pauses()) }
+// Moved TEMP
+func (s *State) Moved() ownership.Moved { return s.LinkState(config.Link{}).WaveTopics() }
 
 // Applications returns the groups and users of source topics.
 func (s *State) Applications(topics []string) ownership.Applications {

@@ -44,7 +44,7 @@ func (o *Offline) Verify(ctx context.Context, name string, opts verify.Options) 
 
 // VerifySummary summarizes the stored results of the topics that the link still copies.
 func (s *State) VerifySummary(link config.Link) verify.Summary {
-	stopped := s.EndedTopics()
+	stopped := s.LinkState(link).Stopped()
 	known := make(map[string]bool)
 	return s.Verified.Summary(func(topic string) bool {
 		selected, ok := known[topic]

@@ -1,4 +1,4 @@
-package failback
+package quiet
 
 import (
 	"errors"
@@ -9,14 +9,18 @@ import (
 )
 
 //lockstep:race
-func TestQuietState_QuietOnlyWithoutWrites(t *testing.T) {
+func TestProgress_QuietOnlyWithoutWrites(t *testing.T) {
 	t.Parallel()
-	poll := func(second, end int64) endsPoll {
-		return endsPoll{at: time.Unix(second, 0), ends: map[kafka.Part]int64{{Topic: "orders"}: end}}
+	type endsPoll struct {
+		Poll
+		at time.Time
 	}
-	failed := endsPoll{at: time.Unix(10, 0), err: errors.New("down")}
+	poll := func(second, end int64) endsPoll {
+		return endsPoll{Poll{Ends: map[kafka.Part]int64{{Topic: "orders"}: end}}, time.Unix(second, 0)}
+	}
+	failed := endsPoll{Poll{Err: errors.New("down")}, time.Unix(10, 0)}
 	open := poll(10, 5)
-	open.open = "orders/0"
+	open.Open = map[kafka.Part]int64{{Topic: "orders"}: 4}
 	const written, transaction = "orders/0 went from 5 to 6", "a transaction is open in orders/0"
 	for name, c := range map[string]struct {
 		polls []endsPoll
@@ -36,9 +40,9 @@ func TestQuietState_QuietOnlyWithoutWrites(t *testing.T) {
 		"soon after an error":          {[]endsPoll{failed, poll(11, 5), poll(19, 5)}, false, "down"},
 		"long after an error":          {[]endsPoll{failed, poll(11, 5), poll(21, 5)}, true, "down"},
 	} {
-		s := quietState{since: time.Unix(0, 0)}
+		s := progress{since: time.Unix(0, 0)}
 		for _, p := range c.polls {
-			s = s.after(p, 10*time.Second)
+			s = s.after(p.Poll, p.at, 10*time.Second)
 		}
 		if s.quiet != c.quiet || s.why != c.why {
 			t.Errorf("%s: got %v, %q; want %v, %q", name, s.quiet, s.why, c.quiet, c.why)
