@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/app/service/apiview"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/takeover"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -117,8 +118,8 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	if r.over() {
 		return nil, stoppedError(r)
 	}
-	if err := r.takesNoOrders(); err != nil {
-		return nil, api.Refused("nothing was done; lockstep status shows more", "%v", err)
+	if over := r.failedOver.Load(); over != nil {
+		return nil, api.Refused("nothing was done; lockstep status shows more", "%v", over.state().Check(linkstate.Order))
 	}
 	steps, err := r.link.order(ctx, o)
 	if err != nil && ctx.Err() != nil {

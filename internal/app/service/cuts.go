@@ -44,7 +44,7 @@ func (c *cutter) scope(once bool) pending.Scope {
 	cfg := c.Sinks.Apply(*c.selection.Load())
 	claim, _ := c.View.Claim()
 	filter, err := cfg.Groups.Filter()
-	s := pending.Scope{Link: cfg, Cluster: claim.SourceCluster, Moved: c.Standby(cfg).HandedOver(), Transactional: c.Seen.TransactionalTopics(),
+	s := pending.Scope{Link: cfg, Cluster: claim.SourceCluster, Moved: c.state().HandedOver(), Transactional: c.Seen.TransactionalTopics(),
 		Paused: xslices.Set(c.View.Pauses(), func(p model.Pause) string { return p.Topic }),
 		Syncs:  func(group string) bool { return err == nil && cfg.Groups.Sync && filter.Excludes(group) == "" }}
 	if once {

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"lockstep/failover/failback"
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -24,9 +24,17 @@ import (
 // failedOver is the state of a link whose target was promoted. The link copies nothing, and watches the old source: a producer
 // that still writes there causes a split brain.
 type failedOver struct {
-	stop   offsetsync.Stop
-	turned func() bool // reports whether a failback has reversed the direction, or is about to
+	*linkEnv
+	stop offsetsync.Stop
 }
+
+// state does not depend on the view's stops, which are incomplete while the state topic is read again.
+func (a *failedOver) state() linkstate.State {
+	return linkstate.Of(linkstate.Records{Link: a.cfg, Stops: []offsetsync.Stop{a.stop}, Runs: a.Runs.Runs()})
+}
+
+// rests reports whether the link is idle because the other direction copies, as opposed to merely failed over.
+func (a *failedOver) rests() bool { return a.state().Rests() }
 
 // errFailoverUndone ends watchOldSource when the failover was undone, so that the link is restarted.
 var errFailoverUndone = errors.New("the failover was undone")
@@ -41,8 +49,8 @@ func failoverStop(err error) *offsetsync.Stop {
 
 // watchOldSource watches the old source until ctx ends, which is no error, or the stop is lifted.
 func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) error {
-	a, l := &failedOver{stop: stop}, r.link
-	a.turned = func() bool { return l.Runs.Returning(stop) }
+	l := r.link
+	a := &failedOver{&l.linkEnv, stop}
 	r.failedOver.Store(a)
 	if a.rests() {
 		l.log.Info("link is idle while the other direction copies")
@@ -91,7 +99,7 @@ func (l *link) watchWithView(ctx context.Context, stop offsetsync.Stop) (read bo
 			return nil
 		})
 		for w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name); ctx.Err() == nil; pause.For(ctx, watchEvery) {
-			if lifted(l.View, stop) {
+			if slices.ContainsFunc(l.View.Stops(), func(s offsetsync.Stop) bool { return s.ID == stop.ID && s.Lifted }) {
 				return errFailoverUndone
 			}
 			l.splitBrainWatch.lookForIntruder(ctx, w, stop)
@@ -100,10 +108,6 @@ func (l *link) watchWithView(ctx context.Context, stop offsetsync.Stop) (read bo
 	})
 	err = g.Wait()
 	return read, err
-}
-
-func lifted(view *offsetsync.View, stop offsetsync.Stop) bool {
-	return slices.ContainsFunc(view.Stops(), func(s offsetsync.Stop) bool { return s.ID == stop.ID && s.Lifted })
 }
 
 // withhold stores the initial stop of a reverse link, so that the link copies nothing until a failback releases it.
@@ -116,9 +120,6 @@ func (l *link) withhold(ctx context.Context) error {
 	}
 	return l.View.Barrier(ctx)
 }
-
-// rests reports whether the link is idle because the other direction copies, as opposed to merely failed over.
-func (a *failedOver) rests() bool { return a.stop.ID == failback.BirthStop || a.turned() }
 
 // watchEvery is how often the old source is checked for new records.
 const watchEvery = 2 * time.Second
@@ -133,17 +134,17 @@ type splitBrainWatch struct {
 // Run watches the source for writes to topics that were failed over without the rest of the link, until ctx ends.
 func (b *splitBrainWatch) Run(ctx context.Context) {
 	w := failover.NewWatch(b.src, b.View, b.Runs, b.cfg.Name)
-	for moved := b.Moved(); pause.For(ctx, watchEvery); {
-		if now := b.Moved(); !maps.Equal(now, moved) {
+	for moved := b.waveTopics(); pause.For(ctx, watchEvery); {
+		if now := b.waveTopics(); !maps.Equal(now, moved) {
 			moved = now
 			b.keeper.Wake() // after a discard, the mirrors are to lose their WRITE ACLs at once
 		}
 		if i := b.intruder.Load(); i != nil && !moved[i.Topic] {
 			b.intruder.Store(nil)
 		}
-		for _, stop := range b.View.Stops() {
-			if !stop.Lifted && len(stop.Topics) > 0 {
-				b.lookForIntruder(ctx, w, stop)
+		for _, f := range b.state().Failovers {
+			if f.IsWave() {
+				b.lookForIntruder(ctx, w, f.Stop)
 			}
 		}
 	}
@@ -152,9 +153,11 @@ func (b *splitBrainWatch) Run(ctx context.Context) {
 // lookForIntruder checks once whether a producer has written to the source topics that a stop covers. Only the first such
 // record is reported.
 func (b *splitBrainWatch) lookForIntruder(ctx context.Context, w *failover.Watch, stop offsetsync.Stop) {
-	if b.intruder.Load() != nil {
+	w.Ignores = b.state().Excludes
+	if i := b.intruder.Load(); i != nil && !w.Ignores(i.Topic) {
 		return
 	}
+	b.intruder.Store(nil)
 	i, err := w.Look(ctx, stop)
 	if err != nil || i == nil {
 		return // an unreachable source is normal after a failover
@@ -170,16 +173,4 @@ func (r *running) splitBrain() *failover.Intruder {
 		return nil
 	}
 	return r.link.splitBrainWatch.intruder.Load()
-}
-
-// takesNoOrders returns the error with which a failed-over or idle link rejects operators' commands; nil for other links.
-func (r *running) takesNoOrders() error {
-	switch over := r.failedOver.Load(); {
-	case over == nil:
-		return nil
-	case over.rests():
-		return fmt.Errorf("link %s is idle while the link in the other direction copies", r.cfg.Name)
-	}
-	return fmt.Errorf("link %[1]s has failed over to %[2]s: lockstep failback run %[1]s makes %[3]s the standby, lockstep failover discard %[1]s undoes an exercise, "+
-		"and lockstep failover carry %[1]s carries over later commits", r.cfg.Name, r.cfg.Target, r.cfg.Source)
 }

@@ -44,7 +44,7 @@ func newGroupSync(e *linkEnv, hasLanes func(topic string) (string, bool), cuts *
 		Renames: standby.Renames(e.cfg), Topics: checkpoint.NewInverseTopics(e.View, e.StateLog)})}
 	g.Syncer = checkpoint.New(checkpoint.Options{
 		Link: e.cfg.Name, Staging: e.cfg.Allows().OtherClients, Settings: set, Sides: checkpoint.NewSides(e.src, e.Dst), RuleSet: e.manager.Rules, Lanes: lanes, Store: e.Bases, History: e.History,
-		Barrier: e.View.Barrier, Hold: e.holdsGroups, SameSource: lanes.afterSourceRead, Selects: hasLanes, Moved: e.Moved, Listeners: listeners, Logger: e.log,
+		Barrier: e.View.Barrier, Hold: e.holdsGroups, SameSource: lanes.afterSourceRead, Selects: hasLanes, Moved: e.waveTopics, Listeners: listeners, Logger: e.log,
 	})
 	return g, nil
 }
@@ -230,7 +230,7 @@ func heldFor(s *model.LaneStatus) model.Reason {
 // groupView returns the link's groups for the API.
 func (l *link) groupView() apiview.Groups {
 	hold, pass := l.holdsGroups(), l.groups.Last()
-	if _, ok := l.FailedOver(); ok {
+	if l.state().Stop != nil {
 		pass = pass.FailedOver()
 	}
 	return apiview.Groups{Link: l.cfg.Name, Pass: l.lossWatch.withLateCommits(pass), Ages: l.groups, Alarms: l.groups.alarms, Paused: hold.Writes != "", Now: time.Now()}

@@ -67,19 +67,20 @@ func (w *lossWatch) withLateCommits(p checkpoint.Pass) checkpoint.Pass {
 // source fails again.
 func (w *lossWatch) countLosses(ctx context.Context, s *failover.Standby) {
 	var losses []api.Loss
-	for _, stop := range slices.Backward(w.View.Stops()) {
-		run, _ := w.Runs.Run(stop.ID)
-		if settle := run.Step(failover.StepSettle); stop.Lifted || w.Runs.Returning(stop) || run.Plan.Kind != model.KindFailover || settle == nil || settle.Ended.IsZero() {
+	state := s.State()
+	for _, f := range slices.Backward(state.Failovers) {
+		run := f.Run
+		if settle := run.Step(failover.StepSettle); state.Rests() || settle == nil || settle.Ended.IsZero() {
 			continue
 		}
 		loss := cmp.Or(xslices.Filter(w.losses.Load(), func(loss api.Loss) bool { return loss.Run == run.ID })...)
-		if time.Since(loss.At) >= recountAfter(loss, loss.At.Sub(stop.At)) {
+		if time.Since(loss.At) >= recountAfter(loss, loss.At.Sub(f.At)) {
 			if a, err := s.After(ctx, run); err == nil && (a.Known || loss.Records == nil) {
 				loss = standby.Loss(run.ID, a)
 			}
 		}
 		losses = append(losses, loss)
-		if len(stop.Topics) == 0 {
+		if !f.IsWave() {
 			break // a failover of the whole link includes the earlier waves
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/ownership"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -38,6 +40,11 @@ func (e *linkEnv) selects(topic string) (dst string, ok bool) {
 	ok, _ = cfg.Selects(topic)
 	return cfg.TargetTopic(topic), ok
 }
+
+// state returns the state of the link and of its topics.
+func (e *linkEnv) state() linkstate.State { return e.LinkState(*e.selection.Load()) }
+
+func (e *linkEnv) waveTopics() ownership.Moved { return e.state().WaveTopics() }
 
 // owned reports whether this instance has claimed the link.
 func (e *linkEnv) owned() bool {

@@ -10,7 +10,6 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
-	"lockstep/failover/failback"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -198,7 +197,7 @@ func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 		err := r.link.run(ctx, hard, once)
 		if stop := failoverStop(err); stop != nil && !once {
 			err = r.watchOldSource(ctx, *stop)
-		} else if stop != nil && (stop.ID == failback.BirthStop || r.link.Runs.Returning(*stop)) {
+		} else if stop != nil && r.link.state().Rests() {
 			err = nil // the other direction is the one that copies
 		}
 		if restartReason(err) != "" && !errors.Is(err, errFailoverUndone) && !once {

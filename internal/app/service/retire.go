@@ -36,14 +36,14 @@ func (r *retirement) stored(match func(model.Lane, model.Identity) bool) map[mod
 	if len(lanes) == 0 {
 		return lanes
 	}
-	ended, moved, refreshing := r.EndedTopics(), r.Standby(*r.selection.Load()).HandedOver(), r.Slices.Configs()
-	_, failedOver := r.FailedOver()
+	state := r.state()
+	ended, moved, refreshing := state.Stopped(), state.HandedOver(), r.Slices.Configs()
 	for id, was := range lanes {
 		if moved[id.Topic] { // it is in use as long as the target has any topic of that name
 			was.Dst = model.TopicID{}
 			lanes[id] = was
 		}
-		if failedOver || ended[id.Topic] && !moved[id.Topic] || refreshing[id.Topic].Mirror != "" || !match(id, was) {
+		if state.Stop != nil || ended[id.Topic] && !moved[id.Topic] || refreshing[id.Topic].Mirror != "" || !match(id, was) {
 			delete(lanes, id)
 		}
 	}
@@ -94,7 +94,7 @@ func keysOf(lanes []model.Lane) map[checkpoint.Key]bool {
 
 // liftStops removes retired topics from the stops of the failovers that moved them.
 func (r *retirement) liftStops(ctx context.Context, retired map[checkpoint.Key]bool) error {
-	moved := r.Standby(*r.selection.Load()).HandedOver()
+	moved := r.state().HandedOver()
 	for _, stop := range r.View.Stops() {
 		left := slices.DeleteFunc(slices.Clone(stop.Topics), func(topic string) bool { return moved[topic] && retired[checkpoint.Key{Topic: topic}] })
 		if stop.Lifted || len(left) == len(stop.Topics) {

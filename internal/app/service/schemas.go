@@ -46,7 +46,7 @@ func (s *schemaSync) Run(ctx context.Context) {
 		if cfg == synced && began.Before(due) && (!cfg.Schemas.Sync || !learned && !s.registry.HasNew(ctx)) {
 			continue
 		}
-		status := s.registry.Sync(ctx, *cfg, s.EndedTopics())
+		status := s.registry.Sync(ctx, *cfg, s.state().Stopped())
 		if ctx.Err() != nil {
 			return
 		}
@@ -80,7 +80,7 @@ func (s *schemaSync) startOnce(ctx context.Context) error {
 	if !s.cfg.Schemas.Sync || s.holdsSettings() != "" {
 		return nil
 	}
-	if status := s.registry.Preview(ctx, s.cfg, s.EndedTopics()); status.Refused > 0 || status.Error != "" {
+	if status := s.registry.Preview(ctx, s.cfg, s.state().Stopped()); status.Refused > 0 || status.Error != "" {
 		return schemas.Err(status)
 	}
 	return s.syncOnce(ctx)
@@ -93,7 +93,7 @@ func (s *schemaSync) syncOnce(ctx context.Context) error {
 	}
 	defer s.registry.Close()
 	before := s.Schemas.Status()
-	status := s.registry.Sync(ctx, s.cfg, s.EndedTopics())
+	status := s.registry.Sync(ctx, s.cfg, s.state().Stopped())
 	if err := schemas.Err(status); err != nil && s.cfg.Schemas.Sync {
 		return err
 	}

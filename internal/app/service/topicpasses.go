@@ -94,7 +94,7 @@ func (p *topicPasses) Prepare(ctx context.Context, s drift.Scope) map[string]err
 	if p.holdsGroups().Source != "" || p.manager.Superseded() != nil {
 		return nil
 	}
-	paused, ended := p.holdsSettings() != "", p.EndedTopics()
+	paused, ended := p.holdsSettings() != "", p.state().Stopped()
 	s.Topics = slices.DeleteFunc(s.Topics, func(t drift.Topic) bool {
 		return ended[t.Src] || p.configSync.madeAgain(t) || paused && p.Copied(t)
 	})

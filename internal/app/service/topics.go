@@ -11,6 +11,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -36,7 +37,7 @@ func (l *link) newTopics(all *config.Config, log *slog.Logger) {
 		Made: l.Configs.Made, Opened: l.Configs.Opened, Logger: l.log})
 	p := &topicPasses{retirement: &retirement{linkEnv: &l.linkEnv, groups: l.groups.Syncer, configSync: c, abandoned: make(map[string]bool)}}
 	p.syncer = topicsync.New(topicsync.Options{Link: l.cfg, Links: all.Links, Src: l.src, Dst: l.Dst, Lanes: p, Logger: log, Known: l.Known,
-		Stored: p.stored, Moved: l.Moved, Journal: l.Configs, Open: c.trimmer.CanNew,
+		Stored: p.stored, Moved: l.waveTopics, Journal: l.Configs, Open: c.trimmer.CanNew,
 		Assigned: func(match func(string) bool) []model.Lane { return l.placement.Assigned(match) }})
 	p.syncer.UseClaims(l.Claims)
 	c.lastPass = p.syncer.Scope
@@ -68,10 +69,8 @@ func (c *configSync) order(ctx context.Context, o model.Order) ([]model.OrderSte
 	if err := c.atWork(); err != nil {
 		return nil, err
 	}
-	for _, p := range c.Pauses() {
-		if p.FailedOver && slices.Contains(o.Topics, p.Topic) {
-			return nil, fmt.Errorf("topic %s was failed over; %s", p.Topic, model.WaveAdvice(c.cfg.Name).String())
-		}
+	if r := c.state().Check(linkstate.SyncTopics, o.Topics...); r != nil {
+		return nil, r
 	}
 	scope, _ := c.scope()
 	if unknown := apiview.NotCopied(scope, o.Topics); len(unknown) > 0 {
@@ -141,7 +140,7 @@ func (c *configSync) scope() (drift.Scope, bool) {
 	s, ok := c.lastPass()
 	s.Link = c.Sinks.Apply(s.Link)
 	s.Foreign, s.Topics = slices.Clone(s.Foreign), slices.Clone(s.Topics)
-	moved := c.Moved()
+	moved := c.waveTopics()
 	s.Moved = c.Applications(moved.Topics())
 	for src, dst := range c.Configs.Copies() {
 		selected, _ := s.Link.Selects(src)
@@ -149,7 +148,7 @@ func (c *configSync) scope() (drift.Scope, bool) {
 			s.Foreign, s.Orphans = slices.Delete(s.Foreign, i, i+1), append(s.Orphans, dst)
 		}
 	}
-	final, doubted, refreshing := c.EndedTopics(), c.namedTopics(s.Topics, c.mayBeRecreated), c.Slices.Configs()
+	final, doubted, refreshing := c.state().Stopped(), c.namedTopics(s.Topics, c.mayBeRecreated), c.Slices.Configs()
 	s.Topics = slices.DeleteFunc(s.Topics, func(t drift.Topic) bool {
 		ended := final[t.Src] || c.madeAgain(t) || doubted[t.Src] || refreshing[t.Src].Mirror != ""
 		if ended {

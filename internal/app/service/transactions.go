@@ -35,7 +35,7 @@ func (s *stableOffsets) store(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	link := *s.selection.Load()
-	moved := s.Standby(link).HandedOver()
+	moved := s.state().HandedOver()
 	claim, _ := s.View.Claim()
 	err := s.tracker.Step(ctx, claim.SourceCluster, func(topic string) bool {
 		selected, _ := link.Selects(topic)

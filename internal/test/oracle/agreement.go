@@ -72,6 +72,7 @@ func (o *Oracle) checkOneCount(f Failover) {
 // Exited judges the exit code of a run whose plan was made just before it, without a fault in between. The latest moment is from
 // before the run's effects are known to the operator.
 func (o *Oracle) Exited(p Plan, code int, run Run, output string) {
+	o.checkScope(p)
 	if p.Safe != "yes" {
 		return
 	}
@@ -97,7 +98,7 @@ func (o *Oracle) Exited(p Plan, code int, run Run, output string) {
 func (o *Oracle) strayProducer() (clause string) {
 	for _, topic := range o.now.Producers[o.now.Source] {
 		switch t := o.now.Topics[topic]; {
-		case !t.Selected:
+		case t.outside():
 			clause = ", while a producer writes to a topic that is not selected"
 		case t.Home != o.now.Source:
 			return ", while a producer writes to the old source"

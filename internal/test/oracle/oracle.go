@@ -27,6 +27,8 @@ const (
 	ReportsAgree
 	// Once the faults end, the printed remedies lead to a standby.
 	RemediesWork
+	// Runs and alarms neither touch, wait for nor report a topic that the link has left, or a group that reads only such topics.
+	RunsKeepTheirScope
 )
 
 // Violation is one way in which a history broke a rule.
@@ -82,6 +84,10 @@ type Moment struct {
 type Topic struct {
 	Home     Cluster // where its applications belong
 	Selected bool
+	// Leaving says that it is no longer selected, and that no node may have applied that yet.
+	Leaving bool
+	// Retention is the retention.ms on both clusters, which a promotion and a failback change.
+	Retention [2]string
 }
 
 // Origin says why a record may be on one cluster only.
@@ -173,6 +179,7 @@ func (o *Oracle) Acknowledged(at time.Time, records ...*kgo.Record) {
 func (o *Oracle) Observe(m Moment) {
 	before := o.now
 	o.now = m
+	o.checkUntouched(before)
 	vanished := o.locate()
 	o.checkDeletions(vanished, before)
 	o.checkLogs()

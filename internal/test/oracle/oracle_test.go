@@ -146,7 +146,7 @@ func TestOracle(t *testing.T) {
 			s.topic.Selected = false
 			s.observe()
 			s.Report(s.FalseAlarms([]Cause{{Kind: "gap", Items: []string{"orders/0"}}})...)
-		}, "rule 4: the alarm gap is about a topic that is not selected"},
+		}, "rule 7: the alarm gap is about a topic that is not selected"},
 
 		{"two verdicts", func(s *scene) {
 			s.Report(s.Disagreement(decode[Link](s, yes), Plan{Safe: "no", Causes: []Cause{{Kind: "mismatch", Severity: "critical"}}})...)

@@ -174,8 +174,8 @@ func (o *Oracle) Counted(f Failover) {
 		return late || r.exported || covered(f.After.Lost, r, source) || covered(f.Gaps, r, source) || saysLacking(f.Plan, r.lane)
 	})
 	o.Report(byOrigin(RecordsArrive, "a failover does not report that the target lacks", "records", unreported)...)
-	if i := slices.IndexFunc(f.After.Lost, func(g Range) bool { return !o.now.Topics[g.Topic].Selected }); i >= 0 {
-		o.Report(Violation{ReportsAreTrue, "the loss of a failover includes a topic that is not selected", f.After.Lost[i].Topic})
+	if i := slices.IndexFunc(f.After.Lost, func(g Range) bool { return o.now.Topics[g.Topic].outside() }); i >= 0 {
+		o.Report(Violation{RunsKeepTheirScope, "the loss of a failover includes a topic that is not selected", f.After.Lost[i].Topic})
 		return
 	}
 	var least, most int64

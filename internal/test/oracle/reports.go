@@ -18,6 +18,7 @@ func (m Moment) Copied() []string {
 // Planned judges the plan of an unplanned failover that was made just before the latest moment, while the source responded.
 func (o *Oracle) Planned(p Plan, gaps []Range) {
 	o.Checks[ReportsAreTrue]++
+	o.checkScope(p)
 	source := o.now.Source
 	for _, risk := range p.RPO {
 		if risk.Records == nil || risk.AtLeast || !slices.Contains(o.now.Copied(), risk.Topic) {
@@ -66,51 +67,18 @@ func (o *Oracle) Lag(l Link, gaps []Range) {
 func (o *Oracle) FalseAlarms(causes []Cause) (out []Violation) {
 	o.Checks[ReportsAreTrue]++
 	for _, c := range causes {
-		about := o.outOfScope(c)
+		rule, about := RunsKeepTheirScope, o.outOfScope(c)
 		for _, group := range c.Items {
 			if on, runs := o.now.Consumers[group]; c.Kind == "suspect_source" && runs && on != o.now.Source {
-				about = "a group that runs on the target"
+				rule, about = ReportsAreTrue, "a group that runs on the target"
 			}
 		}
 		ofARun := slices.Contains([]string{"records_lost", "loss_unknown", "run_open"}, c.Kind) // the topic may have been selected then
 		if about != "" && c.Severity != "info" && !ofARun {
-			out = append(out, Violation{ReportsAreTrue, "the alarm " + c.Kind + " is about " + about, c.Summary + ": " + c.Detail})
+			out = append(out, Violation{rule, "the alarm " + c.Kind + " is about " + about, c.Summary + ": " + c.Detail})
 		}
 	}
 	return out
-}
-
-// outOfScope describes the subject of a cause if the link does not select it.
-func (o *Oracle) outOfScope(c Cause) string {
-	var selected, others []string
-	for name, t := range o.now.Topics {
-		if t.Selected {
-			selected = append(selected, name)
-		} else {
-			others = append(others, name)
-		}
-	}
-	groups := slices.DeleteFunc(o.consumersOf(others), func(name string) bool { return slices.Contains(o.consumersOf(selected), name) })
-	switch {
-	case mention(c.Items, groups...):
-		return "a group that reads no selected topic"
-	case mention(append([]string{c.Summary, c.Detail}, c.Items...), o.lanesOf(others)...):
-		return "a topic that is not selected"
-	}
-	return ""
-}
-
-// lanesOf returns the names of some topics and of their lanes.
-func (o *Oracle) lanesOf(topics []string) []string {
-	names := slices.Clone(topics)
-	for _, logs := range o.now.Logs {
-		for lane := range logs {
-			if slices.Contains(topics, lane.Topic) {
-				names = append(names, lane.String())
-			}
-		}
-	}
-	return names
 }
 
 // checkWhole wants the target to have each transaction wholly or not at all, if the failover says so.

@@ -39,6 +39,9 @@ func plants() []plant {
 			"found := failover.Judge(picture, model.FailoverOptions{})", "found = nil"},
 		{"the remedy of a pause does not end it", oracle.RemediesWork, "internal/model/remedies.go",
 			"func (p Pause) Advice(link string) Advice {", `return CmdRetryAll.On(Lane{Link: link}).In("", "")`},
+		{"a promotion ignores the run's scope", oracle.RunsKeepTheirScope, "failover/standby.go",
+			"func (s *Standby) promotionScope(scope linkstate.Scope, meta kafka.Meta, dryRun bool) drift.Scope {",
+			"scope.Excluded = nil; meta, _ = s.Dst.Metadata(context.Background())"},
 	}
 }
 
@@ -85,7 +88,7 @@ func buildWithPlants(t *testing.T) string {
 func TestPlants_FitTheProduct(t *testing.T) {
 	t.Parallel()
 	overlayOfPlants(t)
-	for rule := oracle.RecordsArrive; rule <= oracle.RemediesWork; rule++ {
+	for rule := oracle.RecordsArrive; rule <= oracle.RunsKeepTheirScope; rule++ {
 		if !slices.ContainsFunc(plants(), func(p plant) bool { return p.rule == rule }) {
 			t.Errorf("rule %d has no plant", rule)
 		}

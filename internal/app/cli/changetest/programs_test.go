@@ -26,6 +26,7 @@ type app struct {
 	topics   []string
 	programs []*program
 	selected bool
+	leaving  bool           // see oracle.Topic
 	home     oracle.Cluster // where its programs belong
 }
 

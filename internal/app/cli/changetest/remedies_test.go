@@ -88,15 +88,6 @@ func (s *simulation) recover() {
 		return // the operator wants no standby
 	}
 	s.followRemedies()
-	if s.failedOver { // that is a violation, and others may hide behind it
-		s.logf("== the programs of topics that are not selected stop")
-		for p := range s.programs() {
-			if !p.app.selected {
-				s.stop(p)
-			}
-		}
-		s.followRemedies()
-	}
 }
 
 func (s *simulation) followRemedies() {

@@ -162,9 +162,18 @@ func (s *simulation) take(a *action, next step, noted func()) {
 	noted()
 	next.do()
 	if s.upkeep == nil {
+		applies := s.appliesEdits()
 		s.pass(3 * time.Second)
+		for _, a := range s.apps {
+			a.leaving = a.leaving && !applies
+		}
 		s.look()
 	}
+}
+
+// appliesEdits reports whether a node copies, and so leaves a topic that is no longer selected.
+func (s *simulation) appliesEdits() bool {
+	return !s.nodeDead && !s.failedOver && len(s.unfinished) == 0 && s.sites[oracle.A].fault == healthy && s.sites[oracle.B].fault == healthy
 }
 
 // offered lists the steps that can happen next. Of a long series of numbers, it gives the start and the end.
@@ -212,7 +221,7 @@ func (s *simulation) observe() {
 	m.SlowSource = s.sites[s.source].fault == slowed
 	for _, a := range s.apps {
 		for _, topic := range a.topics {
-			m.Topics[topic] = oracle.Topic{Home: a.home, Selected: a.selected}
+			m.Topics[topic] = oracle.Topic{Home: a.home, Selected: a.selected, Leaving: a.leaving}
 		}
 	}
 	for c, site := range s.sites {
@@ -223,6 +232,10 @@ func (s *simulation) observe() {
 			}
 		}
 		for topic, partitions := range site.topics() {
+			if t, known := m.Topics[topic]; known && !t.Selected {
+				t.Retention[c] = site.config(topic, "retention.ms")
+				m.Topics[topic] = t
+			}
 			for p := range partitions {
 				m.Logs[c][oracle.Lane{Topic: topic, Partition: p}] = site.log(topic, p)
 			}

@@ -102,15 +102,6 @@ func (s *State) LinkState(link config.Link) linkstate.State {
 	return linkstate.Read(link, s.View, s.Runs)
 }
 
-// FailedOver TEMP
-func (s *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(s.View) }
-
-// EndedTopics TEMP
-func (s *State) EndedTopics() map[string]bool { return s.LinkState(config.Link{}).Stopped() }
-
-// Moved TEMP
-func (s *State) Moved() ownership.Moved { return s.LinkState(config.Link{}).WaveTopics() }
-
 // Applications returns the groups and users of source topics.
 func (s *State) Applications(topics []string) ownership.Applications {
 	if len(topics) == 0 {
