@@ -10,6 +10,7 @@ import (
 
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
 
@@ -55,7 +56,6 @@ type verdict struct {
 }
 
 func newVerdict(p Picture, o model.FailoverOptions) *verdict {
-	p.scope.Topics = o.Topics
 	return &verdict{Picture: p, options: o, link: p.Link.Name, selects: selector(p.Link), index: make(map[string]int)}
 }
 
@@ -140,7 +140,9 @@ func (v *verdict) command(u model.Usage) model.Command {
 }
 
 // covers reports whether the failover is about a source topic.
-func (v *verdict) covers(topic string) bool { return v.scope.Has(topic) }
+func (v *verdict) covers(topic string) bool {
+	return linkstate.Scope{Topics: v.options.Topics, Excluded: v.scope.Excluded}.Has(topic)
+}
 
 // checkLink adds the link-wide findings, including how old the information about the source is.
 func (v *verdict) checkLink() {

@@ -51,7 +51,7 @@ func (e externalSinks) findings(p *Picture, o model.FailoverOptions) (out []mode
 	differs := differingTopics(p, o)
 	moving := slices.Sorted(maps.Keys(differs))
 	reserved := e.reservedTopics(p, o)
-	v := &verdict{index: make(map[string]int)}
+	v := newVerdict(Picture{}, o)
 	for _, sink := range e.sinks {
 		stored := sink.Stored(moving)
 		uncertain := xslices.Filter(stored, func(topic string) bool { return differs[topic] })

@@ -75,7 +75,7 @@ func TestWave_ShowsThatItHasNoStandby(t *testing.T) {
 			{"lanes show dr:orders/0", ui.ExitOK, "failed over at"},
 			{"failback run dr -y", ui.ExitRefused, "(orders)"},
 			{"failback run dr --topics orders -y", ui.ExitRefused, "(orders)"},
-			{"failover run dr --topics orders,users -y", ui.ExitRefused, "already failed over: orders"},
+			{"failover run dr --topics orders,users -y", ui.ExitRefused, "(orders) already failed over"},
 			{"topics resume dr:orders -y", ui.ExitRefused, ""},
 			{"topics pause dr:orders -y", ui.ExitRefused, ""},
 			{"topics sync dr:orders -y", ui.ExitRefused, ""},

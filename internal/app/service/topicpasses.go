@@ -117,6 +117,7 @@ const leaveTime = 20 * time.Second
 
 // Leave implements topicsync.Lanes.
 func (p *topicPasses) Leave(ctx context.Context, topics []string) {
+	defer p.configSync.keeper.Wake() // its report may still have errors of these topics
 	ctx, cancel := context.WithTimeout(ctx, leaveTime)
 	defer cancel()
 	p.placement.Leave(ctx, topics)

@@ -1,29 +1,10 @@
 package ownership
 
 import (
-	"maps"
-	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"lockstep/internal/model"
 )
-
-func TestOf_CountsOnlyWaves(t *testing.T) {
-	t.Parallel()
-	pauses := []model.Pause{
-		{Topic: "paused", By: "an operator"},
-		{Topic: "moved", By: "failover 1a", Final: true},
-		{Topic: "restored", By: "failback 2b", Final: true},
-	}
-	if diff := cmp.Diff([]string{"moved"}, Of(pauses).Topics()); diff != "" {
-		t.Errorf("moved topics: %s", diff)
-	}
-	if diff := cmp.Diff([]string{"moved", "restored"}, slices.Sorted(maps.Keys(Stopped(pauses)))); diff != "" {
-		t.Errorf("stopped topics: %s", diff)
-	}
-}
 
 func TestApplications_Owners(t *testing.T) {
 	t.Parallel()

@@ -263,7 +263,7 @@ func (j *job) unchanged(ctx context.Context) error {
 	case poll.Err != nil:
 		return poll.Err
 	case written != "":
-		return model.Refused(fmt.Errorf("a client still writes to cluster %s, where %s: stop it first", j.Dst.Name(), written))
+		return model.Refused(fmt.Errorf("a client still writes to cluster %s: %s; stop it first", j.Dst.Name(), written))
 	case len(poll.Open) > 0:
 		return model.Refused(opentxn.Describe(ctx, j.Dst, poll.Open).Err())
 	}

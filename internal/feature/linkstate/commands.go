@@ -46,7 +46,7 @@ type row struct {
 var table = [commands]row{
 	//            Copying, InWaves, FailedOver, Reversed, Idle
 	RunFailover: {[...]cell{yes, yes, planFailback, no, no}, otherTopics, yes, unlessOnlyGroupsAreLeft},
-	RunDrill:    {[...]cell{yes, yes, no, no, no}, yes, yes, always},
+	RunDrill:    {[...]cell{yes, yes, nothingToTest, no, no}, yes, yes, always},
 	RunFailback: {[...]cell{no, moveTheRest, yes, yes, no}, yes, yes, unlessPartlyDone},
 	RunRestore:  {[...]cell{yes, yes, failBackAll, no, no}, moveTheRest, no, unlessPartlyDone},
 	RunDiscard:  {[...]cell{yes, yes, yes, moveBack, no}, yes, yes, unlessPartlyDone},
@@ -60,6 +60,10 @@ func no(linkNames) (bool, model.Advice)  { return false, nil }
 
 func planFailback(n linkNames) (bool, model.Advice) {
 	return false, model.CmdFailbackPlan.With(n.link).In("", " shows how to reverse it")
+}
+
+func nothingToTest(linkNames) (bool, model.Advice) {
+	return false, model.Say("there is no failover left to test")
 }
 
 func otherTopics(linkNames) (bool, model.Advice) {
@@ -152,7 +156,7 @@ func (s State) String() string {
 	case Reversed:
 		return fmt.Sprintf("%s is idle while the link in the other direction copies, since a failback has followed failover %s", link, s.Stop.ID)
 	case Idle:
-		return link + " is idle until a failback of the other direction"
+		return link + " was not failed over, and is idle until a failback of the other direction"
 	default:
 		return link + " was not failed over: cluster " + s.Link.Target + " is still its target"
 	}

@@ -207,7 +207,7 @@ func TestDiscard_RefusesWhileClientsUseTheTarget(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
 		w.must("failover", "run", w.link, "--yes")
-		w.says(w.refused("links", "resume", w.link, "--yes"), "link dr has failed over to b", "lockstep failover discard dr")
+		w.says(w.refused("links", "resume", w.link, "--yes"), "link dr was failed over to b", "lockstep failover discard dr")
 
 		member := w.dst.join(orders)
 		w.says(w.refused(w.discardFailover()...), "1 group with members on b", "reads-t.orders")
@@ -216,7 +216,7 @@ func TestDiscard_RefusesWhileClientsUseTheTarget(t *testing.T) {
 		for _, after := range []time.Duration{time.Second, 4 * time.Second} { // during the plan, and during the run
 			done := make(chan struct{})
 			time.AfterFunc(after, func() { defer close(done); w.dst.use(orders) })
-			w.says(w.refused(w.discardFailover()...), "a client still writes to t.orders/")
+			w.says(w.refused(w.discardFailover()...), "a client still writes to cluster b: t.orders/")
 			<-done
 		}
 		if got := len(w.dst.values(orders, 0, 0)); got != 9 {

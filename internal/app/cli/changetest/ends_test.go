@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -200,7 +201,11 @@ func TestEnd_ExcludedAndThenDeleted(t *testing.T) {
 		w := newWorld(t, old).start()
 		w.node.Reload(strings.ReplaceAll(w.links, "topics: {", "topics: {exclude: ["+old+"], "))
 		w.dst.remove(old)
+		began := time.Now()
 		w.await(w.hasLanes(2), w.shows("copying", "yes", ""))
+		if waited := time.Since(began); waited > 15*time.Second { // simulated; a regular pass over the configs takes 30
+			t.Errorf("status reported the topic for %s", waited)
+		}
 		w.node.Reload(w.links)
 		w.await(w.copied, w.shows("copying", "yes", ""))
 	})

@@ -2,7 +2,6 @@ package standby
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"time"
@@ -29,7 +28,7 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	link := state.Sinks.Apply(off.LinkConfig(name))
 	now := state.LinkState(link)
 	if r := now.Check(linkstate.RunDrill); r != nil {
-		return drill.Report{}, model.Refused(fmt.Errorf("there is no failover to test: %w", r))
+		return drill.Report{}, model.Refused(r)
 	}
 	filter, err := link.SyncFilter()
 	if err != nil {

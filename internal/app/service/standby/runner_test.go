@@ -32,7 +32,7 @@ func TestRefuseUnsafe_OnlyNewUnforcedRuns(t *testing.T) {
 //lockstep:race
 func TestExpandTopics_NeverWidensToTheWholeLink(t *testing.T) {
 	t.Parallel()
-	lanes := []model.Lane{{Topic: "orders.eu"}, {Topic: "orders.eu", Partition: 1}, {Topic: "orders.us"}, {Topic: "users"}}
+	lanes := []model.Lane{{Topic: "orders.eu"}, {Topic: "orders.eu", Partition: 1}, {Topic: "orders.us"}, {Topic: "orders.old"}, {Topic: "users"}}
 	for name, c := range map[string]struct {
 		patterns, want []string
 	}{
@@ -41,7 +41,7 @@ func TestExpandTopics_NeverWidensToTheWholeLink(t *testing.T) {
 		"no match":        {[]string{"payments.*"}, nil},
 		"invalid":         {[]string{"("}, nil},
 	} {
-		if got, err := expandTopics(c.patterns, lanes); !slices.Equal(got, c.want) || (err != nil) != (c.want == nil) {
+		if got, err := expandTopics(c.patterns, lanes, func(topic string) bool { return topic == "orders.old" }); !slices.Equal(got, c.want) || (err != nil) != (c.want == nil) {
 			t.Errorf("%s: got %v, %v; want %v", name, got, err, c.want)
 		}
 	}
