@@ -98,10 +98,10 @@ func (o Options) choose(id string) (model.FailoverRun, error) {
 			continue
 		case model.Discarded(state.Runs, run.ID):
 			return run, fmt.Errorf("failover %s of link %s is already discarded; to discard an earlier one, name it: lockstep failover list %[2]s shows them", run.ID, link)
-		case slices.ContainsFunc(state.Runs[i:], func(r model.FailoverRun) bool { return r.Reverses() }):
-			return run, fmt.Errorf("a failback has followed failover %s, and link %s copies from %s again: there is nothing to discard", run.ID, link, o.Standby.Src.Name())
 		case state.Stop != nil && state.Stop.ID != run.ID:
 			return run, fmt.Errorf("another run has failed over the whole link: discard failover %s first", state.Stop.ID)
+		case slices.ContainsFunc(state.Runs[i:], func(r model.FailoverRun) bool { return r.Reverses() }):
+			return run, fmt.Errorf("a failback has followed failover %s, and link %s copies from %s again: there is nothing to discard", run.ID, link, o.Standby.Src.Name())
 		}
 		return run, nil
 	}
