@@ -86,6 +86,7 @@ type groupInput struct {
 	target        Group
 	bases         map[Key]Base
 	accept        bool
+	moved         bool // see hasMoved
 	// sourceErr is why the source's offsets are unknown. A missing offset then does not count as vanished.
 	sourceErr error
 	// blocked is the state that forbids all commits to the target group; "" if none does.
@@ -130,6 +131,7 @@ func (p *planner) newGroupInput(name string) *groupInput {
 		s.sourceErr = p.Source.Partial
 	}
 	s.target, s.blocked, s.blockedDetail = p.targetGroup(s.dstName)
+	s.moved = p.hasMoved(s)
 	return s
 }
 

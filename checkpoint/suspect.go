@@ -3,13 +3,15 @@ package checkpoint
 import (
 	"fmt"
 	"time"
+
+	"lockstep/internal/model"
 )
 
 // holdIfSuspect keeps the target's offset if the source's looks like a mistake. It reports whether the row is decided; if not,
 // the caller syncs the offset.
 func (pp *partitionPlan) holdIfSuspect() bool {
 	r := pp.row
-	if r.Source < 0 && pp.group.accept {
+	if r.Source < 0 && (pp.group.accept || pp.group.moved) {
 		pp.forgetBase()
 		return true
 	}
@@ -107,11 +109,32 @@ func (pp *partitionPlan) suspicion(why anomaly) *Suspicion {
 
 // forgetBase plans to remove the base of a vanished offset. The target keeps its committed offset.
 func (pp *partitionPlan) forgetBase() {
-	pp.fillFromBase()
-	pp.row.Source = -1
-	pp.row.State = StatePending
-	pp.row.Forget = true
-	pp.row.Detail = "accepted: the offset is no longer synced; the target keeps its committed offset"
+	r := pp.row
+	r.Forget = pp.planner.Rules.Sync || pp.group.accept
+	r.Translated = pp.base.Next
+	r.State, r.Detail = StatePending, "accepted: the offset is no longer synced; the target keeps its committed offset"
+	if pp.group.moved {
+		r.Translated = r.Target
+		r.State, r.Detail = StateSynced, "the group has moved to the target, and its offset on the source was deleted"
+	}
+}
+
+// hasMoved reports whether a group's consumers have left the source for the target: they are members there, or have been and
+// the offsets have changed. A tool's commit is no evidence, and neither are members that may read only the topics of a wave.
+func (p *planner) hasMoved(g *groupInput) bool {
+	if g.src.Name != "" && !g.src.Idle() || g.target.Protocol == "" {
+		return false
+	}
+	members := g.blocked == StateActiveOnTarget && g.target.State != ""
+	for k, b := range g.bases {
+		c, committed := g.target.Offsets[Key{p.Lanes[k].DstTopic, k.Partition}]
+		if p.Lanes[k].Held == model.ReasonFailedOver {
+			members = false
+		} else if committed && !b.isOwnCommit(c.Offset, p.Now) {
+			return true
+		}
+	}
+	return members
 }
 
 // holdMassSuspects makes the new suspicions wait for an operator, without a time limit, if so many groups became suspect at

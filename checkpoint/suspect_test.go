@@ -92,6 +92,36 @@ func TestSuspect_VanishedAndAcceptedIsForgotten(t *testing.T) {
 	}
 }
 
+func TestSuspect_VanishedIsForgottenOnlyIfTheGroupHasMoved(t *testing.T) {
+	t.Parallel()
+	onTarget := func(offset int64, state, protocol string) *Group {
+		g := group(offset)
+		g.State = state
+		g.Protocol = protocol
+		return &g
+	}
+	running := onTarget(50_000, "Stable", "consumer")
+	for name, c := range map[string]struct {
+		source, target *Group
+		moved          bool
+	}{
+		"it has members on the target":       {target: running, moved: true},
+		"its members have committed there":   {target: onTarget(50_020, "Empty", "consumer"), moved: true},
+		"an empty group stays on the source": {source: &Group{Type: TypeClassic, State: "Empty"}, target: running, moved: true},
+		"it has members on both clusters":    {source: &Group{Type: TypeClassic, State: "Stable"}, target: running},
+		"it ran there before a failback":     {target: onTarget(50_000, "Empty", "consumer")},
+		"a tool has committed there":         {target: onTarget(50_020, "Empty", "")},
+		"its members there are not known":    {target: onTarget(50_000, "", "consumer")},
+	} {
+		for _, b := range []*Base{base(50_010, 50_000), suspected(base(50_010, 50_000), time.Hour, true)} {
+			r := situation{source: c.source, target: c.target, base: b, lane: standard(t)}.row(t)
+			if r.Forget != c.moved || (r.State == StateSuspectSource) == c.moved || r.Write || c.moved && r.Again != 0 {
+				t.Errorf("%s: %+v", name, r)
+			}
+		}
+	}
+}
+
 // A hold that has run out must not restart while members on the target block the commit.
 func TestSuspect_HoldGoesOnWhileTheTargetIsActive(t *testing.T) {
 	t.Parallel()

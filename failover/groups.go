@@ -79,7 +79,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, scope
 		acceptSuspects(&in)
 	}
 	var names []string
-	for name := range in.Source.Groups {
+	for name := range xslices.Union(maps.Keys(in.Source.Groups), maps.Keys(in.Bases)) {
 		names = append(names, filter.Target(name))
 	}
 	in.Target = s.readTargetGroups(ctx, names)
