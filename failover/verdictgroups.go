@@ -216,7 +216,7 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 	name := offsets[0].group
 	var skips, deleted, uncopied, holes int64
 	var skipping, unsynced *groupOffset
-	var deletedIn *Lane
+	var deletedIn, uncopiedIn *Lane
 	for i := range offsets {
 		o, l := &offsets[i], lanes[offsets[i].Key]
 		if o.state == checkpoint.StatePending && o.target < 0 && v.Source == nil && v.linkRunning() {
@@ -270,6 +270,7 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 			deletedIn = l
 		default:
 			uncopied += h.to - max(o.source, h.from)
+			uncopiedIn = l
 		}
 	}
 	if unsynced != nil {
@@ -288,7 +289,7 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		v.add(draft{kind: finding.GroupBeforeHole, noun: "group", text: "that the adopted copy lacks"}, fmt.Sprintf("%s skips %s", name, phrase.Count(holes, "record")))
 	}
 	if uncopied > 0 {
-		v.add(draft{kind: finding.GroupBeforeStart, noun: "group", text: "that were never copied, because the lane was started at a later offset"},
+		v.add(draft{kind: finding.GroupBeforeStart, noun: "group", text: "that were never copied, because the lane was started at a later offset", remedy: v.historyRemedy(uncopiedIn)},
 			fmt.Sprintf("%s skips %s", name, phrase.Count(int(uncopied), "offset")))
 	}
 }

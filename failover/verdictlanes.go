@@ -181,10 +181,18 @@ func (v *verdict) checkLogStart(l *Lane) {
 		e.text = "deleted from the mirror and still on the source"
 	default:
 		e.kind = finding.StartedLater
-		e.remedy = nil
+		e.remedy = v.historyRemedy(l)
 		e.text = "on the source and never copied: the lane started at a later offset"
 	}
 	v.add(e, rangeText(l, h.from, h.to))
+}
+
+// historyRemedy is nil while the source is down, since the mirror may then be the only copy.
+func (v *verdict) historyRemedy(l *Lane) model.Advice {
+	if v.Source != nil {
+		return nil
+	}
+	return model.HistoryAdvice(l.Lane)
 }
 
 // checkUnmapped names the source offsets of an adopted lane that were not compared with the mirror.

@@ -94,13 +94,23 @@ func RejectedAdvice(l Lane) Advice {
 	return CmdRetry.On(l).In("change the target topic's configs so that it accepts the records (kafka-configs.sh --alter), then ", "")
 }
 
+// HistoryAdvice returns how to copy the records from before a lane's start.
+func HistoryAdvice(l Lane) Advice {
+	return recreateAdvice(l).Prefixed("to copy the older records, and lose any that only the target has, ")
+}
+
+// recreateAdvice returns how to copy a running lane again. Only a stopped one is rebuilt.
+func recreateAdvice(l Lane) Advice {
+	return CmdRebuildAll.On(l).In("delete the mirror of "+l.Topic+" on the target (kafka-topics.sh --delete); when its lanes have stopped as target_lost, run ", "")
+}
+
 // GapAdvice returns how to repair the mirror after a gap, or nil.
 func GapAdvice(g Gap) Advice {
 	switch g.Reason {
 	case GapMissing:
 		return CmdRebuild.On(g.Lane).In("while the source has these records, copy the partition again: ", "")
-	case GapTombstones: // Only a stopped lane is rebuilt, and Kafka deletes no records of a compacted topic on demand.
-		return CmdRebuildAll.On(g.Lane).In("delete the mirror of "+g.Lane.Topic+" on the target (kafka-topics.sh --delete); when its lanes have stopped as target_lost, run ", "")
+	case GapTombstones: // Kafka deletes no records of a compacted topic on demand
+		return recreateAdvice(g.Lane)
 	}
 	return nil
 }

@@ -29,6 +29,8 @@ type Change struct {
 	Recheck func(ctx context.Context) error
 	View    View   // nil: the plan is the table of its steps
 	Next    string // the command to suggest when all is done; optional
+	// WhyNothing is the note for an empty plan; optional.
+	WhyNothing string
 }
 
 // View shows a change in words of its own, for people before it is done and after, and as JSON.
@@ -129,6 +131,9 @@ func (tty *Terminal) printPlan(ch Change, steps []model.OrderStep) error {
 	}
 	if len(steps) == 0 && ch.View == nil {
 		fmt.Fprintln(tty.Stdout, "nothing to do")
+		if ch.WhyNothing != "" {
+			WriteHanging(tty.Stderr, "note: ", ch.WhyNothing)
+		}
 		return nil
 	}
 	return showPlan(tty.Stdout, ch, steps)

@@ -208,7 +208,12 @@ func (p Snapshot) mirrorDamaged() bool {
 	if !p.Found || !running || p.Src.Err != nil || p.Dst.Err != nil {
 		return false
 	}
-	return p.Differs || p.Dst.Start > 0 && recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start) > p.Src.Start
+	return p.Differs || p.Dst.Start > 0 && p.lacksLogStart()
+}
+
+// lacksLogStart reports whether the source has records from before the mirror's first one.
+func (p Snapshot) lacksLogStart() bool {
+	return recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start) > p.Src.Start
 }
 
 func planRebuild(s *model.OrderStep, p Snapshot) {
@@ -217,6 +222,9 @@ func planRebuild(s *model.OrderStep, p Snapshot) {
 		s.Refused = "the lane is not stopped yet; its mirror is gone, so run this command again once it shows target_lost"
 	case p.State != model.StateStopped && !p.mirrorDamaged():
 		s.Refused = "the lane is not stopped"
+		if p.Found && p.Src.Err == nil && p.Dst.Err == nil && p.lacksLogStart() {
+			s.Refused += "; " + model.HistoryAdvice(p.Lane).String()
+		}
 	case noCommandHelps(p) != "":
 		s.Refused = noCommandHelps(p)
 	case isTopicConflict(p.Reason) && p.Reason != model.ReasonTargetLost:
