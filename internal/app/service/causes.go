@@ -51,6 +51,9 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	}
 	truncation, _ := l.Truncated.Get(statelog.Only{})
 	f.Truncated = truncation.At
+	for _, lane := range l.groups.Last().Lanes {
+		f.ActiveActive = f.ActiveActive || lane.Inverse != nil && lane.Map != nil // without a map, the opposite link is a guess
+	}
 	f.Err = cmp.Or(f.Err, l.startCheck.waits.Load())
 	f.Findings = append(slices.Clip(f.Findings), latecommit.Findings(r.cfg, l.lossWatch.lateCommits.Load())...)
 	if run, open := l.Runs.Open(); open {

@@ -26,6 +26,8 @@ type Facts struct {
 	Run *model.FailoverRun
 	// Renames says that mirrors have other names than their topics, as they must between two active clusters.
 	Renames bool
+	// ActiveActive says that another link is known to copy in the opposite direction.
+	ActiveActive bool
 	// Truncated is when the state topic last lost records; zero if no loss is known.
 	Truncated time.Time
 	// plan adds the notes that matter only to an operator who is about to fail over.

@@ -64,6 +64,12 @@ func (d *diagnosis) sourceOutage() {
 		c.Next = []model.NextStep{checkBrokers("check its brokers and the network", link.SourceBrokers)}
 		return
 	}
+	if d.ActiveActive {
+		c.Cost = "its newest records reach " + link.Target + " only when it returns"
+		c.Next = []model.NextStep{checkBrokers("check it from its own network", link.SourceBrokers),
+			{Text: "the clusters are active/active, so do not fail over: only move the clients to " + link.Target}}
+		return
+	}
 	c.Next = []model.NextStep{checkBrokers("a network cut looks the same. Before you fail over, check the source from its own network", link.SourceBrokers)}
 	if !d.plan {
 		c.Next = append(c.Next, model.NextStep{Text: "if that fails too, and you cannot wait", Command: model.CmdFailoverPlan.With(link.Name, "").Line})
