@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -48,6 +49,7 @@ type Hold struct {
 	run     string
 	stop    func()        // stops the heartbeats
 	done    chan struct{} // closed once they have stopped
+	kept    atomic.Int64  // numbers the versions of kept data
 }
 
 // Hold acquires the lease for a run. It returns a [BusyError] if the present holder still sends heartbeats, which takeOver
@@ -63,7 +65,7 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 		}
 	}
 	h := &Hold{journal: j, id: uuid.NewString(), run: run, done: make(chan struct{})}
-	rec := holdRecord{V: recordVersion, ID: h.id, Prev: last.ID, Run: run, Host: Host(), At: j.now()}
+	rec := holdRecord{V: recordVersion, ID: h.id, Prev: last.ID, Run: run, Host: Host(), At: j.now(), Versions: true}
 	if err := j.put(ctx, statelog.Key(kindRun, keyHold, h.id), rec); err != nil {
 		return nil, nil, fmt.Errorf("store the owner of run %s: %w", run, err)
 	}
@@ -175,16 +177,19 @@ func (h *Hold) Save(ctx context.Context, run model.FailoverRun) error {
 // Keep stores data under a name, one record per part, for later steps or runs. It replaces all earlier parts of that name.
 // When it succeeds, [Journal.Kept] returns the new parts. It fails once the lease has been taken over.
 func (h *Hold) Keep(ctx context.Context, name string, parts [][]byte) error {
-	if err := h.readAndCheck(ctx); err != nil { // all holders of a run write the same keys
+	j := h.journal
+	earlier, version := j.version(h.run, name), fmt.Sprintf("%s@%s-%d", name, h.id, h.kept.Add(1))
+	if err := h.putParts(ctx, name, j.replacement(h.run, version, append([][]byte{[]byte("{}")}, parts...))); err != nil {
 		return err
 	}
-	var entries []statelog.Entry
-	for i := range max(len(parts), len(h.journal.Kept(h.run, name))) {
-		e := statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyKept, h.run, name, strconv.Itoa(i))}
-		if i < len(parts) {
-			e.Value = parts[i]
-		}
-		entries = append(entries, e)
+	// The version counts, so these records do no harm if they are late.
+	return h.putParts(ctx, name, append(j.replacement(h.run, earlier, nil), j.replacement(h.run, name, parts)...))
+}
+
+// putParts writes records of kept data. It fails if a takeover may precede them in the log.
+func (h *Hold) putParts(ctx context.Context, name string, entries []statelog.Entry) error {
+	if err := h.Check(); err != nil {
+		return err
 	}
 	if err := h.journal.log.Put(ctx, entries...); err != nil {
 		return fmt.Errorf("store %s of run %s: %w", name, h.run, err)

@@ -196,6 +196,114 @@ func TestKeep_FailsAfterAnUnreadTakeover(t *testing.T) {
 	})
 }
 
+// interrupted lets another process act once, after left more writes of kept data.
+type interrupted struct {
+	*topic
+	left int
+	act  func()
+}
+
+func (w *interrupted) Put(ctx context.Context, entries ...statelog.Entry) error {
+	if len(entries) > 0 && strings.HasPrefix(entries[0].Key, "run/kept/") {
+		w.left--
+		if w.left == -1 {
+			w.act()
+		}
+	}
+	return w.topic.Put(ctx, entries...)
+}
+
+// compacted returns a topic with the newest record of each key.
+func (l *topic) compacted() *topic {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out := &topic{}
+	for i, e := range l.entries {
+		if e.Value != nil && !slices.ContainsFunc(l.entries[i+1:], func(o statelog.Entry) bool { return o.Key == e.Key }) {
+			out.entries = append(out.entries, e)
+		}
+	}
+	return out
+}
+
+// wantKept fails unless a reader finds a list, before and after compaction.
+func (l *topic) wantKept(t *testing.T, want string) {
+	t.Helper()
+	for name, log := range map[string]*topic{"the whole log": l, "the compacted log": l.compacted()} {
+		if got := bytes.Join(log.machine(t).Kept("one", keptFrozen), []byte(" ")); string(got) != want {
+			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+	}
+}
+
+func mustKeep(t *testing.T, h *Hold, words string) {
+	t.Helper()
+	if err := h.Keep(t.Context(), keptFrozen, bytes.Fields([]byte(words))); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestKeep_ALateWriteDoesNotCount(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		writes          int // of the frozen holder's Keep that precede the takeover
+		successor, want string
+	}{
+		"the successor stores a list": {successor: "new", want: "new"},
+		"the successor only reads":    {want: "early list"},
+		"it freezes before the copy":  {writes: 1, successor: "new", want: "new"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				l := &topic{}
+				w := &interrupted{topic: l, left: -1, act: func() {
+					_, second := hold(t, l.machine(t), "one", true)
+					defer second.Close(t.Context())
+					if c.successor != "" {
+						mustKeep(t, second, c.successor)
+					}
+				}}
+				_, first := hold(t, NewJournal(l.reader(), w), "one", false)
+				defer first.Close(t.Context())
+				mustKeep(t, first, "early list")
+				w.left = c.writes
+				if err := first.Keep(t.Context(), keptFrozen, bytes.Fields([]byte("a late list"))); !errors.Is(err, ErrTaken) {
+					t.Errorf("the former holder gets %v, want %v", err, ErrTaken)
+				}
+				l.wantKept(t, c.want)
+			})
+		})
+	}
+}
+
+// Release 0.5.0 reads and writes only the keys that all holders share.
+func TestKeep_SharesARunWithAnOlderRelease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := &topic{}
+		_, first := hold(t, l.machine(t), "one", false)
+		mustKeep(t, first, "a b c")
+		mustKeep(t, first, "d")
+		first.Close(t.Context())
+		kept := slices.DeleteFunc(l.compacted().entries, func(e statelog.Entry) bool { return !strings.HasPrefix(e.Key, "run/kept/") })
+		if n := len(kept); n != 3 || kept[n-1].Key != "run/kept/one/frozen/0" || string(kept[n-1].Value) != "d" {
+			t.Errorf("want one version and its copy, got %+v", kept)
+		}
+
+		if err := l.Put(t.Context(),
+			statelog.Entry{Key: "run/hold/old", Value: []byte(`{"v":1,"id":"old","prev":"` + first.id + `","run":"one"}`)},
+			statelog.Entry{Key: "run/kept/one/frozen/0", Value: []byte("older")}); err != nil {
+			t.Fatal(err)
+		}
+		_, third := hold(t, l.machine(t), "one", true)
+		defer third.Close(t.Context())
+		l.wantKept(t, "older")
+		mustKeep(t, third, "")
+		l.wantKept(t, "")
+	})
+}
+
 //lockstep:race
 func TestJournal_ForgetsOldRuns(t *testing.T) {
 	t.Parallel()

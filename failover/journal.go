@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,10 +18,12 @@ import (
 //	run/hold/HOLD          a claim to the lease; written once
 //	run/beat/HOLD          the holder's last heartbeat, or its release
 //	run/state/RUN/HOLD     the run as that holder stored it
-//	run/kept/RUN/NAME/I    part I of the data that a step stores for later ones
+//	run/kept/RUN/NAME/I    part I of the data that a step stores for later ones; releases up to 0.5.0 know only this copy
+//	run/kept/RUN/NAME@HOLD-N/I  the holder's Nth version: the parts from 1, then part 0, which completes it
 //
 // Each hold names its predecessor, and only the first successor in the log is valid. So one of two concurrent claims wins. A run's
-// state is keyed by hold, so a late write of a replaced holder cannot overwrite its successor's.
+// state is keyed by hold, so a late write of a replaced holder cannot overwrite its successor's. A version of kept data counts only
+// if it is complete before the next hold. Its keys are written once, so compaction preserves that order.
 const (
 	kindRun = "run"
 
@@ -57,6 +60,8 @@ type holdRecord struct {
 	Run  string    `json:"run"`
 	Host string    `json:"host"`
 	At   time.Time `json:"at"`
+	// Versions says that the holder stores versions of kept data. Otherwise its copies count.
+	Versions bool `json:"versions,omitempty"`
 }
 
 type beatRecord struct {
@@ -84,13 +89,15 @@ type Journal struct {
 	beats map[string]beatRecord                   // by hold
 	runs  map[string]map[string]model.FailoverRun // by run and hold
 	kept  map[string]map[int][]byte               // by run and name
+	// versions has, by run and name, the name of the version that counts.
+	versions map[string]string
 }
 
 // NewJournal returns the journal of the view's link. It has to be called before the view runs, and is complete after the
 // view's first Barrier.
 func NewJournal(view View, log Writer) *Journal {
 	j := &Journal{view: view, log: log, now: time.Now, beats: map[string]beatRecord{}, runs: map[string]map[string]model.FailoverRun{},
-		kept: map[string]map[int][]byte{}}
+		kept: map[string]map[int][]byte{}, versions: map[string]string{}}
 	view.Handle(kindRun, j.read)
 	return j
 }
@@ -117,6 +124,7 @@ func (j *Journal) read(e statelog.Entry) error {
 		}, func() { delete(j.runs[parts[2]], parts[3]) })
 	case parts[1] == keyKept && len(parts) == 5:
 		j.setPartLocked(keptName(parts[2], parts[3]), parts[4], e.Value)
+		j.chooseVersionLocked(parts[2], parts[3], parts[4] == "0" && e.Value != nil)
 	}
 	return nil
 }
@@ -137,12 +145,27 @@ func decode[T any](e statelog.Entry, set func(T), gone func()) error {
 
 // appendHoldLocked adds a hold to the chain if it follows the newest one.
 func (j *Journal) appendHoldLocked(h holdRecord) {
-	prev := ""
-	if n := len(j.holds); n > 0 {
-		prev = j.holds[n-1].ID
-	}
-	if h.Prev == prev && h.ID != prev {
+	if prev := j.newestHoldLocked().ID; h.Prev == prev && h.ID != prev {
 		j.holds = append(j.holds, h)
+	}
+}
+
+// newestHoldLocked returns the zero value if the lease was never taken.
+func (j *Journal) newestHoldLocked() holdRecord {
+	if len(j.holds) == 0 {
+		return holdRecord{}
+	}
+	return j.holds[len(j.holds)-1]
+}
+
+// chooseVersionLocked decides what counts for a name, after a part of its copy or of a version was read.
+func (j *Journal) chooseVersionLocked(run, stored string, completes bool) {
+	name, version, isVersion := strings.Cut(stored, "@")
+	switch holder := j.newestHoldLocked(); {
+	case !isVersion && !holder.Versions:
+		delete(j.versions, keptName(run, name))
+	case completes && strings.HasPrefix(version, holder.ID+"-"):
+		j.versions[keptName(run, name)] = stored
 	}
 }
 
@@ -197,7 +220,39 @@ func (j *Journal) runLocked(id string) (model.FailoverRun, bool) {
 func (j *Journal) Kept(run, name string) [][]byte {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.keptLocked(run, name)
+	version, ok := j.versions[keptName(run, name)]
+	if !ok {
+		return j.keptLocked(run, name)
+	}
+	if parts := j.keptLocked(run, version); len(parts) > 1 {
+		return parts[1:]
+	}
+	return nil
+}
+
+// replacement returns the records that replace all parts of a stored name, part 0 last.
+func (j *Journal) replacement(run, stored string, parts [][]byte) (entries []statelog.Entry) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	n := len(parts)
+	for i := range j.kept[keptName(run, stored)] {
+		n = max(n, i+1)
+	}
+	for i := n - 1; i >= 0; i-- {
+		e := statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyKept, run, stored, strconv.Itoa(i))}
+		if i < len(parts) {
+			e.Value = parts[i]
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// version returns the name of the version that counts; "" if there is none.
+func (j *Journal) version(run, name string) string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.versions[keptName(run, name)]
 }
 
 func (j *Journal) keptLocked(run, name string) [][]byte {
@@ -217,11 +272,8 @@ func (j *Journal) keptLocked(run, name string) [][]byte {
 func (j *Journal) currentHold() (holdRecord, beatRecord, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if len(j.holds) == 0 {
-		return holdRecord{}, beatRecord{}, false
-	}
-	h := j.holds[len(j.holds)-1]
-	return h, j.beats[h.ID], true
+	h := j.newestHoldLocked()
+	return h, j.beats[h.ID], len(j.holds) > 0
 }
 
 // expiredTombstones returns tombstones for the state and data of runs that are neither open nor among the newest. Hold records

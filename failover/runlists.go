@@ -42,7 +42,7 @@ func (h *Hold) prepareRecord(ctx context.Context, run model.FailoverRun) (stateR
 	if bytes.Equal(bytes.Join(h.journal.Kept(h.run, rec.Lists), nil), lists) {
 		return rec, nil
 	}
-	return rec, h.Keep(ctx, rec.Lists, slices.Collect(slices.Chunk(lists, maxRecordBytes)))
+	return rec, h.putParts(ctx, rec.Lists, h.journal.replacement(h.run, rec.Lists, slices.Collect(slices.Chunk(lists, maxRecordBytes))))
 }
 
 // withListsLocked returns the run of a record, with the lists that were stored apart.
