@@ -47,7 +47,7 @@ type FailoverRuns struct {
 	Runs   []model.FailoverRun `json:"runs"`
 }
 
-// FailoverRequest is the body of POST …/failover and …/failback.
+// FailoverRequest is the body of POST …/failover, …/failback and …/discard.
 type FailoverRequest struct {
 	Options model.FailoverOptions `json:"options"`
 	// DryRun requests only the plan. Resume and Abort apply to the unfinished run, and ignore Options.
@@ -99,6 +99,10 @@ func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, BadRequest("its options are tail, fence, quiet and topics", "a failback takes no force, planned or suspect"))
 		return
 	}
+	if h.kind == model.KindDiscard && (req.Force || len(req.Options.Topics) > 0) {
+		h.fail(w, r, BadRequest("its options are discards and quiet", "a discard takes no force or topics"))
+		return
+	}
 	ctx, cancel := allowTime(w, r, preferredWait(r, failoverWait))
 	defer cancel()
 	link := r.PathValue("link")
@@ -113,24 +117,12 @@ func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
 
 // PlanFailover implements FailoverKeeper.
 func (c *Client) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
-	return c.planRun(ctx, model.KindFailover, link, o)
-}
-
-func (c *Client) planRun(ctx context.Context, kind model.FailoverKind, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
-	var out FailoverPlan
-	err := c.postRun(ctx, kind, link, FailoverRequest{Options: o, DryRun: true}, &out)
-	return out.Plan, err
+	return runClient{c, model.KindFailover}.PlanFailover(ctx, link, o)
 }
 
 // Failover implements FailoverKeeper.
 func (c *Client) Failover(ctx context.Context, link string, r FailoverRequest) (model.FailoverRun, error) {
-	return c.run(ctx, model.KindFailover, link, r)
-}
-
-func (c *Client) run(ctx context.Context, kind model.FailoverKind, link string, r FailoverRequest) (model.FailoverRun, error) {
-	var out FailoverRunAnswer
-	err := c.postRun(ctx, kind, link, r, &out)
-	return out.Run, err
+	return runClient{c, model.KindFailover}.Failover(ctx, link, r)
 }
 
 // FailoverRuns implements FailoverKeeper.

@@ -121,8 +121,9 @@ func routeTexts() map[string]routeText {
 			description: "Send `offsets`, `groups` or `all_groups`. The results for `offsets` come first, in the same order."},
 		"POST" + link + "/orders": {id: "sendOrder", summary: "Run an operator's command", body: reflect.TypeFor[model.Order](), responses: returns[OrderAnswer](),
 			example: `{"kind":"retry","lanes":[{"topic":"orders","partition":3}],"by":"ann@ops","reason":"limit raised"}`,
-			description: "An order is a command such as `lockstep lanes retry`. A dry run needs `viewer`; `rebuild`, `refresh` and a `sync` with `confirm` " +
-				"need `admin`; the others need `operator`. Check each step's `refused`, `error` and `done`.",
+			description: "An order is a command such as `lockstep lanes retry`. A dry run needs `viewer`; `rebuild`, `refresh`, `carry` and a `sync` with `confirm` " +
+				"need `admin`; the others need `operator`. Check each step's `refused`, `error` and `done`. " +
+				"The dry run of a `carry` starts with a step that has only a `warning` if groups still have members on the old source.",
 			query: []parameter{query("timeout", typed("string"), "`60s` by default, at most `10m`. Steps not done by then are withdrawn and can be repeated.")}},
 
 		"GET" + link + "/failover": {id: "listFailovers", summary: "List failovers and failbacks", responses: returns[FailoverRuns](),
@@ -138,6 +139,11 @@ func routeTexts() map[string]routeText {
 			description: "Makes the old source of a link that was failed over the standby. Roles, responses and waiting are as for a failover, but it takes no " +
 				"`force`, `planned` or `suspect`. An unsafe run, or a link without a reverse link, gets 409. Records that were never copied are exported to " +
 				"a topic and to a file in the leader's data directory; the step `export` names the topic, the node and the file."},
+		"POST" + link + "/discard": {id: "discardFailover", summary: "Plan or run the discard of a failover", body: reflect.TypeFor[FailoverRequest](),
+			example:   `{"options":{},"by":"ann@ops","reason":"the exercise is over"}`,
+			responses: append(returns[FailoverPlan](), returns[FailoverRunAnswer]()...),
+			description: "Makes the target a standby again after an exercise. Roles, responses and waiting are as for a failover. Its options are " +
+				"`discards` and `quiet`, and it takes no `force`. What clients wrote to the target is exported to a file in the leader's data directory."},
 
 		"GET" + link + "/drills": {id: "listDrills", summary: "List drills", responses: returns[Drills](),
 			description: "The stored drills, newest first, and the one that the service runs now."},
@@ -177,7 +183,7 @@ func requiredInRequests() map[string][]string {
 // enums are the values that a request may have. Responses have none, since they may gain values.
 func enums() map[string][]string {
 	return map[string][]string{
-		"Order.kind":        {"pause", "resume", "refresh", "accept", "retry", "rebuild", "skip", "adopt", "sync", "acknowledge"},
+		"Order.kind":        {"pause", "resume", "refresh", "accept", "retry", "rebuild", "skip", "adopt", "sync", "acknowledge", "carry"},
 		"Order.from":        {"earliest", "latest"},
 		"ClusterOrder.kind": {ClusterDrain, ClusterUndrain, ClusterRemove},
 	}
@@ -268,6 +274,7 @@ func fieldNotes() map[string]string {
 		"Order.kind": "- `pause`: stops copying the link or `topics`, also across restarts.\n" +
 			"- `resume`: lifts the pause of the link or `topics`.\n" +
 			"- `acknowledge`: accepts the shifted offsets of `topics`, or of all shifted topics, on a link with `offsets: preserve`.\n" +
+			"- `carry`: commits on the target what `groups`, or all groups, have committed on the old source since a failover.\n" +
 			"- `refresh`: empties the mirrors of a staging link or of its `topics`, and copies them again.\n" +
 			"- `accept`: accepts the link's replaced source, recreated `topics`, or the source's committed offsets for `groups`.\n" +
 			"- `retry`: checks again whether `lanes`, or `all` stopped ones, can resume.\n" +

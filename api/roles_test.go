@@ -79,6 +79,8 @@ func requestsByRoute() map[string][]request {
 			{dr + "/orders", `{"kind":"refresh"}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"pause","KIND":"refresh"}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"refresh","dry_run":true,"dry_run":false}`, RoleAdmin},
+			{dr + "/orders", `{"kind":"carry"}`, RoleAdmin},
+			{dr + "/orders", `{"kind":"carry","groups":["billing"],"dry_run":true}`, RoleViewer},
 			{dr + "/orders", `{"kind":"pause","dry_run":true}`, RoleViewer},
 			{dr + "/orders", `{"kind":"rebuild","dry_run":true,` + lane + `}`, RoleViewer},
 		},
@@ -93,6 +95,10 @@ func requestsByRoute() map[string][]request {
 			{dr + "/failback", `{"resume":true}`, RoleAdmin},
 			{dr + "/failback", `{"abort":true}`, RoleAdmin},
 			{dr + "/failback", `{"dry_run":true}`, RoleViewer},
+		},
+		"POST " + link + "/discard": {
+			{dr + "/discard", `{}`, RoleAdmin},
+			{dr + "/discard", `{"dry_run":true}`, RoleViewer},
 		},
 		"POST " + v1 + "/cluster/orders": {
 			{v1 + "/cluster/orders", `{"kind":"drain","member":"n1"}`, RoleOperator},
@@ -114,6 +120,7 @@ func (wholeBackend) ClusterOrder(context.Context, ClusterOrder) ([]model.OrderSt
 }
 
 func (b wholeBackend) Failbacks() FailoverKeeper { return b }
+func (b wholeBackend) Discards() FailoverKeeper  { return b }
 
 func (wholeBackend) Overview(context.Context) ([]LinkOverview, time.Time, error) {
 	return nil, since, nil

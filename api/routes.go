@@ -55,6 +55,10 @@ func (h *handler) routes() []route {
 		f := failoverHandler{h, k.Failbacks(), model.KindFailback}
 		all = append(all, route{method: post, pattern: link + "/failback", role: RoleViewer, serve: f.failover, intent: intentOf(failoverHint, f.intent), long: true})
 	}
+	if k, ok := h.backend.(DiscardKeeper); ok {
+		f := failoverHandler{h, k.Discards(), model.KindDiscard}
+		all = append(all, route{method: post, pattern: link + "/discard", role: RoleViewer, serve: f.failover, intent: intentOf(failoverHint, f.intent), long: true})
+	}
 	if b, ok := h.backend.(OverviewReader); ok {
 		all = append(all, route{method: get, pattern: v1 + "/overview", role: RoleViewer, serve: overviewHandler{h, b}.overview})
 	}

@@ -7,7 +7,7 @@ type Order struct {
 	Kind   OrderKind `json:"kind"`
 	Lanes  []LaneRef `json:"lanes,omitempty"`  // retry, skip, rebuild
 	Topics []string  `json:"topics,omitempty"` // accept, adopt, pause and resume of topics, by their names on the source
-	Groups []string  `json:"groups,omitempty"` // accept of consumer groups, by their names on the source
+	Groups []string  `json:"groups,omitempty"` // accept and carry of consumer groups, by their names on the source
 	All    bool      `json:"all,omitempty"`    // retry, rebuild: every lane that is stopped
 	To     int64     `json:"to,omitempty"`     // skip: the source offset to resume at
 	From   string    `json:"from,omitempty"`   // adopt: earliest or latest; "" is the link's own start
@@ -55,6 +55,8 @@ const (
 	OrderSync OrderKind = "sync"
 	// OrderAcknowledge of topics, or of all shifted topics of the link: their shifted offsets no longer speak against a failover.
 	OrderAcknowledge OrderKind = "acknowledge"
+	// OrderCarry of the link or of groups: commit on the target what groups have committed on the old source since a failover.
+	OrderCarry OrderKind = "carry"
 )
 
 // OrderStep is one line of an order's plan: what happens to one lane, topic or link, and what that costs. A step that is

@@ -115,6 +115,11 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	if err != nil {
 		return nil, err
 	}
+	if o.Kind == model.OrderCarry {
+		return offline(ctx, b.n, func(ctx context.Context, own *standby.Offline) ([]model.OrderStep, error) {
+			return own.Carry(ctx, name, o)
+		})
+	}
 	if r.over() {
 		return nil, stoppedError(r)
 	}

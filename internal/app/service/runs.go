@@ -17,7 +17,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// runKeeper plans and runs the failovers, or the failbacks, that the API asks for.
+// runKeeper plans and runs the failovers, the failbacks or the discards that the API asks for.
 type runKeeper struct {
 	b    *nodeBackend
 	kind model.FailoverKind
@@ -25,8 +25,24 @@ type runKeeper struct {
 
 var _ api.FailbackKeeper = (*nodeBackend)(nil)
 
+var _ api.DiscardKeeper = (*nodeBackend)(nil)
+
 // Failbacks implements api.FailbackKeeper.
 func (b *nodeBackend) Failbacks() api.FailoverKeeper { return runKeeper{b, model.KindFailback} }
+
+// Discards implements api.DiscardKeeper.
+func (b *nodeBackend) Discards() api.FailoverKeeper { return runKeeper{b, model.KindDiscard} }
+
+// offline calls do with clients and stored state of its own, since a link that has failed over no longer checks its clusters.
+func offline[T any](ctx context.Context, n *Node, do func(context.Context, *standby.Offline) (T, error)) (result T, err error) {
+	o := standby.NewOffline(ctx, n.links.config(), n.log)
+	defer o.Close()
+	err = limitWaits(ctx, requestStall, func(ctx context.Context) (err error) {
+		result, err = do(ctx, o)
+		return err
+	})
+	return result, asRefusal(err)
+}
 
 // PlanFailover implements api.FailoverKeeper.
 func (k runKeeper) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (plan model.FailoverPlan, err error) {
@@ -47,7 +63,7 @@ func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequ
 	}
 	r.Options = k.withDefaults(r.Options)
 	ctx = waiting.ShareTime(ctx)
-	done, status := make(chan answer, 1), fmt.Sprintf("lockstep %s status %s", k.kind, link)
+	done, status := make(chan answer, 1), fmt.Sprintf("lockstep %s status %s", k.kind.Command(), link)
 	go func() {
 		d := k.runner(context.WithoutCancel(ctx))
 		defer d.Offline.Close()
@@ -63,8 +79,8 @@ func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequ
 		}
 		if run.ID == "" {
 			err = asRefusal(err)
-		} else if _, told := errors.AsType[*api.Error](err); err != nil && !told && k.kind == model.KindFailback && !r.Abort {
-			err = &api.Error{Code: api.CodeInternal, Message: err.Error(), Hint: "fix the cause, then resume the failback"}
+		} else if _, told := errors.AsType[*api.Error](err); err != nil && !told && k.kind != model.KindFailover && !r.Abort {
+			err = &api.Error{Code: api.CodeInternal, Message: err.Error(), Hint: "fix the cause, then resume the " + string(k.kind)}
 		}
 		done <- answer{run, err}
 	}()

@@ -24,9 +24,6 @@ Exit codes: 0 done; 3 not possible now, as while clients still use the target.`,
   lockstep failover discard dr --export exercise.jsonl`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := a.Direct(cmd, "failover discard"); err != nil {
-				return err
-			}
 			if len(args) > 0 {
 				if args[0] == "" { // an empty shell variable must not select the newest
 					return ui.Usage(errors.New("the run's ID is empty"))

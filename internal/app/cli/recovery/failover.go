@@ -423,6 +423,9 @@ func (a *app) runner(cmd *cobra.Command, of standby.RunOptions) (api.FailoverKee
 		if err == nil && of.Kind == model.KindFailback {
 			return c.Failbacks(), func() {}, nil
 		}
+		if err == nil && of.Kind == model.KindDiscard {
+			return c.Discards(), func() {}, nil
+		}
 		return c, func() {}, err
 	}
 	if err := a.CheckPath("--export", of.Export); err != nil {
