@@ -69,6 +69,9 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if s.Promotes() {
 		return p.promote(ctx, s, in)
 	}
+	if s.Order != nil && s.Order.AddOnly {
+		return p.addMissing(ctx, s, in)
+	}
 	return p.syncFromSource(ctx, s, in)
 }
 
@@ -210,7 +213,7 @@ func outcome(s drift.Scope, pl plan, err error) drift.Outcome {
 
 // requestedItems returns the items of the order's topics. A promotion's plan is already limited to them.
 func requestedItems(items []drift.Item, o *drift.Order) []drift.Item {
-	return xslices.Filter(items, func(i drift.Item) bool { return o == nil || o.Promote || o.Covers(i.Topic) })
+	return xslices.Filter(items, func(i drift.Item) bool { return o == nil || o.Promote || o.AddOnly || o.Covers(i.Topic) })
 }
 
 // apply executes a plan, and returns the new marks of the ACLs that it changed. Changes that restrict access are sent before

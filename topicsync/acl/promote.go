@@ -50,6 +50,70 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 	return outcome(s, pl, errors.Join(err, p.o.Journal.storeMarks(ctx, done)))
 }
 
+// addMissing promotes the source's ACLs that were never synced. One that the target has had was revoked there on purpose.
+func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Outcome {
+	source, err := describeACLs(ctx, p.o.Source)
+	if err != nil {
+		return unavailableOutcome(p.o.Source, err)
+	}
+	found := p.o.Journal.findings()
+	w, _, err := p.loadWorld(ctx, s, found.syncedGroups)
+	if err != nil {
+		return outcome(s, plan{}, err)
+	}
+	stored, onTarget, broad := in.marks, xslices.SetOf(in.target), broadOf(in.target)
+	revoked := func(b Binding, _ mark) bool {
+		return !onTarget[b] && (found.shared[b] || !slices.Contains([]mark{0, pending, staged}, stored[b]))
+	}
+	now, later := Translate(source, w, s.Link.ACLs.Mode)
+	in.marks = make(map[Binding]mark)
+	for _, b := range slices.Concat(now, later) {
+		in.marks[b] = staged
+	}
+	maps.DeleteFunc(in.marks, revoked)
+	if partial(s) {
+		in.restrictTo(s.Topics, s.Moved)
+		in.restrictToUsers()
+	}
+	maps.DeleteFunc(in.marks, func(b Binding, m mark) bool {
+		_, covered := broad.covering(b)
+		return covered || onTarget[b] || revoked(b, m)
+	})
+	held := in.holdLoneDenials()
+	if !s.DryRun() {
+		return p.promote(ctx, s, in)
+	}
+	in.promote()
+	o := outcome(s, in.plan(), nil)
+	o.Items = append(o.Items, held...)
+	return o
+}
+
+// holdLoneDenials drops the DENYs that limit none of the ALLOWs, and returns their items. They may be meant for the old source only.
+func (in *input) holdLoneDenials() (items []drift.Item) {
+	denials, allows := splitDenies(sortedBindings(in.marks))
+	for _, b := range denials {
+		if !slices.ContainsFunc(allows, b.limits) {
+			delete(in.marks, b)
+			i := reason{Cause: movedDenied}.item(in.link, b)
+			i.Topic = in.topicOf(b)
+			items = append(items, i)
+		}
+	}
+	return items
+}
+
+// restrictToUsers drops the ACLs on groups and transactional ids of the principals that have no ALLOW on a topic.
+func (in *input) restrictToUsers() {
+	users := make(principals)
+	for b := range in.marks {
+		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny {
+			users[b.Principal] = true
+		}
+	}
+	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return b.Type != kmsg.ACLResourceTypeTopic && !users.has(b.Principal) })
+}
+
 // promote changes the input so that the plan creates the staged ACLs and removes none.
 func (in *input) promote() {
 	in.takeover = false

@@ -68,6 +68,9 @@ type Order struct {
 	// Promote prepares the target for applications at a failover: it restores the configs that were relaxed for copying (Opened),
 	// and writes the items that were withheld until then (Staged). It works from the state topic, without querying the source.
 	Promote bool
+	// AddOnly is for topics that were promoted before their ACLs or quotas were synced. It creates those that the source has and
+	// that Lockstep has never seen on the target, also the staged ones. Kinds must name no other kind.
+	AddOnly bool
 }
 
 // Wants reports whether the pass includes a kind.

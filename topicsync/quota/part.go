@@ -69,7 +69,8 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if !s.Link.Quotas.Sync {
 		return drift.Outcome{Condition: drift.Off}
 	}
-	if s.Order != nil && !s.Order.Covers("") {
+	addOnly := s.Order != nil && s.Order.AddOnly
+	if s.Order != nil && !s.Order.Covers("") && !addOnly {
 		return drift.Outcome{Condition: drift.Off, Items: p.stillSyncedItems(s)}
 	}
 	in := input{link: s.Link.Name, written: p.o.Journal.all(), ownClients: p.o.Own, full: s.Full, moved: s.Moved,
@@ -92,11 +93,34 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		if err != nil {
 			return unavailableOutcome(p.o.Source, "client quotas", "DescribeConfigs", err)
 		}
+		if addOnly {
+			return p.addMissing(ctx, s, in)
+		}
 		if isFenced(in.source) {
 			in.source = writtenValues(in.written) // a failover's fence must not throttle the target's producers
 		}
 	}
 	return p.applyAndReport(ctx, s, in.plan())
+}
+
+// addMissing sets the source's limits that the target has never had. For some topics, those are the limits of their own users.
+func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Outcome {
+	missing := input{link: in.link, ownClients: in.ownClients, source: make(map[limit]float64)}
+	var fenced []drift.Item
+	for _, l := range in.limits() {
+		_, set := in.target[l]
+		_, owned := in.written[l]
+		switch {
+		case set, owned, !s.Order.Covers("") && l.entity.owner(s.Moved) != ownership.Target:
+		case l.key == producerRate && in.source[l] == fenceRate:
+			fenced = append(fenced, drift.Item{Kind: drift.Quota, Name: l.String(), State: drift.Excluded, Why: "a failover's fence hides the source's value"})
+		default:
+			missing.source[l] = in.source[l]
+		}
+	}
+	o := p.applyAndReport(ctx, s, missing.plan())
+	o.Items = append(o.Items, fenced...)
+	return o
 }
 
 // stillSyncedItems returns, for the dry run of a wave, the limits that Lockstep owns and the wave's applications may depend on.

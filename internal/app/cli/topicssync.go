@@ -28,6 +28,9 @@ are synced with the whole link.
 Lockstep removes only what it created. If the source lost many ACLs at once, their removal is
 held until --confirm gives their number.
 
+After a failover it only adds the ACLs and quotas that were never synced. After a failover of
+some topics, name those.
+
 --trim hands over mirrors that Lockstep did not create, such as adopted ones. From then on they
 lose the records that the source has deleted. The plan counts those; this cannot be undone.`,
 		Example: `  lockstep topics sync dr --kinds acls

@@ -123,6 +123,9 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	if r.over() {
 		return nil, stoppedError(r)
 	}
+	if steps, err := b.addMissing(ctx, r, o); err != nil || len(steps) > 0 {
+		return steps, err
+	}
 	if over := r.failedOver.Load(); over != nil {
 		return nil, api.Refused("nothing was done; lockstep status shows more", "%v", over.state().Check(linkstate.Order))
 	}
@@ -250,12 +253,23 @@ func (b *nodeBackend) Diff(ctx context.Context, name string, topics []string) (a
 	if err != nil {
 		return api.Diff{}, err
 	}
+	state := l.state()
+	_, promoted := state.Promoted(topics)
+	if state.Stop != nil && promoted {
+		return offline(ctx, b.n, func(ctx context.Context, own *standby.Offline) (api.Diff, error) { return own.Diff(ctx, name, topics) })
+	}
 	scope, _ := l.syncer.Scope()
 	if err := apiview.CheckTopics(name, scope, topics); err != nil {
 		return api.Diff{}, err
 	}
 	r, err := l.keeper.Diff(ctx, topics)
-	return apiview.Diff(name, r), err
+	if err != nil || !promoted {
+		return apiview.Diff(name, r), err
+	}
+	return offline(ctx, b.n, func(ctx context.Context, own *standby.Offline) (api.Diff, error) {
+		err := own.ShowMissing(ctx, name, topics, r)
+		return apiview.Diff(name, r), err
+	})
 }
 
 var _ api.Backend = (*nodeBackend)(nil)

@@ -44,6 +44,18 @@ func offline[T any](ctx context.Context, n *Node, do func(context.Context, *stan
 	return result, asRefusal(err)
 }
 
+// addMissing executes lockstep topics sync for a link that has failed over, or for named topics that all have. It returns no
+// steps for other orders, and if nothing is missing.
+func (b *nodeBackend) addMissing(ctx context.Context, r *running, o model.Order) ([]model.OrderStep, error) {
+	if topics, promoted := r.link.state().Promoted(o.Topics); o.Kind != model.OrderSync || o.Trim || !promoted || len(topics) != len(o.Topics) {
+		return nil, nil
+	}
+	return offline(ctx, b.n, func(ctx context.Context, own *standby.Offline) ([]model.OrderStep, error) {
+		report, err := own.AddMissing(ctx, r.cfg.Name, o)
+		return syncSteps(r.cfg.Name, report), err
+	})
+}
+
 // PlanFailover implements api.FailoverKeeper.
 func (k runKeeper) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (plan model.FailoverPlan, err error) {
 	d := k.runner(ctx)

@@ -89,9 +89,6 @@ func (o Options) choose(id string) (model.FailoverRun, error) {
 	if r := state.Check(linkstate.RunDiscard); r != nil {
 		return model.FailoverRun{}, r
 	}
-	if open := state.Open; open != nil && open.Plan.Kind == model.KindDiscard {
-		return *open, linkstate.Unfinished(*open)
-	}
 	for i, run := range slices.Backward(state.Runs) {
 		switch {
 		case run.Plan.Kind != model.KindFailover || run.State == model.RunAborted || id != "" && run.ID != id:

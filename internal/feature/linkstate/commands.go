@@ -23,7 +23,8 @@ const (
 	RunDiscard
 	Carry
 	SyncTopics
-	Order // any other command to a running link
+	AddAccess // adding the ACLs and quotas that were not synced before a failover
+	Order     // any other command to a running link
 	commands
 )
 
@@ -49,9 +50,10 @@ var table = [commands]row{
 	RunDrill:    {[...]cell{yes, yes, nothingToTest, no, no}, yes, yes, always},
 	RunFailback: {[...]cell{no, moveTheRest, yes, yes, no}, yes, yes, unlessPartlyDone},
 	RunRestore:  {[...]cell{yes, yes, failBackAll, no, no}, moveTheRest, no, unlessPartlyDone},
-	RunDiscard:  {[...]cell{yes, yes, yes, moveBack, no}, yes, yes, unlessPartlyDone},
+	RunDiscard:  {[...]cell{yes, yes, yes, moveBack, no}, yes, yes, unlessPartlyDoneAndNoDiscard},
 	Carry:       {[...]cell{no, yes, yes, no, no}, yes, yes, never},
 	SyncTopics:  {[...]cell{yes, yes, afterFailover, no, no}, moveTheRest, yes, never},
+	AddAccess:   {[...]cell{no, yes, yes, no, no}, yes, yes, unlessPartlyDoneAndNoDiscard},
 	Order:       {[...]cell{yes, yes, afterFailover, no, no}, yes, yes, never},
 }
 
@@ -90,6 +92,10 @@ func never(model.FailoverRun, bool) bool  { return false }
 
 // unlessPartlyDone lets a command pass a run that may never finish.
 func unlessPartlyDone(run model.FailoverRun, _ bool) bool { return run.State != model.RunPartly }
+
+func unlessPartlyDoneAndNoDiscard(run model.FailoverRun, _ bool) bool {
+	return run.State != model.RunPartly || run.Plan.Kind == model.KindDiscard
+}
 
 func unlessOnlyGroupsAreLeft(run model.FailoverRun, refused bool) bool {
 	return refused || run.State != model.RunPartly ||

@@ -5,9 +5,11 @@
 package linkstate
 
 import (
+	"maps"
 	"slices"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -164,6 +166,16 @@ func (s State) Topic(name string) TopicState {
 
 // Excludes reports whether a topic is [Excluded].
 func (s State) Excludes(topic string) bool { return s.Topic(topic) == Excluded }
+
+// Promoted returns those of some topics that have failed over; none means all, here and in the result. It reports false if there is
+// no such topic, or if the state rules out [AddAccess].
+func (s State) Promoted(topics []string) ([]string, bool) {
+	if allowed := s.Check(AddAccess) == nil; !allowed || s.Whole != nil {
+		return topics, allowed
+	}
+	moved := xslices.Filter(slices.Sorted(maps.Keys(s.WaveTopics())), Scope{Topics: topics}.Has)
+	return moved, len(moved) > 0
+}
 
 // Stopped returns the topics that a wave or a restore has stopped. The link must leave them alone.
 func (s State) Stopped() map[string]bool { return s.namedIn(Moving, Moved, Restoring) }

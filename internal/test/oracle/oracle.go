@@ -86,7 +86,7 @@ type Topic struct {
 	Selected bool
 	// Leaving says that it is no longer selected, and that no node may have applied that yet.
 	Leaving bool
-	// Retention is the retention.ms on both clusters, which a promotion and a failback change.
+	// Retention is the retention.ms on both clusters, which a promotion and a failback change; "" without the topic.
 	Retention [2]string
 }
 

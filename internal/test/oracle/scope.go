@@ -16,7 +16,7 @@ func (o *Oracle) checkUntouched(before Moment) {
 			continue
 		}
 		o.Checks[RunsKeepTheirScope]++
-		if was.Retention != t.Retention {
+		if changed := func(c Cluster) bool { return was.Retention[c] != "" && was.Retention[c] != t.Retention[c] }; changed(A) || changed(B) {
 			o.Report(Violation{RunsKeepTheirScope, "the configs of a topic that is not selected are changed", fmt.Sprintf("%s: from %q to %q", name, was.Retention, t.Retention)})
 		}
 	}

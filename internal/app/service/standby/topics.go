@@ -7,8 +7,10 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules"
 	"lockstep/topicsync"
+	"lockstep/topicsync/drift"
 )
 
 // Topics lists a link's topics and their states. Both clusters must be reachable.
@@ -62,12 +64,15 @@ func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.D
 		return api.Diff{}, err
 	}
 	r, err := k.Diff(ctx, topics)
+	if err == nil {
+		err = o.ShowMissing(ctx, name, topics, r)
+	}
 	return apiview.Diff(name, r), err
 }
 
 // inspectTopics lists a link's topics on both clusters. It returns the syncer that holds them, and a keeper that can compare
-// them. It changes nothing.
-func (o *Offline) inspectTopics(ctx context.Context, name string) (*topicsync.Syncer, *topicsync.Keeper, error) {
+// them. The keeper takes the applications of the moved topics to run on the target. inspectTopics changes nothing.
+func (o *Offline) inspectTopics(ctx context.Context, name string, moved ...string) (*topicsync.Syncer, *topicsync.Keeper, error) {
 	state, src, err := o.openWithSource(ctx, name)
 	if err != nil {
 		return nil, nil, err
@@ -76,10 +81,14 @@ func (o *Offline) inspectTopics(ctx context.Context, name string) (*topicsync.Sy
 	s := topicsync.New(topicsync.Options{Link: state.Sinks.Apply(cfg), Links: o.cfg.Links, Src: src, Dst: state.Dst, Known: state.Known, Stored: state.View.Identities})
 	s.UseClaims(state.Claims)
 	if err := s.Look(ctx); err != nil {
-		return nil, nil, fmt.Errorf("%w; without a service both clusters must be reachable", err)
+		return nil, nil, fmt.Errorf("%w; both clusters must be reachable", err)
 	}
 	parts, _ := state.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return o.rulesIfAny(cfg) }, o.log)
-	return s, topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: s.Scope, Logger: o.log}), nil
+	scope, ok := s.Scope()
+	now := state.LinkState(cfg)
+	scope.Topics = xslices.Filter(scope.Topics, func(t drift.Topic) bool { return !now.Excludes(t.Src) })
+	scope.Moved = state.Applications(moved)
+	return s, topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: func() (drift.Scope, bool) { return scope, ok }, Logger: o.log}), nil
 }
 
 var _ api.TopicReader = (*Offline)(nil)
