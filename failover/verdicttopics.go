@@ -15,6 +15,8 @@ import (
 // newTopicGrace is how long a new topic or partition may take to reach the target and still count as lag.
 const newTopicGrace = 10 * time.Second
 
+const staleMirror = "no longer selected by the configuration: the mirror lacks everything written since"
+
 // checkTopics accounts for every topic and partition of the source.
 func (v *verdict) checkTopics() {
 	for _, name := range v.Hidden {
@@ -31,8 +33,7 @@ func (v *verdict) checkTopics() {
 		t, have := v.Inventory.Topics[name], onTarget[name]
 		switch {
 		case slices.Contains(v.scope.Excluded, name):
-			v.add(draft{kind: finding.TopicExcluded, key: "stale", noun: "topic",
-				text: "no longer selected by the configuration: the mirror lacks everything written since, and a failover leaves it as it is"}, name)
+			v.add(draft{kind: finding.TopicExcluded, key: "stale", noun: "topic", text: staleMirror + ", and a failover leaves it as it is"}, name)
 		case !v.covers(name), slices.Contains(v.Hidden, name), slices.Contains(v.FailedOver, name):
 		case !v.selects(name) && t.Problem == "":
 			v.addExcludedTopic(name, have > 0)
@@ -46,14 +47,19 @@ func (v *verdict) checkTopics() {
 	}
 }
 
-// addExcludedTopic reports a topic that the link does not select. claimed says that no node has released its mirror yet.
-func (v *verdict) addExcludedTopic(name string, claimed bool) {
+// addExcludedTopic reports a topic that the link does not select. One with a mirror is in the scope all the same: a wave names
+// it, or no node has released it yet.
+func (v *verdict) addExcludedTopic(name string, hasMirror bool) {
 	by, why := v.Link.Excludes(name)
-	if !claimed && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
+	if !hasMirror && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
 		return
 	}
 	e := draft{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
-	if claimed {
+	switch {
+	case hasMirror && len(v.options.Topics) > 0:
+		e.key = "stale"
+		e.text = staleMirror
+	case hasMirror:
 		e.key = "claimed"
 		e.text = "no longer selected by this configuration, which no node has applied yet: a failover includes the mirror"
 	}

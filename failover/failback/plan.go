@@ -275,6 +275,10 @@ func (j *job) notes() (out []string) {
 	if len(unselected) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(unselected), "partition"), phrase.List(unselected)))
 	}
+	if names := slices.DeleteFunc(slices.Clone(j.observed.excluded), j.leftByFailover); len(names) > 0 {
+		out = append(out, fmt.Sprintf("neither link selects %s that had failed over (%s): they stay as they are, and what only %s has of them is not exported",
+			phrase.Count(len(names), "topic"), phrase.List(names), old))
+	}
 	if names := j.observed.unprefixedTopics; len(names) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not copy %s of cluster %s (%s): it copies only names such as %s", j.Back.Name,
 			phrase.Count(len(names), "topic"), j.Forth.Dst.Name(), phrase.List(names), j.Forth.Link.TargetTopic(names[0])))

@@ -123,6 +123,7 @@ func TestScope_HasWhatTheNodesCopiedLast(t *testing.T) {
 		if got := w.dst.config(noisy, "retention.ms"); got != "86400000" {
 			t.Errorf("the mirror was not promoted: its retention.ms is %s", got)
 		}
+		w.says(w.must("failback", "plan", "dr"), "neither link selects 1 topic that had failed over (t.noisy)")
 	}, noisy)
 }
 
