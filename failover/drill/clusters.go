@@ -16,6 +16,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -75,22 +76,13 @@ func (s *Sides) Groups(ctx context.Context) (checkpoint.Picture, error) {
 		return p, err
 	}
 	for range unstableRetries {
-		names := unstableGroups(p)
+		names := xslices.Filter(slices.Collect(maps.Keys(p.Groups)), func(name string) bool { return len(p.Groups[name].Unstable) > 0 })
 		if len(names) == 0 || !pause.For(ctx, unstablePause) {
 			break
 		}
 		mergeStableOffsets(&p, checkpoint.Reread(ctx, s.Source, names))
 	}
 	return s.resumable(ctx, p)
-}
-
-func unstableGroups(p checkpoint.Picture) (names []string) {
-	for name, g := range p.Groups {
-		if len(g.Unstable) > 0 {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // mergeStableOffsets copies from now the offsets that were unstable in p and have become stable. The other offsets stay as they are.

@@ -31,10 +31,11 @@ func (d *drill) checkGroups(ctx context.Context, f *findings) (string, error) {
 	if len(groups) == 0 {
 		return "", errors.New("there is no group that could be copied")
 	}
-	chosen := byGroup(sample(firstOf(groups), d.opts.Seed, d.opts.Groups))
+	firsts := xslices.Map(groups, func(ps []groupOffset) groupOffset { return ps[0] })
+	chosen := sample(firsts, d.opts.Seed, d.opts.Groups)
 	found, read := make([]findings, len(chosen)), make([]int, len(chosen))
 	parallel.For(len(chosen), copiesAtOnce, func(i int) {
-		ps := d.offsetsOf(chosen[i][0].group)
+		ps := xslices.Filter(d.offsets, func(p groupOffset) bool { return p.group == chosen[i].group })
 		read[i] = d.consumeWithCopy(ctx, sample(ps, d.opts.Seed, maxOffsetsPerGroup), &found[i])
 	})
 	total := 0
@@ -50,15 +51,6 @@ func (d *drill) checkGroups(ctx context.Context, f *findings) (string, error) {
 		return "", errors.New("the groups have committed offsets only in partitions without records")
 	}
 	return text, ctx.Err()
-}
-
-// firstOf returns the first offset of each group.
-func firstOf(groups [][]groupOffset) []groupOffset {
-	return xslices.Map(groups, func(g []groupOffset) groupOffset { return g[0] })
-}
-
-func (d *drill) offsetsOf(group string) []groupOffset {
-	return xslices.Filter(d.offsets, func(p groupOffset) bool { return p.group == group })
 }
 
 // startOffsets holds the target offset at which a copy of a group starts in a partition, and the matching source offset.

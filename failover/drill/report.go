@@ -28,10 +28,12 @@ func (r Result) String() string {
 	return string(r)
 }
 
+// severity is higher for a worse result.
+func (r Result) severity() int { return slices.Index([]Result{OK, Warning, NotRun, Failed}, r) }
+
 // worse returns the worse of two results.
 func worse(a, b Result) Result {
-	order := []Result{OK, Warning, NotRun, Failed}
-	if slices.Index(order, a) >= slices.Index(order, b) {
+	if a.severity() >= b.severity() {
 		return a
 	}
 	return b
@@ -136,13 +138,7 @@ func (f findings) check(name, detail string) Check {
 	c := Check{Name: name, Result: f.result(), Detail: truncate(detail)}
 	all := slices.Clone(f)
 	slices.SortStableFunc(all, func(a, b Finding) int {
-		if a.Result == b.Result {
-			return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Place, b.Place))
-		}
-		if worse(a.Result, b.Result) == a.Result {
-			return -1
-		}
-		return 1
+		return cmp.Or(cmp.Compare(b.Result.severity(), a.Result.severity()), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Place, b.Place))
 	})
 	shown := all[:min(len(all), maxFindings)]
 	for _, x := range shown {

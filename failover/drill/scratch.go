@@ -40,7 +40,7 @@ func (s *Sides) Write(ctx context.Context, topic string) (int, error) {
 	if err != nil {
 		err = fmt.Errorf("make topic %s: %w", topic, err)
 		if !made {
-			err = withGrantHint(err, "All", scratchTopicsResource(), kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed)
+			err = withGrantHint(err, "All", grants.Named(grants.Topic, grants.Name{Text: TopicPrefix, Prefixed: true}), kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed)
 		}
 		if !made && kafka.Rejects(err) {
 			err = fmt.Errorf("%w: %w; the cluster's topic policy has to allow topics whose names start with %s", ErrNotTried, err, TopicPrefix)
@@ -58,10 +58,6 @@ func (s *Sides) Write(ctx context.Context, topic string) (int, error) {
 		}
 	}
 	return len(parts), nil
-}
-
-func scratchTopicsResource() string {
-	return grants.Named(grants.Topic, grants.Name{Text: TopicPrefix, Prefixed: true})
 }
 
 // writeOne writes one record and reads it back.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -99,26 +100,17 @@ func (d *drill) cleanup(ctx context.Context, f *findings) (string, error) {
 		}
 	}
 	own := len(d.created)
-	var leftovers, undeleted int
 	listedTopics, listedGroups, err := d.trials.Names(ctx)
 	now := time.Now()
-	for _, t := range listedTopics {
-		if isLeftover(t, now) {
-			topics = append(topics, t)
-			leftovers++
-		}
-	}
-	for _, g := range listedGroups {
-		if isLeftover(g, now) {
-			groups = append(groups, g)
-			leftovers++
-		}
-	}
-	for name, err := range d.trials.Remove(ctx, topics, groups) {
+	old := func(name string) bool { return isLeftover(name, now) }
+	topics = append(topics, xslices.Filter(listedTopics, old)...)
+	groups = append(groups, xslices.Filter(listedGroups, old)...)
+	leftovers := len(topics) + len(groups) - own
+	undeleted := d.trials.Remove(ctx, topics, groups)
+	for name, err := range undeleted {
 		if len(d.report.LeftBehind) < maxLeftBehind {
 			d.report.LeftBehind = append(d.report.LeftBehind, truncate(name))
 		}
-		undeleted++
 		result := Failed
 		if kafka.Unsupported(err) {
 			result = Warning // an unsupported delete request says nothing about a failover
@@ -127,8 +119,8 @@ func (d *drill) cleanup(ctx context.Context, f *findings) (string, error) {
 	}
 	slices.Sort(d.report.LeftBehind)
 	text := fmt.Sprintf("%s that the drill had created are deleted", phrase.Count(own, "name"))
-	if undeleted > 0 {
-		text = fmt.Sprintf("%d of %s could not be removed; the next drill tries again", undeleted, phrase.Count(len(topics)+len(groups), "name"))
+	if len(undeleted) > 0 {
+		text = fmt.Sprintf("%d of %s could not be removed; the next drill tries again", len(undeleted), phrase.Count(len(topics)+len(groups), "name"))
 	}
 	if leftovers > 0 {
 		text += fmt.Sprintf(", and %d that older drills had left behind", leftovers)

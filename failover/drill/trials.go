@@ -99,14 +99,9 @@ func withGrantHint(err error, operation, resource string, refusals ...error) err
 // Names implements Trials.
 func (s *Sides) Names(ctx context.Context) (topics, groups []string, err error) {
 	meta, err := s.Target.Metadata(ctx)
-	for topic := range meta.Topics {
-		if strings.HasPrefix(topic, TopicPrefix) {
-			topics = append(topics, topic)
-		}
-	}
+	topics = xslices.Filter(slices.Sorted(maps.Keys(meta.Topics)), func(t string) bool { return strings.HasPrefix(t, TopicPrefix) })
 	all, gerr := s.Target.GroupNames(ctx)
 	groups = xslices.Filter(all, func(g string) bool { return strings.HasPrefix(g, GroupPrefix) })
-	slices.Sort(topics)
 	return topics, groups, errors.Join(err, gerr)
 }
 
