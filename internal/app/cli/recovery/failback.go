@@ -49,7 +49,7 @@ func (a *app) failbackPlanCommand() *cobra.Command {
 		Use:     "plan [LINK]",
 		Short:   "Show what a failback would do, and the uncopied records",
 		Example: `  lockstep failback plan dr`,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.planRun(cmd, command.Link(cmd), of, o) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.planRun(cmd, of, o) },
 	}
 	addExport(cmd, &of)
 	addFailbackOptions(cmd, &o)

@@ -41,14 +41,37 @@ interrupted run can be resumed from any machine.`,
 	return cmd
 }
 
-// withRunner calls do with who plans and carries out runs.
+// withRunner calls do with who plans and carries out runs: the service that --server names, else this process.
 func (a *app) withRunner(cmd *cobra.Command, of standby.RunOptions, do func(api.FailoverKeeper) error) error {
-	d, done, err := a.runner(cmd, of)
+	if a.Server != "" {
+		return a.withService(cmd, of.Kind, do)
+	}
+	if err := a.CheckPath("--export", of.Export); err != nil {
+		return err
+	}
+	cfg, err := a.Load(cmd)
 	if err != nil {
 		return err
 	}
-	defer done()
-	return explainTarget(a.Stderr, do(d))
+	o := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
+	defer o.Close()
+	return explainTarget(a.Stderr, do(&standby.Runner{RunOptions: placeExport(cmd, of, cfg), Offline: o}))
+}
+
+func (a *app) withService(cmd *cobra.Command, kind model.FailoverKind, do func(api.FailoverKeeper) error) error {
+	if cmd.Flags().Changed("export") {
+		return ui.Usage(errors.New("--export cannot be combined with --server: the service exports to its data directory"))
+	}
+	c, err := a.Service(cmd)
+	switch {
+	case err != nil:
+		return err
+	case kind == model.KindFailback:
+		return do(c.Failbacks())
+	case kind == model.KindDiscard:
+		return do(c.Discards())
+	}
+	return do(c)
 }
 
 // withRuns calls do with the runs of the command's link, newest first.
@@ -111,21 +134,19 @@ func (a *app) failoverPlanCommand() *cobra.Command {
 		Short: "Show whether a failover is safe and what it would lose",
 		Example: `  lockstep failover plan dr
   lockstep failover plan dr --topics 'orders,shop\..*'`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.planRun(cmd, command.Link(cmd), standby.RunOptions{}, o)
-		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.planRun(cmd, standby.RunOptions{}, o) },
 	}
 	addFailoverOptions(cmd, &o)
 	return a.OneLink(cmd)
 }
 
 // planRun prints what a run would do.
-func (a *app) planRun(cmd *cobra.Command, link string, of standby.RunOptions, o model.FailoverOptions) error {
+func (a *app) planRun(cmd *cobra.Command, of standby.RunOptions, o model.FailoverOptions) error {
 	if err := errors.Join(a.CheckOutput("table", "json"), topicsGiven(cmd, o)); err != nil {
 		return err
 	}
 	return a.withRunner(cmd, of, func(d api.FailoverKeeper) error {
-		plan, err := d.PlanFailover(cmd.Context(), link, o)
+		plan, err := d.PlanFailover(cmd.Context(), command.Link(cmd), o)
 		if err != nil {
 			return err
 		}
@@ -411,31 +432,4 @@ func chosenRun(runs []model.FailoverRun, link string, args []string) (model.Fail
 		}
 	}
 	return model.FailoverRun{}, ui.Usage(fmt.Errorf("link %s has no run %q; lockstep failover list %s shows them", link, args[0], link))
-}
-
-// runner returns who plans and carries out runs for the command line: the service that --server names, else this process.
-func (a *app) runner(cmd *cobra.Command, of standby.RunOptions) (api.FailoverKeeper, func(), error) {
-	if a.Server != "" && cmd.Flags().Changed("export") {
-		return nil, nil, ui.Usage(errors.New("--export cannot be combined with --server: the service exports to its data directory"))
-	}
-	if a.Server != "" {
-		c, err := a.Service(cmd)
-		if err == nil && of.Kind == model.KindFailback {
-			return c.Failbacks(), func() {}, nil
-		}
-		if err == nil && of.Kind == model.KindDiscard {
-			return c.Discards(), func() {}, nil
-		}
-		return c, func() {}, err
-	}
-	if err := a.CheckPath("--export", of.Export); err != nil {
-		return nil, nil, err
-	}
-	cfg, err := a.Load(cmd)
-	if err != nil {
-		return nil, nil, err
-	}
-	of = placeExport(cmd, of, cfg)
-	o := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
-	return &standby.Runner{RunOptions: of, Offline: o}, o.Close, nil
 }
