@@ -111,15 +111,14 @@ func (a *appender) appendAll(ctx context.Context, ranges []appendRange) (n int, 
 	if err != nil {
 		return 0, err
 	}
-	limitOf := func(topic string) int { return limits[topic] }
 	for len(topics) > 0 { // one producer for all topics with the same batch size limit
-		size := limitOf(topics[0])
-		appended, err := a.appendWithLimit(ctx, ranges, func(m appendRange) bool { return limitOf(m.to.Topic) == size }, size)
+		size := limits[topics[0]]
+		appended, err := a.appendWithLimit(ctx, ranges, func(m appendRange) bool { return limits[m.to.Topic] == size }, size)
 		n += appended
 		if err != nil {
 			return n, fmt.Errorf("append records to cluster %s: %w", a.to.Name(), err)
 		}
-		topics = slices.DeleteFunc(topics, func(t string) bool { return limitOf(t) == size })
+		topics = slices.DeleteFunc(topics, func(t string) bool { return limits[t] == size })
 	}
 	return n, ctx.Err()
 }

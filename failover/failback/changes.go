@@ -20,7 +20,7 @@ var kindNouns = map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "
 // checkChanges adds findings for the changes on either cluster since the failover: topic configs, ACLs, quotas, and deleted
 // topics and records. It also warns of pauses of the reverse link.
 func (j *job) checkChanges(ctx context.Context, f *findings) {
-	if j.reverseState != nil && j.reverseIsCopying() {
+	if j.reverseIsCopying() {
 		return
 	}
 	if j.reverseState != nil {
@@ -126,9 +126,13 @@ func (j *job) unreadFinding(h handoverResult) model.Finding {
 	return f
 }
 
-// withFindings lists a plan's blockers and notes as findings, and adds others. Each of others also becomes a note that names
-// its first items, since a stored run keeps only the notes.
+// withFindings lists a plan's blockers and notes as findings, adds others, and sets Safe. Each of others also becomes a note that
+// names its first items, since a stored run keeps only the notes.
 func withFindings(plan model.FailoverPlan, others []model.Finding) model.FailoverPlan {
+	plan.Safe = "yes"
+	if len(plan.Because) > 0 {
+		plan.Safe = "no"
+	}
 	for _, text := range plan.Because {
 		plan.Findings = append(plan.Findings, finding.OfFailback.New(text, nil))
 	}

@@ -32,14 +32,14 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if j.tailOffsets() == 0 {
 		return failover.Result{Detail: "no uncopied records were found", Skipped: true}, nil
 	}
-	if j.choices.Tail == TailForward && run.Step(StepTail).State == model.RunWaiting { // the tail may have grown since the plan
+	if j.choices.Tail == TailForward && !run.Started(StepTail) { // the tail may have grown since the plan
 		if err := j.checkTailFits(ctx); err != nil {
 			return failover.Result{}, fmt.Errorf("%w; or abort the run", err)
 		}
 	}
 	place := j.exportPlace()
 	name := place.File(run.ID)
-	if j.choices.Tail == TailRebuild && run.Step(StepTail).State != model.RunWaiting {
+	if j.choices.Tail == TailRebuild && run.Started(StepTail) {
 		name = tail.Further(name)
 	}
 	var topic *tailWriter

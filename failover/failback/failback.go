@@ -180,7 +180,7 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 	if err != nil {
 		return nil, err
 	}
-	return j.asJob(j.plan(ctx), nil), nil
+	return &failover.Job{Plan: j.plan(ctx), Standby: o.Forth, Actions: j.actions}, nil
 }
 
 // Resume reads both clusters and returns the link's unfinished failback or restore, ready to be run or aborted.
@@ -197,18 +197,11 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 		if err != nil {
 			return nil, err
 		}
-		return r.asJob(run.Plan, &run), nil
+		return &failover.Job{Plan: run.Plan, Standby: o.Forth, Unfinished: &run, Actions: r.actions}, nil
 	}
 	j, err := o.newJob(ctx, run)
 	if err != nil {
 		return nil, err
 	}
-	return j.asJob(run.Plan, &run), nil
-}
-
-func (j *job) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failover.Job {
-	return &failover.Job{Plan: plan, Standby: j.Forth, Unfinished: run, Actions: func(h *failover.Hold) []failover.Action {
-		j.hold = h
-		return j.actions()
-	}}
+	return &failover.Job{Plan: run.Plan, Standby: o.Forth, Unfinished: &run, Actions: j.actions}, nil
 }

@@ -121,7 +121,8 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	onOldSource := grantsOn(grants.Topic, []string{statelog.Topic(j.Back.Name)}, StepTurn, grants.Read, grants.Write)
 	switch j.choices.Tail {
 	case TailRebuild:
-		onOldSource = slices.Concat(onOldSource, grantsOn(grants.Topic, j.topicsToEmpty(), StepTail, grants.Delete), grantsOn(grants.Topic, j.oldTopics(), StepTail, grants.DescribeConfigs))
+		emptied := topicsWhere(j.reversedLanes(), (*lane).hasOldRecords)
+		onOldSource = slices.Concat(onOldSource, grantsOn(grants.Topic, emptied, StepTail, grants.Delete), grantsOn(grants.Topic, j.oldTopics(), StepTail, grants.DescribeConfigs))
 	case TailForward:
 		_, topics := j.lanesToForward()
 		f.require(ctx, j.Forth.Dst, grantsOn(grants.Topic, topics, StepTail, grants.Write)...)
@@ -142,16 +143,6 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	return f
 }
 
-// topicsToEmpty returns the old source's topics from which a rebuild deletes records.
-func (j *job) topicsToEmpty() (names []string) {
-	for _, l := range j.reversedLanes() {
-		if l.onOldSource && l.End > l.oldStart {
-			names = append(names, l.Topic)
-		}
-	}
-	return slices.Compact(names)
-}
-
 // checkStateTopic returns why the reverse link's state topic could not be created or used.
 func (j *job) checkStateTopic(ctx context.Context) error {
 	mirrors, err := topicsync.Durability(ctx, j.Back, j.Forth.Dst)
@@ -168,16 +159,11 @@ func (j *job) checkStateTopic(ctx context.Context) error {
 
 // checkMissingTopics returns why a topic or partition that the old source lacks could not be created.
 func (j *job) checkMissingTopics(ctx context.Context) error {
-	var mirrors []string
-	for _, l := range j.reversedLanes() {
-		if !l.onOldSource {
-			mirrors = append(mirrors, l.newPart.Topic)
-		}
-	}
+	mirrors := xslices.SortedKeys(j.missingLanes(), func(l *lane) string { return l.newPart.Topic })
 	if len(mirrors) == 0 {
 		return nil
 	}
-	newMeta, newErr := j.Forth.Dst.Metadata(ctx, slices.Compact(mirrors)...)
+	newMeta, newErr := j.Forth.Dst.Metadata(ctx, mirrors...)
 	oldMeta, oldErr := j.Forth.Src.Metadata(ctx)
 	if err := errors.Join(newErr, oldErr); err != nil {
 		return err
@@ -209,12 +195,7 @@ func (j *job) checkFence(ctx context.Context, f *findings) {
 // checkNeeds checks the prerequisites of a restore's steps after the seal. rows are the offsets that the restore commits.
 func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f findings) {
 	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
-	var mirrors, recreated, groups []string
 	for _, t := range r.topics {
-		mirrors = append(mirrors, t.mirror.Name)
-		if t.recreated {
-			recreated = append(recreated, t.name)
-		}
 		if err == nil && t.mirror.Err == nil { // one cause usually fails all topics
 			if _, rejected := r.create(ctx, true, t, len(meta.Brokers)); rejected != nil && !errors.Is(rejected, kerr.TopicAlreadyExists) {
 				err = fmt.Errorf("topic %s cannot be created on cluster %s: %w", t.name, r.Forth.Src.Name(), rejected)
@@ -222,12 +203,11 @@ func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f fin
 		}
 	}
 	f.failIfKnown(err)
-	for _, row := range rows {
-		groups = append(groups, row.Group)
-	}
+	mirrors, recreated := r.existingTopics()
+	groups := xslices.SortedKeys(rows, func(row checkpoint.Row) string { return row.Group })
 	f.require(ctx, r.Forth.Dst, grantsOn(grants.Topic, mirrors, StepMake, grants.AlterConfigs)...)
 	f.require(ctx, r.Forth.Src, slices.Concat(grantsOn(grants.Topic, recreated, StepMake, grants.Alter), grantsOn(grants.Topic, r.choices.Topics, StepCopy, grants.Write, grants.Read),
-		grantsOn(grants.Group, slices.Compact(groups), StepGroups, grants.Read), grantsOn(grants.Topic, r.choices.Topics, StepRelease, grants.AlterConfigs))...)
+		grantsOn(grants.Group, groups, StepGroups, grants.Read), grantsOn(grants.Topic, r.choices.Topics, StepRelease, grants.AlterConfigs))...)
 	if part, names := r.aclPart(); part != nil && r.Forth.Link.ACLs.Sync {
 		missing, err := part.ToRestore(ctx, r.Forth.Fence, names)
 		f.failIfKnown(err)

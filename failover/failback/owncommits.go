@@ -29,9 +29,9 @@ func (r *restorer) keepOwnCommits(ctx context.Context, run *model.FailoverRun, r
 		return err
 	}
 	if found == nil {
-		for _, row := range rows {
-			found = append(found, foundOffset{row.Group, row.Topic, row.Partition, row.Target})
-		}
+		found = xslices.Map(rows, func(row checkpoint.Row) foundOffset {
+			return foundOffset{row.Group, row.Topic, row.Partition, row.Target}
+		})
 		return failover.KeepAll(ctx, r.hold, keptFound, found)
 	}
 	run.Plan.Groups = skipRewinds(rows, found)

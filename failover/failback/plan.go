@@ -32,7 +32,9 @@ const (
 )
 
 // actions returns the steps of a failback, in order. The run can be aborted until the tail step starts.
-func (j *job) actions() []failover.Action {
+// They store their data through h, which is nil in a plan.
+func (j *job) actions(h *failover.Hold) []failover.Action {
+	j.hold = h
 	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	lanes := j.reversedLanes()
 	tail := j.tailOffsets()
@@ -141,12 +143,9 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	unfit, notes := j.checkTailTopic(ctx)
 	needs := j.checkNeeds(ctx)
 	because := append(j.blockers(ctx), slices.Concat(unfit, needs.blockers)...)
-	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.observed.excluded, At: j.observed.at.UTC(), Safe: "yes", Because: because,
-		Notes: slices.Concat(j.notes(), j.keptTailNotes(ctx), j.inexactNotes(), notes, needs.notes), Steps: failover.Steps(j.actions()), RPO: j.risks(ctx),
+	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.observed.excluded, At: j.observed.at.UTC(), Because: because,
+		Notes: slices.Concat(j.notes(), j.keptTailNotes(ctx), j.inexactNotes(), notes, needs.notes), Steps: failover.Steps(j.actions(nil)), RPO: j.risks(ctx),
 		Transactions: j.partialTransactions(ctx)}
-	if len(because) > 0 {
-		plan.Safe = "no"
-	}
 	return withFindings(plan, needs.others)
 }
 
@@ -161,7 +160,7 @@ func (j *job) blockers(ctx context.Context) []string {
 		return append(out, fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s: lockstep failback run %[3]s makes cluster %s its standby",
 			j.Forth.Src.Name(), run, j.Back.Name, j.Forth.Dst.Name()))
 	}
-	if j.reverseState != nil && j.reverseIsCopying() {
+	if j.reverseIsCopying() {
 		out = append(out, fmt.Sprintf("link %s is still copying: no failover has stopped it", j.Back.Name))
 	}
 	if l, ok := j.misnamedLane(); ok {
@@ -218,9 +217,9 @@ func (j *job) neverFailedBack() (names []string) {
 	return names
 }
 
-// reverseIsCopying reports whether the reverse link has lanes and no active stop. reverseState must not be nil.
+// reverseIsCopying reports whether the reverse link has lanes and no active stop.
 func (j *job) reverseIsCopying() bool {
-	return len(j.reverseState.View.Lanes()) > 0 && j.reverseIsReleased()
+	return j.reverseState != nil && len(j.reverseState.View.Lanes()) > 0 && j.reverseIsReleased()
 }
 
 func (j *job) reverseIsReleased() bool {

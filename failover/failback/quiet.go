@@ -17,17 +17,13 @@ import (
 
 const pollInterval = 300 * time.Millisecond
 
-// awaitQuiet waits until the old source's end offsets stop moving and no transaction is open there, then stores the divergences.
+// awaitQuiet waits until the old source's end offsets stop moving and no transaction is open there, then measures the lanes
+// again, and stores their divergences and the scope with the run.
 func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	wait := quiet.Wait{Cluster: j.Forth.Src, Period: failover.QuietFor(j.choices), Poll: j.pollOldSource, Transactions: true}
 	if err := wait.Run(ctx); err != nil {
 		return failover.Result{}, err
 	}
-	return j.storeDivergences(ctx, run)
-}
-
-// storeDivergences measures the lanes again, and stores their divergences and the scope with the run.
-func (j *job) storeDivergences(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if err := j.measureLanes(ctx, j.observed.lanes); err != nil {
 		return failover.Result{}, err
 	}
@@ -37,7 +33,7 @@ func (j *job) storeDivergences(ctx context.Context, run *model.FailoverRun) (fai
 	divergences := xslices.Map(j.observed.lanes, func(l *lane) divergence { return l.divergence })
 	run.Plan.RPO = j.risks(ctx)
 	run.Plan.Excluded = j.observed.excluded
-	return failover.Result{Detail: "no writes for " + failover.QuietFor(j.choices).String()}, failover.KeepAll(ctx, j.hold, keptDivergences, divergences)
+	return failover.Result{Detail: "no writes for " + wait.Period.String()}, failover.KeepAll(ctx, j.hold, keptDivergences, divergences)
 }
 
 // checkOpenTransactions warns of the transactions for which the quiet step would wait.

@@ -20,6 +20,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/kafka"
@@ -89,10 +90,7 @@ func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.P
 	if denied, err = finishRead(ctx, j.Forth.Dst, newGroups, err); err != nil {
 		return newGroups, oldGroups, nil, err
 	}
-	var names []string
-	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
-		names = append(names, filter.Target(name))
-	}
+	names := xslices.Map(slices.Sorted(maps.Keys(newGroups.Groups)), filter.Target)
 	oldGroups = reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // unlike checkpoint.Reread, this waits for a rebuilt cluster's coordinator
 	more, err := finishRead(ctx, j.Forth.Src, oldGroups, nil)
 	return newGroups, oldGroups, append(denied, more...), err
@@ -104,7 +102,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if !j.Back.Groups.Sync {
 		return
 	}
-	if run, ok := j.Forth.Journal.Open(); ok && run.Plan.Kind == model.KindFailover && run.Step(failover.StepGroups).State == model.RunPartly {
+	if run := j.state.Open; run != nil && run.Plan.Kind == model.KindFailover && run.Step(failover.StepGroups).State == model.RunPartly {
 		f.notes = append(f.notes, fmt.Sprintf("failover %s has offsets left to commit, and cannot be resumed after a failback: lockstep failover resume %s commits them", run.ID, j.Forth.Link.Name))
 	}
 	j.checkSinks(f)
@@ -114,7 +112,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 		f.unchecked(err) // saveOldOffsets reads groups again, while the run can still be aborted
 		return
 	}
-	if j.reverseState == nil || !j.reverseIsCopying() { // otherwise the reverse link has already overwritten the offsets
+	if !j.reverseIsCopying() { // otherwise the reverse link has already overwritten the offsets
 		j.checkMembers(f, j.blockedGroups(filter, newGroups, oldGroups))
 		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, newGroups, denied))
 		j.checkLaterCommits(ctx, f)
@@ -167,10 +165,7 @@ func (j *job) oldName(g deniedGroup, filter checkpoint.Filter) string {
 // readGroupsWithRetry repeats readGroups for a few seconds while coordinators move, as in a rolling restart.
 func (j *job) readGroupsWithRetry(ctx context.Context) (newGroups, oldGroups checkpoint.Picture, denied []deniedGroup, err error) {
 	newGroups, oldGroups, denied, err = j.readGroups(ctx)
-	for until := time.Now().Add(grace.Period); checkpoint.IsMoving(err) && time.Now().Before(until); {
-		if !pause.For(ctx, pollInterval) {
-			break
-		}
+	for until := time.Now().Add(grace.Period); checkpoint.IsMoving(err) && time.Now().Before(until) && pause.For(ctx, pollInterval); {
 		newGroups, oldGroups, denied, err = j.readGroups(ctx)
 	}
 	return newGroups, oldGroups, denied, err

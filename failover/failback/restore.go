@@ -1,7 +1,6 @@
 package failback
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -70,7 +70,7 @@ func (o Options) planRestore(ctx context.Context, patterns []string) (*failover.
 		return nil, err
 	}
 	plan, err := r.plan(ctx)
-	return r.asJob(plan, nil), err
+	return &failover.Job{Plan: plan, Standby: o.Forth, Actions: r.actions}, err
 }
 
 // refuseRewritten rejects topics whose records the link has changed: they would be restored with the target's schema ids.
@@ -96,10 +96,7 @@ func (o Options) newRestorer(ctx context.Context, c model.FailoverOptions) (*res
 		return nil, err
 	}
 	mirrors := o.mirrorNames()
-	names := make([]string, len(c.Topics))
-	for i, t := range c.Topics {
-		names[i] = mirrors[t]
-	}
+	names := xslices.Map(c.Topics, func(topic string) string { return mirrors[topic] })
 	dstMeta, err := o.Forth.Dst.Metadata(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", o.Forth.Dst.Name(), err)
@@ -112,6 +109,17 @@ func (o Options) newRestorer(ctx context.Context, c model.FailoverOptions) (*res
 		r.topics = append(r.topics, restoredTopic{name: t, mirror: dstMeta.Topics[names[i]], recreated: srcMeta.Topics[t].Err == nil})
 	}
 	return r, nil
+}
+
+// existingTopics returns the names of the mirrors, and of the source topics that another client has recreated.
+func (r *restorer) existingTopics() (mirrors, recreated []string) {
+	for _, t := range r.topics {
+		mirrors = append(mirrors, t.mirror.Name)
+		if t.recreated {
+			recreated = append(recreated, t.name)
+		}
+	}
+	return mirrors, recreated
 }
 
 // markNonEmpty sets each topic's hasRecords from the source's current offsets.
@@ -205,23 +213,22 @@ func (o Options) recreated(ctx context.Context, topic string) bool {
 }
 
 // actions returns the steps of a restore, in order. The link does not copy the topics between the first step and the last.
-func (r *restorer) actions() []failover.Action {
+// They store their data through h, which is nil in a plan.
+func (r *restorer) actions(h *failover.Hold) []failover.Action {
+	r.hold = h
 	src := r.Forth.Src.Name()
 	dst := r.Forth.Dst.Name()
 	link := r.Forth.Link.Name
-	var out []failover.Action
-	for _, a := range r.stopJob.Actions(r.hold) {
-		if slices.Contains([]string{failover.StepStop, failover.StepSeal, failover.StepSettle}, a.Name) {
-			out = append(out, a)
-		}
-	}
+	out := xslices.Filter(r.stopJob.Actions(h), func(a failover.Action) bool {
+		return slices.Contains([]string{failover.StepStop, failover.StepSeal, failover.StepSettle}, a.Name)
+	})
 	topics := phrase.Count(len(r.topics), "topic")
 	parts := 0
 	for _, t := range r.topics {
 		parts += len(t.mirror.Parts)
 	}
 	out = append(out,
-		failover.Action{Name: StepMake, Do: r.checkAndMakeTopics, Does: fmt.Sprintf("makes %s with %s on %s, as they were", topics, phrase.Count(parts, "partition"), src)})
+		failover.Action{Name: StepMake, Do: r.makeTopics, Does: fmt.Sprintf("makes %s with %s on %s, as they were", topics, phrase.Count(parts, "partition"), src)})
 	if r.Forth.Link.ACLs.Sync {
 		out = append(out, failover.Action{Name: StepPermissions, Do: r.restoreACLs, Does: "restores their missing ACLs"})
 	}
@@ -232,21 +239,10 @@ func (r *restorer) actions() []failover.Action {
 		failover.Action{Name: StepRelease, Do: r.release, Does: fmt.Sprintf("lets link %s go on with the topics", link)})
 }
 
-// asJob wraps the restore for package failover. run is the unfinished run to resume, or nil.
-func (r *restorer) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failover.Job {
-	return &failover.Job{Plan: plan, Standby: r.Forth, Unfinished: run, Actions: func(h *failover.Hold) []failover.Action {
-		r.hold = h
-		return r.actions()
-	}}
-}
-
 func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 	f, err := r.check(ctx)
-	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.choices, At: time.Now().UTC(), Safe: "yes", Because: f.blockers,
-		Steps: failover.Steps(r.actions())}
-	if len(f.blockers) > 0 {
-		p.Safe = "no"
-	}
+	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.choices, At: time.Now().UTC(), Because: f.blockers,
+		Steps: failover.Steps(r.actions(nil))}
 	var nonEmpty, empty []string
 	for _, t := range r.topics {
 		if t.hasRecords {
@@ -298,49 +294,34 @@ func (r *restorer) compactionBlockers(ctx context.Context) (out []string) {
 	return out
 }
 
-// checkAndMakeTopics repeats the plan's compaction check before makeTopics, since a producer may have written to an empty
-// topic meanwhile.
-func (r *restorer) checkAndMakeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if because := r.compactionBlockers(ctx); len(because) > 0 {
-		return failover.Result{}, errors.New(because[0] + "; then resume")
-	}
-	return r.makeTopics(ctx, run)
-}
-
 func activeText(cluster string, groups []string) string {
 	return fmt.Sprintf("%s with committed offsets in these topics have members on cluster %s (%s): stop those applications, or auto.offset.reset decides where they start in the new topics",
 		phrase.Count(len(groups), "group"), cluster, phrase.List(groups))
 }
 
-// listRanges returns, by lane, the mirror's current offset range and the source partition to append it to.
-func (r *restorer) listRanges(ctx context.Context) (map[model.Lane]appendRange, error) {
+// listRanges returns the current offset range of each of the mirrors' partitions, in the order of the source partitions to append to.
+func (r *restorer) listRanges(ctx context.Context) (ranges []appendRange, _ error) {
 	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", r.Forth.Src.Name(), err)
 	}
-	out := make(map[model.Lane]appendRange)
-	var parts []kafka.Part
 	for _, t := range r.topics {
 		srcTopic := meta.Topics[t.name]
 		if srcTopic.Err != nil {
 			return nil, fmt.Errorf("describe topic %s of cluster %s: %w", t.name, r.Forth.Src.Name(), srcTopic.Err)
 		}
-		for _, p := range t.mirror.Parts {
-			m := appendRange{from: kafka.Part{Topic: t.mirror.Name, ID: t.mirror.ID, Partition: p.Partition}, to: kafka.Part{Topic: t.name, ID: srcTopic.ID, Partition: p.Partition}}
-			out[model.Lane{Link: r.Forth.Link.Name, Topic: t.name, Partition: p.Partition}] = m
-			parts = append(parts, m.from)
+		for _, p := range logscan.PartsOf(t.mirror) {
+			ranges = append(ranges, appendRange{from: p, to: kafka.Part{Topic: t.name, ID: srcTopic.ID, Partition: p.Partition}})
 		}
 	}
-	starts := r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
-	ends := r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	for id, m := range out {
-		if err := cmp.Or(starts[m.from].Err, ends[m.from].Err); err != nil {
-			return nil, fmt.Errorf("list the offsets of %s on cluster %s: %w", m.from, r.Forth.Dst.Name(), err)
+	slices.SortFunc(ranges, func(a, b appendRange) int { return kafka.CompareParts(a.to, b.to) })
+	for i, s := range logscan.Spans(ctx, r.Forth.Dst, xslices.Map(ranges, func(m appendRange) kafka.Part { return m.from }), false) {
+		if s.Err != nil {
+			return nil, fmt.Errorf("list the offsets of %s on cluster %s: %w", s.Part, r.Forth.Dst.Name(), s.Err)
 		}
-		m.first, m.end = starts[m.from].Offset, ends[m.from].Offset
-		out[id] = m
+		ranges[i].first, ranges[i].end = s.Start, s.End
 	}
-	return out, nil
+	return ranges, nil
 }
 
 func (r *restorer) appender(run *model.FailoverRun) *appender {
@@ -353,15 +334,11 @@ func (r *restorer) copyRecords(ctx context.Context, run *model.FailoverRun) (fai
 	if err := r.prepare(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
-	lanes, err := r.listRanges(ctx)
+	ranges, err := r.listRanges(ctx)
 	if err != nil {
 		return failover.Result{}, err
 	}
-	all := make([]appendRange, 0, len(lanes))
-	for _, id := range slices.SortedFunc(maps.Keys(lanes), model.Lane.Compare) {
-		all = append(all, lanes[id])
-	}
-	n, err := r.appender(run).appendAll(ctx, all)
+	n, err := r.appender(run).appendAll(ctx, ranges)
 	return failover.Result{Detail: phrase.Count(n, "record")}, err
 }
 

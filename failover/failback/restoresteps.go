@@ -20,6 +20,7 @@ import (
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -29,6 +30,9 @@ import (
 // makeTopics creates the topics to restore on the source. One that another client has recreated gets at least its mirror's
 // partition count, and the configs with which it would have been created.
 func (r *restorer) makeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if because := r.compactionBlockers(ctx); len(because) > 0 { // a producer may have written to an empty topic since the plan
+		return failover.Result{}, errors.New(because[0] + "; then resume")
+	}
 	if err := r.suspendRetention(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
@@ -127,11 +131,8 @@ func (r *restorer) aclPart() (*acl.Part, map[string]string) {
 // awaitTopicLeaders waits until the leader of every restored partition responds. Until then, produce requests would fail.
 func (r *restorer) awaitTopicLeaders(ctx context.Context) error {
 	return awaitLeaders(ctx, r.Forth.Src, func() error {
-		lanes, err := r.listRanges(ctx)
-		var parts []kafka.Part
-		for _, m := range lanes {
-			parts = append(parts, m.to)
-		}
+		ranges, err := r.listRanges(ctx)
+		parts := xslices.Map(ranges, func(m appendRange) kafka.Part { return m.to })
 		for _, o := range r.Forth.Src.ListOffsets(ctx, parts, kafka.AtEnd, false) {
 			err = cmp.Or(err, o.Err)
 		}
@@ -181,7 +182,7 @@ func (r *restorer) mapPartitions(ctx context.Context, run *model.FailoverRun) er
 	if r.partitions != nil {
 		return nil
 	}
-	lanes, err := r.listRanges(ctx)
+	ranges, err := r.listRanges(ctx)
 	if err != nil {
 		return err
 	}
@@ -190,8 +191,8 @@ func (r *restorer) mapPartitions(ctx context.Context, run *model.FailoverRun) er
 	if err != nil {
 		return err
 	}
-	partitions := make(map[model.Lane]*restoredPartition, len(lanes))
-	for id, m := range lanes {
+	partitions := make(map[model.Lane]*restoredPartition, len(ranges))
+	for _, m := range ranges {
 		p := &restoredPartition{appendRange: m}
 		for _, t := range attempts {
 			p.producers = append(p.producers, t.Producer)
@@ -207,7 +208,7 @@ func (r *restorer) mapPartitions(ctx context.Context, run *model.FailoverRun) er
 		if err != nil {
 			return err
 		}
-		partitions[id] = p
+		partitions[model.Lane{Link: r.Forth.Link.Name, Topic: m.to.Topic, Partition: m.to.Partition}] = p
 	}
 	r.partitions = partitions
 	return nil
@@ -215,14 +216,13 @@ func (r *restorer) mapPartitions(ctx context.Context, run *model.FailoverRun) er
 
 // findFirstForeign sets p.srcStart and p.firstForeign.
 func (r *restorer) findFirstForeign(ctx context.Context, p *restoredPartition) error {
-	begin := r.Forth.Src.ListOffsets(ctx, []kafka.Part{p.to}, kafka.AtStart, false)[p.to]
-	end := r.Forth.Src.ListOffsets(ctx, []kafka.Part{p.to}, kafka.AtEnd, false)[p.to]
-	if err := cmp.Or(begin.Err, end.Err); err != nil {
-		return err
+	log := logscan.Spans(ctx, r.Forth.Src, []kafka.Part{p.to}, false)[0]
+	if log.Err != nil {
+		return log.Err
 	}
-	p.srcStart = begin.Offset // the client that recreated the topic may have deleted records
-	p.firstForeign = end.Offset
-	for h, err := range replicator.Headers(ctx, r.Forth.Src, p.to, p.srcStart, end.Offset) {
+	p.srcStart = log.Start // the client that recreated the topic may have deleted records
+	p.firstForeign = log.End
+	for h, err := range replicator.Headers(ctx, r.Forth.Src, p.to, p.srcStart, log.End) {
 		if err != nil {
 			return err
 		}
@@ -281,16 +281,13 @@ func (r *restorer) storeOffsetMaps(ctx context.Context, run *model.FailoverRun) 
 // syncedOffsets returns a row for each offset that group sync has committed in the topics' mirrors, and those of their groups
 // that have members on the source. A row's Target is the committed offset on the source now, or -1.
 func (r *restorer) syncedOffsets(ctx context.Context) (rows []checkpoint.Row, active []string, err error) {
-	byGroup := make(map[string]map[checkpoint.Key]checkpoint.Base)
-	for name, bases := range r.Forth.Bases.All() {
-		for k, b := range bases {
-			if !slices.Contains(r.choices.Topics, k.Topic) {
-				continue
+	bases := r.Forth.Bases.All()
+	byGroup := make(map[string][]checkpoint.Key)
+	for name, groupBases := range bases {
+		for k := range groupBases {
+			if slices.Contains(r.choices.Topics, k.Topic) {
+				byGroup[name] = append(byGroup[name], k)
 			}
-			if byGroup[name] == nil {
-				byGroup[name] = make(map[checkpoint.Key]checkpoint.Base)
-			}
-			byGroup[name][k] = b
 		}
 	}
 	if len(byGroup) == 0 {
@@ -306,8 +303,8 @@ func (r *restorer) syncedOffsets(ctx context.Context) (rows []checkpoint.Row, ac
 		if exists && !g.Idle() {
 			active = append(active, name)
 		}
-		for _, k := range slices.SortedFunc(maps.Keys(byGroup[name]), checkpoint.Key.Compare) {
-			row := checkpoint.Row{Group: name, DstGroup: name, Key: k, DstTopic: k.Topic, Target: -1, Base: byGroup[name][k]}
+		for _, k := range slices.SortedFunc(slices.Values(byGroup[name]), checkpoint.Key.Compare) {
+			row := checkpoint.Row{Group: name, DstGroup: name, Key: k, DstTopic: k.Topic, Target: -1, Base: bases[name][k]}
 			if c, ok := g.Offsets[k]; ok {
 				row.Target = c.Offset
 			}

@@ -41,13 +41,7 @@ func (r *restorer) suspendRetention(ctx context.Context, run *model.FailoverRun)
 		return err
 	}
 	if saved == nil {
-		var mirrors, recreated []string
-		for _, t := range r.topics {
-			mirrors = append(mirrors, t.mirror.Name)
-			if t.recreated {
-				recreated = append(recreated, t.name)
-			}
-		}
+		mirrors, recreated := r.existingTopics()
 		for _, side := range []struct {
 			c      *kafka.Cluster
 			topics []string

@@ -24,7 +24,7 @@ func (j *job) partialTransactions(ctx context.Context) *model.Transactions {
 	if j.state.Whole == nil || len(stored.ranges)+len(j.Forth.Seen.TransactionalTopics()) == 0 {
 		return nil
 	}
-	if _, returned := j.laterReverseFailover(); returned || j.reverseState != nil && j.reverseIsCopying() {
+	if _, returned := j.laterReverseFailover(); returned || j.reverseIsCopying() {
 		return nil // an earlier failback has changed the old source
 	}
 	w := j.readWaves(ctx)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -54,7 +54,7 @@ func (j *job) failoverTimes(lanes []offsetsync.Turned) map[model.Lane]time.Time 
 	for _, s := range j.state.Failovers {
 		for _, l := range lanes {
 			at, ok := out[l.Lane]
-			covered := !s.IsWave() || slices.Contains(s.Topics, l.Identity.DstTopic)
+			covered := linkstate.Scope{Topics: s.Topics}.Has(l.Identity.DstTopic)
 			if covered && (!ok || s.At.Before(at)) {
 				out[l.Lane] = s.At
 			}
@@ -92,18 +92,20 @@ func (j *job) openReverseState(ctx context.Context) (err error) {
 	return j.reverseState.View.Barrier(ctx)
 }
 
+// missingLanes returns the reversed lanes whose partitions the old source lacks.
+func (j *job) missingLanes() []*lane {
+	return xslices.Filter(j.reversedLanes(), func(l *lane) bool { return !l.onOldSource })
+}
+
 // createMissingTopics runs the reverse link's topic sync once if the old source lacks a partition. The topics get their
 // current configs on the new source.
 func (j *job) createMissingTopics(ctx context.Context) (topicsync.Offered, error) {
 	made := make(topicsync.Offered)
-	for _, l := range j.reversedLanes() {
-		if l.onOldSource {
-			continue
-		}
-		s := topicsync.New(topicsync.Options{Link: j.Back, Links: []config.Link{j.Back}, Src: j.Forth.Dst, Dst: j.Forth.Src, Lanes: made, Journal: j.reverseState.Made, Logger: j.Forth.Log})
-		return made, s.Once(ctx)
+	if len(j.missingLanes()) == 0 {
+		return made, nil
 	}
-	return made, nil
+	s := topicsync.New(topicsync.Options{Link: j.Back, Links: []config.Link{j.Back}, Src: j.Forth.Dst, Dst: j.Forth.Src, Lanes: made, Journal: j.reverseState.Made, Logger: j.Forth.Log})
+	return made, s.Once(ctx)
 }
 
 // turnedLanes returns the starting state of each lane of the reverse link. made is the result of createMissingTopics.
