@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -60,7 +61,8 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	if err != nil {
 		return nil, err
 	}
-	if unknown := unknownTopics(p, o.Topics); len(unknown) > 0 {
+	copied := xslices.Set(p.Lanes, func(l Lane) string { return l.Topic })
+	if unknown := xslices.Filter(o.Topics, func(topic string) bool { return !copied[topic] }); len(unknown) > 0 {
 		return nil, s.unknownTopicsError(unknown)
 	}
 	if o.Transactions == config.TransactionsWhole && p.cut == nil && !o.Planned && !s.Link.KeepsTransactions() {
@@ -79,12 +81,12 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	default:
 		p.Problems = append(p.Problems, finding.FailedOver.New(r.Cause, r.Next, r.Topics...))
 	}
-	plan := buildPlan(p, o, j.actions())
+	plan := buildPlan(p, o, j.actions(nil))
 	if state.Whole == nil { // otherwise the run has them
 		plan.Transactions = p.planCut(j.recordsAtRisk(ctx, p.Lanes))
 	}
 	plan.Clients = j.clientsText()
-	return j.asJob(plan, nil), nil
+	return &Job{Plan: plan, Standby: s, Picture: &j.observed, Actions: j.actions}, nil
 }
 
 // buildPlan returns the steps, the expected loss and the verdict of a failover from the observed state p.
@@ -105,15 +107,6 @@ func LinkStop(view *offsetsync.View) (offsetsync.Stop, bool) {
 		return *stop, true
 	}
 	return offsetsync.Stop{}, false
-}
-
-func unknownTopics(p Picture, topics []string) (unknown []string) {
-	for _, t := range topics {
-		if !slices.ContainsFunc(p.Lanes, func(l Lane) bool { return l.Topic == t }) {
-			unknown = append(unknown, t)
-		}
-	}
-	return unknown
 }
 
 func (s *Standby) unknownTopicsError(unknown []string) error {
@@ -147,12 +140,5 @@ func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error
 	if run.Step(StepReserve) != nil {
 		j.reserve = &reservePlan{}
 	}
-	return j.asJob(run.Plan, &run), nil
-}
-
-func (j *job) asJob(plan model.FailoverPlan, run *model.FailoverRun) *Job {
-	return &Job{Plan: plan, Standby: j.Standby, Picture: &j.observed, Unfinished: run, Actions: func(h *Hold) []Action {
-		j.hold = h
-		return j.actions()
-	}}
+	return &Job{Plan: run.Plan, Standby: s, Picture: &j.observed, Unfinished: &run, Actions: j.actions}, nil
 }

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -78,11 +79,8 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, scope
 	if o.Suspect == SuspectFollow {
 		acceptSuspects(&in)
 	}
-	var names []string
-	for name := range xslices.Union(maps.Keys(in.Source.Groups), maps.Keys(in.Bases)) {
-		names = append(names, filter.Target(name))
-	}
-	in.Target = s.readTargetGroups(ctx, names)
+	names := slices.Collect(xslices.Union(maps.Keys(in.Source.Groups), maps.Keys(in.Bases)))
+	in.Target = s.readTargetGroups(ctx, xslices.Map(names, filter.Target))
 	rows = checkpoint.Plan(in)
 	for i := range rows {
 		r := &rows[i]
@@ -149,16 +147,7 @@ func (s *Standby) readHighWatermarks(ctx context.Context, lanes map[checkpoint.K
 // leaves the source's end offsets unknown: each stored offset was checked against the end offset when it was synced, and the
 // last known end offset may be older than that.
 func (s *Standby) groupLanes(ctx context.Context, lanes []Lane, frozen map[model.Lane]Frozen) map[checkpoint.Key]checkpoint.Lane {
-	var parts []kafka.Part
-	for _, l := range lanes {
-		if l.Found && l.Led {
-			parts = append(parts, l.Part)
-		}
-	}
-	starts := map[kafka.Part]kafka.Offset{}
-	if len(parts) > 0 {
-		starts = s.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
-	}
+	starts := s.listTargetStarts(ctx, lanes)
 	out := make(map[checkpoint.Key]checkpoint.Lane, len(lanes))
 	for _, l := range lanes {
 		g := checkpoint.Lane{DstTopic: l.Part.Topic, SrcStart: -1, SrcEnd: -1, DstStart: -1, DstEnd: -1, Readable: l.Readable, Incomplete: l.Missing() > 0}
@@ -203,11 +192,7 @@ func outcomes(rows []checkpoint.Row) []model.GroupOutcome {
 		o.Again = again
 		worst[r.Group] = o
 	}
-	var out []model.GroupOutcome
-	for _, name := range slices.Sorted(maps.Keys(worst)) {
-		out = append(out, worst[name])
-	}
-	return out
+	return slices.SortedFunc(maps.Values(worst), func(a, b model.GroupOutcome) int { return cmp.Compare(a.Group, b.Group) })
 }
 
 // outcomeDetail explains a row's state, and says how far the group is ahead on the target.
@@ -232,11 +217,6 @@ func suspects(rows []checkpoint.Row) (names []string) {
 }
 
 func countGroups(rows []checkpoint.Row) int {
-	names := make(map[string]bool)
-	for _, r := range rows {
-		if r.Topic != "" {
-			names[r.Group] = true
-		}
-	}
-	return len(names)
+	withOffset := xslices.Filter(rows, func(r checkpoint.Row) bool { return r.Topic != "" })
+	return len(xslices.Set(withOffset, func(r checkpoint.Row) string { return r.Group }))
 }

@@ -58,7 +58,7 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 	if err := j.view.Barrier(ctx); err != nil {
 		return nil, nil, err
 	}
-	last, _, held := j.currentHold()
+	last, held := j.currentHold()
 	if held && !takeOver {
 		if err := j.awaitRelease(ctx, last); err != nil {
 			return nil, nil, err
@@ -72,7 +72,7 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 	if err := j.view.Barrier(ctx); err != nil {
 		return nil, nil, err
 	}
-	if now, _, _ := j.currentHold(); now.ID != h.id {
+	if now, _ := j.currentHold(); now.ID != h.id {
 		return nil, nil, &BusyError{Run: now.Run, Host: now.Host, Since: now.At}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -145,7 +145,7 @@ func (h *Hold) sendHeartbeats(ctx context.Context, lost context.CancelCauseFunc)
 
 // Check returns [ErrTaken] if the records read from the state topic so far show another holder.
 func (h *Hold) Check() error {
-	if now, _, _ := h.journal.currentHold(); now.ID != h.id {
+	if now, _ := h.journal.currentHold(); now.ID != h.id {
 		return fmt.Errorf("%w: %s", ErrTaken, now.Host)
 	}
 	return nil

@@ -112,7 +112,7 @@ func (j *Journal) read(e statelog.Entry) error {
 	defer j.mu.Unlock()
 	switch {
 	case parts[1] == keyHold && len(parts) == 3:
-		return decode(e, func(h holdRecord) { j.appendHoldLocked(h) }, func() {})
+		return decode(e, j.appendHoldLocked, func() {})
 	case parts[1] == keyBeat && len(parts) == 3:
 		return decode(e, func(b beatRecord) { j.beats[parts[2]] = b }, func() {})
 	case parts[1] == keyState && len(parts) == 4:
@@ -268,12 +268,11 @@ func (j *Journal) keptLocked(run, name string) [][]byte {
 	return out
 }
 
-// currentHold returns the newest valid hold and its last heartbeat, or false if the lease was never taken.
-func (j *Journal) currentHold() (holdRecord, beatRecord, bool) {
+// currentHold returns the newest valid hold, or false if the lease was never taken.
+func (j *Journal) currentHold() (holdRecord, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	h := j.newestHoldLocked()
-	return h, j.beats[h.ID], len(j.holds) > 0
+	return j.newestHoldLocked(), len(j.holds) > 0
 }
 
 // expiredTombstones returns tombstones for the state and data of runs that are neither open nor among the newest. Hold records

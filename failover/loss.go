@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -122,7 +121,7 @@ func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[mod
 		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 			if run.Step(StepReserve) != nil && lost.To != nil && *lost.To > l.State.Cursor.Dst {
-				a.unreserved = append(a.unreserved, fmt.Sprintf("%s/%d", l.Topic, l.Partition))
+				a.unreserved = append(a.unreserved, l.name())
 			}
 		}
 		why := uncertain[l.Lane]

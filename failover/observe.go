@@ -277,7 +277,7 @@ func (s *Standby) storedState(scope linkstate.Scope) Picture {
 
 // narrow removes all but the named topics, or nothing if none is named.
 func narrow(all map[string]SourceTopic, topics []string) {
-	maps.DeleteFunc(all, func(name string, _ SourceTopic) bool { return len(topics) > 0 && !slices.Contains(topics, name) })
+	maps.DeleteFunc(all, func(name string, _ SourceTopic) bool { return !linkstate.Scope{Topics: topics}.Has(name) })
 }
 
 // markExtra marks the partitions that only the target has.
@@ -289,18 +289,18 @@ func (p *Picture) markExtra() {
 	}
 }
 
-// readTargetStarts reads the mirrors' log start offsets.
+// listTargetStarts lists the log start offsets of the mirrors that have been copied to and have a leader.
+func (s *Standby) listTargetStarts(ctx context.Context, lanes []Lane) map[kafka.Part]kafka.Offset {
+	led := xslices.Filter(lanes, func(l Lane) bool { return l.Found && l.Led })
+	if len(led) == 0 {
+		return nil
+	}
+	return s.Dst.ListOffsets(ctx, xslices.Map(led, func(l Lane) kafka.Part { return l.Part }), kafka.AtStart, false)
+}
+
+// readTargetStarts sets the lanes' TargetStart, or Err where it cannot.
 func (s *Standby) readTargetStarts(ctx context.Context, lanes []Lane) {
-	var parts []kafka.Part
-	for _, l := range lanes {
-		if l.Found && l.Led {
-			parts = append(parts, l.Part)
-		}
-	}
-	if len(parts) == 0 {
-		return
-	}
-	starts := s.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
+	starts := s.listTargetStarts(ctx, lanes)
 	for i := range lanes {
 		l := &lanes[i]
 		if start, ok := starts[l.Part]; ok && start.Err == nil {
@@ -340,7 +340,7 @@ func (s *Standby) buildLanes(parts map[model.Lane]kafka.Part, meta kafka.Meta) [
 // markStopped marks the lane as stopped for reason r, as a node would. A stopped lane keeps its reason, unless that is a
 // deleted source topic.
 func (l *Lane) markStopped(r model.Reason) {
-	if l.Seen.State != model.StateStopped || l.Seen.Reason == model.ReasonSourceDeleted {
+	if l.Seen.State != model.StateStopped || l.deleted() {
 		l.Seen.State = model.StateStopped
 		l.Seen.Reason = r
 		l.Seen.Since = time.Time{}

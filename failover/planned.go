@@ -68,11 +68,8 @@ func QuietFor(o model.FailoverOptions) time.Duration {
 }
 
 // sourceTopics are the names of the run's topics on the source.
-func (j *job) sourceTopics() (topics []string) {
-	for _, lanes := range byTopic(j.observed.Lanes) {
-		topics = append(topics, lanes[0].Topic)
-	}
-	return topics
+func (j *job) sourceTopics() []string {
+	return xslices.SortedKeys(j.observed.Lanes, func(l Lane) string { return l.Topic })
 }
 
 // fenceChanges lists the topics and quotas that a fence changes, so that an undo reverts only those.
@@ -166,7 +163,7 @@ func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
 	for _, l := range p.Lanes {
 		part := kafka.Part{Topic: l.Topic, Partition: l.Partition}
 		switch {
-		case l.Seen.Reason == model.ReasonSourceDeleted || replicator.Ended(l.State) || l.Moved:
+		case l.deleted() || replicator.Ended(l.State) || l.Moved:
 			delete(lanes, part) // no more records of this partition are copied
 		case !l.Extra && selects(l.Topic):
 			lanes[part] = l.Lane

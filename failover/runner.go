@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -34,11 +36,9 @@ type Result struct {
 
 // Steps returns the plan's lines for actions.
 func Steps(actions []Action) []model.FailoverStep {
-	steps := make([]model.FailoverStep, len(actions))
-	for i, a := range actions {
-		steps[i] = model.FailoverStep{Name: a.Name, Does: a.Does, Lanes: a.Lanes, CanUndo: a.CanUndo}
-	}
-	return steps
+	return xslices.Map(actions, func(a Action) model.FailoverStep {
+		return model.FailoverStep{Name: a.Name, Does: a.Does, Lanes: a.Lanes, CanUndo: a.CanUndo}
+	})
 }
 
 // Runner executes and undoes the steps of a run.
@@ -81,7 +81,6 @@ func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, action
 
 func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s *model.FailoverStep, a Action) error {
 	was := *s
-	before := was.State
 	s.State = model.RunRunning
 	s.Began = time.Now()
 	s.Ended = time.Time{}
@@ -96,8 +95,8 @@ func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s
 	s.Ended = time.Now()
 	s.Detail = res.Detail
 	switch {
-	case errors.Is(err, ErrNotBegun) && before == model.RunWaiting:
-		s.State = before
+	case errors.Is(err, ErrNotBegun) && was.State == model.RunWaiting:
+		s.State = model.RunWaiting
 		s.Began = time.Time{}
 		s.Ended = time.Time{}
 		s.Detail = err.Error()
@@ -106,11 +105,9 @@ func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s
 		s.State, s.Detail = model.RunFailed, err.Error()
 		if ctx.Err() != nil {
 			s.State = model.RunInterrupted
-			err = fmt.Errorf("step %s: %w", a.Name, context.Cause(ctx))
-		} else {
-			err = fmt.Errorf("step %s: %w", a.Name, err)
+			err = context.Cause(ctx)
 		}
-		return err
+		return fmt.Errorf("step %s: %w", a.Name, err)
 	case res.Left != "":
 		s.State, s.Detail = model.RunPartly, res.Left
 	case res.Skipped:
@@ -164,8 +161,8 @@ func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, acti
 			return run, fmt.Errorf("run %s: step %s was started: %w", run.ID, a.Name, ErrFinal)
 		}
 	}
-	for i := len(actions) - 1; i >= 0; i-- {
-		a, s := actions[i], run.Step(actions[i].Name)
+	for _, a := range slices.Backward(actions) {
+		s := run.Step(a.Name)
 		if a.Undo == nil || !run.Started(a.Name) || s.State == model.RunAborted {
 			continue
 		}

@@ -44,7 +44,7 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 		return Result{Detail: "all lanes have ended"}, nil
 	}
 	began := time.Now()
-	t, err := j.takeTerm(ctx, run)
+	t, err := TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, replicator.EndOwner(run.ID))
 	if err != nil {
 		return Result{}, err
 	}
@@ -100,7 +100,8 @@ func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Te
 	began := time.Now()
 	lanes := slices.Clone(todo)
 	last := map[kafka.Part]term.Outcome{}
-	wait := waiting.Begin(ctx, "the seals on cluster "+j.Dst.Name(), j.Dst.TopicsCause(topicsOf(todo)...))
+	mirrors := xslices.SortedKeys(todo, func(s replicator.Shutting) string { return s.Part.Topic })
+	wait := waiting.Begin(ctx, "the seals on cluster "+j.Dst.Name(), j.Dst.TopicsCause(mirrors...))
 	defer wait.End(ctx)
 	for backoff := (pause.Backoff{First: sealBackoff, Max: sealBackoffMax}); ; {
 		out, err := replicator.Shut(ctx, j.Store, j.View, sealer, t, todo, time.Now())
@@ -137,10 +138,6 @@ func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Te
 	return Result{Detail: fmt.Sprintf("%s, %s", all, sealer.Way())}, ctx.Err()
 }
 
-func topicsOf(lanes []replicator.Shutting) []string {
-	return xslices.SortedKeys(lanes, func(s replicator.Shutting) string { return s.Part.Topic })
-}
-
 // denied reports whether a seal failed for lack of an ACL, so that a retry cannot help.
 func denied(err error) bool { return errors.Is(err, term.ErrDenied) || errors.Is(err, term.ErrOldID) }
 
@@ -152,11 +149,6 @@ func (j *job) unsettled() (out []replicator.Shutting) {
 		}
 	}
 	return out
-}
-
-// takeTerm starts a new term that this run owns.
-func (j *job) takeTerm(ctx context.Context, run *model.FailoverRun) (model.Term, error) {
-	return TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, replicator.EndOwner(run.ID))
 }
 
 // TakeTerm starts and stores a new term of a link whose state topic is on cluster c. No records are copied in that term. If a
@@ -286,12 +278,11 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 			}
 		}
 		errs := replicator.Final(ctx, j.Dst, j.Store, j.View, t, todo)
-		left := fmt.Sprintf("%s not sealed yet", phrase.Count(unsealed, "lane"))
 		if len(errs) == 0 && unsealed == 0 {
 			return Result{Detail: phrase.Count(len(j.observed.Lanes), "lane")}, nil
 		}
 		if len(errs) == 0 {
-			return Result{Left: left}, nil
+			return Result{Left: phrase.Count(unsealed, "lane") + " not sealed yet"}, nil
 		}
 		if try < 5 && pause.For(ctx, sealBackoff) {
 			continue

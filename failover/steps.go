@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -45,8 +46,9 @@ type job struct {
 	reserve   *reservePlan // nil if the run has no such step
 }
 
-// actions are the steps of a failover, in order.
-func (j *job) actions() []Action {
+// actions returns the steps of a failover, in order. They store their data through h, which is nil in a plan.
+func (j *job) actions(h *Hold) []Action {
+	j.hold = h
 	lanes := len(j.observed.Lanes)
 	var out []Action
 	if len(j.Hooks.BeforeFailover) > 0 {
@@ -137,11 +139,8 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 // stop stores the record that makes nodes stop copying. It is durable before the run takes a term, so any node that takes a
 // newer term reads it.
 func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	s := offsetsync.Stop{ID: run.ID, By: string(run.Plan.Kind) + " " + run.ID, Reason: run.Reason, At: run.Stopped(), Topics: run.Plan.Options.Topics,
+	s := offsetsync.Stop{ID: run.ID, By: string(run.Plan.Kind) + " " + run.ID, Reason: cmp.Or(run.Reason, "failover"), At: run.Stopped(), Topics: run.Plan.Options.Topics,
 		Restores: run.Plan.Kind == model.KindFailback}
-	if s.Reason == "" {
-		s.Reason = "failover"
-	}
 	if err := j.Store.PutStop(ctx, s); err != nil {
 		return Result{}, fmt.Errorf("store the stop: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/grace"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -65,16 +66,14 @@ func (s *Standby) readUnplannedGroups(ctx context.Context, p *Picture) checkpoin
 	if err != nil || !s.Link.Groups.Sync {
 		return checkpoint.Picture{}
 	}
-	planned := make(map[string]map[checkpoint.Key]bool)
-	for _, r := range p.Groups {
-		if planned[r.Group] == nil {
-			planned[r.Group] = make(map[checkpoint.Key]bool)
-		}
-		planned[r.Group][r.Key] = true
+	type offset struct {
+		group string
+		key   checkpoint.Key
 	}
+	planned := xslices.Set(p.Groups, func(r checkpoint.Row) offset { return offset{r.Group, r.Key} })
 	sources := make(map[string]string) // by the name on the target
 	for name, g := range p.Inventory.Groups {
-		if slices.ContainsFunc(g.Unsynced, func(o SourceOffset) bool { return !planned[name][o.key()] }) {
+		if slices.ContainsFunc(g.Unsynced, func(o SourceOffset) bool { return !planned[offset{name, o.key()}] }) {
 			sources[filter.Target(name)] = name
 		}
 	}

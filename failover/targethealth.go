@@ -196,15 +196,12 @@ type writtenPartition struct {
 
 // minISRs returns min.insync.replicas of the partitions' topics, as far as it can be read.
 func (s *Standby) minISRs(ctx context.Context, b brokerStates, parts []writtenPartition) map[string]int {
-	var topics []string
-	for _, p := range parts {
-		topics = append(topics, p.topic)
-	}
+	topics := slices.Compact(xslices.Map(parts, func(p writtenPartition) string { return p.topic }))
 	out := make(map[string]int)
 	brokers := b.responding()
 	for _, broker := range brokers[:min(len(brokers), 2)] {
 		request, cancel := context.WithTimeout(ctx, kafka.BrokerPatience)
-		described, err := s.Dst.DescribeTopics(request, broker, slices.Compact(slices.Clone(topics)), "min.insync.replicas")
+		described, err := s.Dst.DescribeTopics(request, broker, topics, "min.insync.replicas")
 		cancel()
 		for _, c := range described {
 			value, _ := c.Value("min.insync.replicas")

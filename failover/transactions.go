@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -81,7 +82,7 @@ func (j *job) rangesOf(lanes []Lane, o atrisk.Observation, stale func(Lane) bool
 	copies := j.stillCopied()
 	selects := selector(j.Link)
 	for _, l := range lanes {
-		outsideWave := len(j.opts.Topics) > 0 && !slices.Contains(j.opts.Topics, l.Topic)
+		outsideWave := !linkstate.Scope{Topics: j.opts.Topics}.Has(l.Topic)
 		dropped := l.deleted() || !selects(l.Topic) || outsideWave && !copies(l.Topic)
 		if l.State.Map == nil || dropped && !l.Moved {
 			continue

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -62,13 +63,8 @@ func (s *Standby) quotaFindings(ctx context.Context, lanes []Lane, quotas []read
 func (s *Standby) largestMerged(ctx context.Context, lanes []Lane) (largest int32) {
 	ctx, done := waiting.Optional(ctx, kafka.BrokerPatience)
 	defer done()
-	var mirrors []string
-	for i := range lanes {
-		if lanes[i].Found {
-			mirrors = append(mirrors, lanes[i].Part.Topic)
-		}
-	}
-	mirrors = slices.Compact(mirrors)
+	copied := xslices.Filter(lanes, func(l Lane) bool { return l.Found })
+	mirrors := xslices.SortedKeys(copied, func(l Lane) string { return l.Part.Topic })
 	limits, _ := topicsync.ReadLimits(ctx, s.Dst, mirrors) // a lane that cannot read them assumes the default too
 	for _, name := range mirrors {
 		largest = max(largest, cmp.Or(limits[name].MaxMessageBytes, config.AutoMergeBytes))

@@ -96,12 +96,10 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 
 // cursors returns the source offsets at which a stop's lanes have ended.
 func (w *Watch) cursors(stop offsetsync.Stop) map[kafka.Part]int64 {
+	scope := linkstate.Scope{Topics: stop.Topics}
 	out := make(map[kafka.Part]int64)
 	for _, id := range w.view.Lanes() {
-		if len(stop.Topics) > 0 && !slices.Contains(stop.Topics, id.Topic) {
-			continue
-		}
-		if st, ok := w.view.Lane(id); ok && replicator.Ended(st) {
+		if st, ok := w.view.Lane(id); ok && scope.Has(id.Topic) && replicator.Ended(st) {
 			out[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = st.Cursor.Src
 		}
 	}

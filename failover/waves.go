@@ -33,14 +33,13 @@ type waveLoss struct {
 func (s *Standby) waveLosses() map[string]waveLoss {
 	losses := make(map[string]waveLoss)
 	for _, f := range s.State().Failovers {
-		run := f.Run
 		if !f.IsWave() {
 			continue
 		}
-		for _, r := range run.Plan.RPO {
+		for _, r := range f.Run.Plan.RPO {
 			counted := r.Records != nil && !r.AtLeast
-			drained := counted && run.Plan.Options.Planned
-			losses[r.Topic] = waveLoss{TopicRisk: r, drained: drained, lacking: !drained && (!counted || *r.Records > 0 || r.AsOf.Before(run.Plan.At))}
+			drained := counted && f.Run.Plan.Options.Planned
+			losses[r.Topic] = waveLoss{TopicRisk: r, drained: drained, lacking: !drained && (!counted || *r.Records > 0 || r.AsOf.Before(f.Run.Plan.At))}
 		}
 	}
 	return losses

@@ -62,7 +62,7 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 		return nil, err
 	}
 	plan, err := j.plan(ctx)
-	return j.asJob(plan, nil), err
+	return &failover.Job{Plan: plan, Standby: j.Standby, Actions: j.actions}, err
 }
 
 // Resume returns the link's unfinished discard.
@@ -79,7 +79,7 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	return j.asJob(run.Plan, &run), nil
+	return &failover.Job{Plan: run.Plan, Standby: j.Standby, Unfinished: &run, Actions: j.actions}, nil
 }
 
 // choose returns the failover to discard. Without an id that is only ever the newest one, so that a repeated command does not discard
@@ -115,13 +115,6 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (_ *job, e
 	return j, err
 }
 
-func (j *job) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failover.Job {
-	return &failover.Job{Plan: plan, Standby: j.Standby, Unfinished: run, Actions: func(h *failover.Hold) []failover.Action {
-		j.hold = h
-		return j.actions()
-	}}
-}
-
 // covers returns a function that reports whether the discarded failover has moved a topic.
 func (j *job) covers() func(topic string) bool {
 	state, scope := j.State(), linkstate.ScopeOf(j.failover.Plan)
@@ -139,9 +132,11 @@ func (j *job) staying() []string {
 	return slices.DeleteFunc(j.WaveTopics(), func(topic string) bool { return slices.Contains(j.chosen.Topics, topic) })
 }
 
-func (j *job) actions() []failover.Action {
+// actions returns the steps of a discard, in order. They store their data through h, which is nil in a plan.
+func (j *job) actions(h *failover.Hold) []failover.Action {
+	j.hold = h
 	dst, emptied := j.Dst.Name(), len(j.emptied())
-	exports := nothingToExport
+	exports := "nothing: no partition to empty has a client's records"
 	if n := j.written(); n > 0 {
 		exports = fmt.Sprintf("exports up to %s of %s to %s", phrase.Count(int(n), "record"), dst, j.o.Export.Located(j.o.Export.File("RUN")))
 	}

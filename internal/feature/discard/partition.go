@@ -190,7 +190,7 @@ func (j *job) existing() []kafka.Part {
 // compare decides about a partition that the link has copied to.
 func (j *job) compare(ctx context.Context, p *partition, l *failover.Lane, frozen map[model.Lane]failover.Frozen, codecs *batch.Codecs) (err error) {
 	st, _ := j.View.Lane(l.Lane)
-	p.open = st.Fault != nil || !replicator.Ended(st) && !strings.HasPrefix(st.Opening.Term.Owner, ownerPrefix)
+	p.open = st.Fault != nil || !replicator.Ended(st) && !strings.HasPrefix(st.Opening.Term.Owner, offsetsync.DiscardOwner)
 	if p.open {
 		return nil
 	}

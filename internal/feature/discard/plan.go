@@ -34,7 +34,7 @@ func (j *job) plan(ctx context.Context) (model.FailoverPlan, error) {
 	found, err := j.judge(ctx, min(planWatch, failover.QuietFor(j.chosen)))
 	plan := model.FailoverPlan{Link: j.Link.Name, Kind: model.KindDiscard, Options: j.chosen, Excluded: j.failover.Plan.Excluded, At: time.Now().UTC(), Safe: "yes", Findings: found,
 		Because: model.Texts(found, model.LevelUnsafe), Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...),
-		Steps: failover.Steps(j.actions()), RPO: []model.TopicRisk{}}
+		Steps: failover.Steps(j.actions(nil)), RPO: []model.TopicRisk{}}
 	if len(plan.Because) > 0 {
 		plan.Safe = "no"
 	}

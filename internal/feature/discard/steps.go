@@ -25,9 +25,6 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// ownerPrefix begins the owner of the term in which a discard reopens lanes.
-const ownerPrefix = offsetsync.DiscardOwner
-
 // quiet repeats the plan's checks for the whole period, and keeps what it has measured.
 func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
 	period := failover.QuietFor(j.chosen)
@@ -41,8 +38,6 @@ func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (failover.Result,
 	}
 	return failover.Result{Detail: "no writes for " + period.String()}, failover.KeepAll(ctx, j.hold, keptPartitions, j.parts)
 }
-
-const nothingToExport = "nothing: no partition to empty has a client's records"
 
 func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if j.written() == 0 {
@@ -101,7 +96,7 @@ func (j *job) empty(ctx context.Context, run *model.FailoverRun) (failover.Resul
 
 // reopen stores where each lane resumes. Nothing is copied in its term; a node takes a newer one.
 func (j *job) reopen(ctx context.Context, run *model.FailoverRun) error {
-	t, err := failover.TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, ownerPrefix+run.ID)
+	t, err := failover.TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, offsetsync.DiscardOwner+run.ID)
 	if err != nil {
 		return err
 	}
