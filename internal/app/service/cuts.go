@@ -41,16 +41,16 @@ func newCutter(e *linkEnv, once bool) *cutter {
 }
 
 func (c *cutter) scope(once bool) pending.Scope {
-	cfg := c.Sinks.Apply(*c.selection.Load())
+	cfg, state := c.Sinks.Apply(*c.selection.Load()), c.state()
 	claim, _ := c.View.Claim()
 	filter, err := cfg.Groups.Filter()
-	s := pending.Scope{Link: cfg, Cluster: claim.SourceCluster, Moved: c.state().HandedOver(), Transactional: c.Seen.TransactionalTopics(),
+	s := pending.Scope{Link: cfg, Cluster: claim.SourceCluster, Moved: state.HandedOver(), Transactional: c.Seen.TransactionalTopics(),
 		Paused: xslices.Set(c.View.Pauses(), func(p model.Pause) string { return p.Topic }),
 		Syncs:  func(group string) bool { return err == nil && cfg.Groups.Sync && filter.Excludes(group) == "" }}
 	if once {
 		s.Patience = oncePatience
 	}
-	if run, open := c.Runs.Open(); open && run.Step(failover.StepDrain) != nil && run.Step(failover.StepDrain).State == model.RunRunning {
+	if run := state.Open; run != nil && run.Step(failover.StepDrain) != nil && run.Step(failover.StepDrain).State == model.RunRunning {
 		s.Patience = drainPatience
 	}
 	return s

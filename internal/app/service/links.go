@@ -91,7 +91,7 @@ func (s *links) set(list []*running) {
 func (s *links) ownStatus() []replicator.LinkStatus {
 	var out []replicator.LinkStatus
 	for _, r := range s.now() {
-		st := r.ownStatus()
+		st := r.ownStatus(nil)
 		if r.link != nil && (r.link.placement.Shared() || r.failedOver.Load() != nil) {
 			st.Lanes = slices.DeleteFunc(st.Lanes, func(l model.LaneStatus) bool { return l.State == model.StateClosed })
 		}
@@ -104,7 +104,7 @@ func (s *links) ownStatus() []replicator.LinkStatus {
 func (s *links) ownLanes(name string) []model.LaneStatus {
 	for _, r := range s.now() {
 		if r.cfg.Name == name && r.link != nil {
-			return r.ownStatus().Lanes
+			return r.ownStatus(nil).Lanes
 		}
 	}
 	return nil

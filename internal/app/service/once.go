@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -133,10 +134,7 @@ func (l *link) noteOnce(ctx context.Context) {
 
 // presentEnds asks the source's leaders how far each lane can be read now.
 func (l *link) presentEnds(ctx context.Context) (map[model.Lane]int64, error) {
-	var parts []kafka.Part
-	for _, s := range l.manager.Status().Lanes {
-		parts = append(parts, kafka.Part{Topic: s.Topic, Partition: s.Partition})
-	}
+	parts := xslices.Map(l.manager.Status().Lanes, func(s model.LaneStatus) kafka.Part { return kafka.Part{Topic: s.Topic, Partition: s.Partition} })
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	ends := make(map[model.Lane]int64, len(parts))

@@ -125,9 +125,9 @@ func (r *running) stateText(a api.Link) string {
 	}
 	if l := r.link; l != nil {
 		all := l.Verified.Mismatches()
-		open := slices.DeleteFunc(all, func(m verify.Mismatch) bool { return m.Ack != nil })
+		open := xslices.Count(all, func(m verify.Mismatch) bool { return m.Ack == nil })
 		text += fmt.Sprintf("%p", l.selection.Load())
-		text += fmt.Sprintln(l.ready.Load(), l.placement.Leads(), len(l.stateWatch.findings()), len(all), len(open))
+		text += fmt.Sprintln(l.ready.Load(), l.placement.Leads(), len(l.stateWatch.findings()), len(all), open)
 		text += l.inputsText(time.Now())
 	}
 	return text

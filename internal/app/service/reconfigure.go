@@ -127,14 +127,12 @@ func (s *links) retune(ctx context.Context, there map[string]*running, names []s
 
 // remake constructs a link without starting it. If that fails, the result is a stopped link with the error.
 func (s *links) remake(cfg config.Link, all *config.Config, how Mode) *running {
-	r := &running{cfg: cfg, done: make(chan struct{})}
 	l, err := s.n.newLink(cfg, all, how)
+	r := &running{cfg: cfg, link: l, done: make(chan struct{})}
 	if err != nil {
 		s.n.log.Error("link stopped", "link", cfg.Name, "error", err)
 		r.noted = true
 		r.close(err)
-		return r
 	}
-	r.link = l
 	return r
 }

@@ -57,14 +57,10 @@ func (b *nodeBackend) addMissing(ctx context.Context, r *running, o model.Order)
 }
 
 // PlanFailover implements api.FailoverKeeper.
-func (k runKeeper) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (plan model.FailoverPlan, err error) {
-	d := k.runner(ctx)
-	defer d.Offline.Close()
-	err = limitWaits(ctx, requestStall, func(ctx context.Context) (err error) {
-		plan, err = d.PlanFailover(ctx, link, k.withDefaults(o))
-		return err
+func (k runKeeper) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
+	return offline(ctx, k.b.n, func(ctx context.Context, own *standby.Offline) (model.FailoverPlan, error) {
+		return k.runner(own).PlanFailover(ctx, link, k.withDefaults(o))
 	})
-	return plan, asRefusal(err)
 }
 
 // Failover implements api.FailoverKeeper. The run continues if the caller disconnects.
@@ -77,7 +73,7 @@ func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequ
 	ctx = waiting.ShareTime(ctx)
 	done, status := make(chan answer, 1), fmt.Sprintf("lockstep %s status %s", k.kind.Command(), link)
 	go func() {
-		d := k.runner(context.WithoutCancel(ctx))
+		d := k.runner(standby.NewOffline(context.WithoutCancel(ctx), k.b.n.links.config(), k.b.n.log))
 		defer d.Offline.Close()
 		var run model.FailoverRun
 		err := limitWaits(context.WithoutCancel(ctx), runStall, func(ctx context.Context) (err error) {
@@ -159,14 +155,13 @@ func (b *nodeBackend) StoredRuns(ctx context.Context) (all []model.FailoverRun) 
 	return all
 }
 
-// runner has clients of its own: what it works on must not end with the link that it ends. A failback exports to the data
+// runner needs clients of its own: what it works on must not end with the link that it ends. A failback exports to the data
 // directory, which may be the only writable one.
-func (k runKeeper) runner(ctx context.Context) *standby.Runner {
+func (k runKeeper) runner(own *standby.Offline) *standby.Runner {
 	n := k.b.n
 	file := filepath.Join(n.cfg.Node.DataDir, standby.ExportName)
 	if abs, err := filepath.Abs(file); err == nil { // the caller does not know the service's working directory
 		file = abs
 	}
-	return &standby.Runner{RunOptions: standby.RunOptions{Kind: k.kind, Export: file, Node: n.cfg.Node.ID},
-		Offline: standby.NewOffline(ctx, n.links.config(), n.log)}
+	return &standby.Runner{RunOptions: standby.RunOptions{Kind: k.kind, Export: file, Node: n.cfg.Node.ID}, Offline: own}
 }

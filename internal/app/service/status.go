@@ -132,11 +132,9 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 	return f
 }
 
-// ownStatus returns the link's status with the lanes of this node. The lanes of a failed or failed-over link are shown as
-// stopped or closed, whatever their last state was.
-func (r *running) ownStatus() replicator.LinkStatus { return r.ownStatusInto(nil) }
-
-func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkStatus) {
+// ownStatus returns the link's status with the lanes of this node, in buffer if they fit. The lanes of a failed or failed-over link
+// are shown as stopped or closed, whatever their last state was.
+func (r *running) ownStatus(buffer []model.LaneStatus) (s replicator.LinkStatus) {
 	s.Link = r.cfg.Name
 	if r.link != nil {
 		s = r.link.manager.StatusInto(buffer)
@@ -183,7 +181,7 @@ const (
 func (r *running) failed() bool { return r.over() && r.err != nil }
 
 // status returns the link's status with the lanes of all nodes.
-func (r *running) status() replicator.LinkStatus { return r.withOthers(r.ownStatus()) }
+func (r *running) status() replicator.LinkStatus { return r.withOthers(r.ownStatus(nil)) }
 
 func (r *running) withOthers(s replicator.LinkStatus) replicator.LinkStatus {
 	if r.link != nil {

@@ -76,7 +76,7 @@ func (t *traffic) recent(now time.Time) []api.Traffic {
 
 // sample reads the lanes of all nodes into b, adds them to the link's traffic, and returns the link's figures.
 func (r *running) sample(b *laneBuffers) replicator.LinkStatus {
-	s, now := r.ownStatusInto(b.own), time.Now()
+	s, now := r.ownStatus(b.own), time.Now()
 	if cap(s.Lanes) > cap(b.own) {
 		b.own = s.Lanes
 	}

@@ -38,10 +38,7 @@ func LaneDetail(a api.Lane, view *offsetsync.View) api.LaneDetail {
 
 // Gaps returns all recorded gaps. One that has been repaired has no remedy.
 func Gaps(view *offsetsync.View) []api.Gap {
-	all, current := view.Gaps(), make(map[model.Gap]bool)
-	for _, g := range view.CurrentGaps() {
-		current[g] = true
-	}
+	all, current := view.Gaps(), xslices.SetOf(view.CurrentGaps())
 	out := make([]api.Gap, len(all))
 	for i, g := range all {
 		if out[i] = api.NewGap(g); !current[g] {

@@ -123,12 +123,7 @@ func CheckTopics(link string, scope drift.Scope, names []string) error {
 }
 
 // NotCopied returns the topics that are not in scope, which holds the link's topics that exist on both clusters.
-func NotCopied(scope drift.Scope, topics []string) (unknown []string) {
+func NotCopied(scope drift.Scope, topics []string) []string {
 	known := xslices.Set(scope.Topics, func(t drift.Topic) string { return t.Src })
-	for _, t := range topics {
-		if !known[t] {
-			unknown = append(unknown, t)
-		}
-	}
-	return unknown
+	return xslices.Filter(topics, func(t string) bool { return !known[t] })
 }

@@ -99,10 +99,7 @@ func OffsetsOfPass(link string, p checkpoint.Pass, req api.TranslateRequest) ([]
 	if p.At.IsZero() {
 		return nil, notYetLooked(p.Err)
 	}
-	rows := make(map[string][]checkpoint.Row)
-	for _, r := range p.Rows {
-		rows[r.Group] = append(rows[r.Group], r)
-	}
+	rows := xslices.Group(p.Rows, func(r checkpoint.Row) string { return r.Group })
 	names := WantedGroups(req, slices.Collect(maps.Keys(rows)))
 	var out []GroupOffset
 	for _, name := range names {

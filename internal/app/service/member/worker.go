@@ -297,13 +297,12 @@ func (w *worker) pruneReleases(v *cluster.View) {
 // reportRates reports each lane's throughput since the last call to the leader.
 func (w *worker) reportRates(now time.Time) {
 	elapsed := now.Sub(w.sampledAt).Seconds()
-	first := w.sampledAt.IsZero()
 	w.sampledAt = now
 	var rates []cluster.Rate
 	for _, s := range w.manager.Status().Lanes {
 		was, known := w.sampledBytes[s.Lane]
 		w.sampledBytes[s.Lane] = s.Bytes
-		if _, mine := w.assigned[s.Lane]; mine && known && !first && s.Bytes > was {
+		if _, mine := w.assigned[s.Lane]; mine && known && s.Bytes > was {
 			rates = append(rates, cluster.Rate{Lane: s.Lane, BytesPerSecond: float64(s.Bytes-was) / elapsed})
 		}
 	}

@@ -47,7 +47,7 @@ func (o *Offline) PlanAdoption(ctx context.Context, name string, progress func(m
 	} else if err != nil {
 		return nil, err
 	}
-	if p.state.LinkState(o.LinkConfig(name)).Stop != nil {
+	if p.state.LinkState(p.link).Stop != nil {
 		return []model.OrderStep{{Subject: name, State: string(model.ReasonFailedOver), Does: "copies nothing"}}, nil
 	}
 	if err := p.addTopics(ctx); err != nil {

@@ -24,11 +24,8 @@ func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 	case plan.Kind != model.KindFailover:
 		plan.Causes = diagnosis.OfSentences(plan)
 	default:
-		f := diagnosis.Facts{Findings: plan.Findings, Link: r.Offline.apiLink(s.Link), Renames: Renames(s.Link)}
+		f := diagnosis.Facts{Findings: plan.Findings, Link: r.Offline.apiLink(s.Link), Renames: Renames(s.Link), Run: s.State().Open}
 		f.Link.Pauses = shownPauses(s.View, s.Journal)
-		if run, open := s.Journal.Open(); open {
-			f.Run = &run
-		}
 		if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == finding.FailedOver.Name }) {
 			markFailedOver(ctx, &f.Link, s, job.Picture.Source == nil)
 		}

@@ -55,16 +55,8 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	if err != nil {
 		return r, err
 	}
-	if err := state.Drills.Keep(ctx, r); err != nil {
-		return r, &reportNotStoredError{err}
-	}
-	return r, nil
+	return r, state.Drills.Keep(ctx, r)
 }
-
-// reportNotStoredError says that a drill finished, but its report could not be written to the state topic.
-type reportNotStoredError struct{ error }
-
-func (e *reportNotStoredError) Unwrap() error { return e.error }
 
 // previewPromotion returns the changes that a failover would make to the target's configs, ACLs and quotas, and the users that
 // the target lacks. It changes nothing.

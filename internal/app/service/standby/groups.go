@@ -47,8 +47,7 @@ func (o *Offline) groupView(ctx context.Context, name string) (apiview.Groups, e
 	if err != nil {
 		return v, err
 	}
-	cfg := o.LinkConfig(name)
-	filter, err := cfg.Groups.Filter()
+	filter, err := o.LinkConfig(name).Groups.Filter()
 	if err != nil {
 		return v, err
 	}

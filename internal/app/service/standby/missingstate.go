@@ -8,6 +8,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -26,12 +27,7 @@ func explainMissingState(ctx context.Context, dst *kafka.Cluster, l config.Link)
 	if err != nil {
 		return fmt.Errorf("cluster %s has no topic %s, and its other topics cannot be listed: %w", l.Target, topic, err)
 	}
-	var mirrors []string
-	for _, name := range slices.Sorted(maps.Keys(meta.Topics)) {
-		if !meta.Topics[name].Internal && l.MayWrite(name) {
-			mirrors = append(mirrors, name)
-		}
-	}
+	mirrors := xslices.Filter(slices.Sorted(maps.Keys(meta.Topics)), func(name string) bool { return !meta.Topics[name].Internal && l.MayWrite(name) })
 	if len(mirrors) == 0 {
 		return fmt.Errorf("cluster %s has no topic %s: link %s never copied to it", l.Target, topic, l.Name)
 	}

@@ -62,7 +62,7 @@ func (r *Repair) Plan(ctx context.Context) ([]model.OrderStep, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		w := found[name]
-		step := model.OrderStep{Subject: found[name].subject, State: "too few replicas"}
+		step := model.OrderStep{Subject: w.subject, State: "too few replicas"}
 		switch a, adds := r.additions[name]; {
 		case adds && len(a.Assign) > 0:
 			step.Does = fmt.Sprintf("raises the replicas of %s to %d, using %s (id %s); then min.insync.replicas, if it is too low",
