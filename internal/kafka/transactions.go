@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/xslices"
 )
 
 // OpenTransaction is a transaction's part in one partition that has no marker yet.
@@ -43,11 +45,8 @@ func OpenTransactions(ctx context.Context, c *Cluster, parts []Part) (open []Ope
 		return open, undescribed
 	}
 	// A coordinator drops a partition only after its marker. So a transaction that has just ended is missing from a second response.
-	still := make(map[OpenTransaction]bool)
 	again, undescribed := c.openOnLeaders(ctx, parts)
-	for _, t := range again {
-		still[t] = true
-	}
+	still := xslices.SetOf(again)
 	return slices.DeleteFunc(open, func(t OpenTransaction) bool {
 		return t.Hangs && !still[OpenTransaction{Part: t.Part, Start: t.Start, PID: t.PID}]
 	}), undescribed

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
@@ -36,13 +37,8 @@ var schemaHeaders = func() map[string]string {
 }()
 
 // keySchemaHeaders returns the headers that a tombstone needs.
-func keySchemaHeaders(headers []batch.RecordHeader) (out []batch.RecordHeader) {
-	for _, h := range headers {
-		if schemaHeaders[string(h.Key)] == mask.RootKey {
-			out = append(out, h)
-		}
-	}
-	return out
+func keySchemaHeaders(headers []batch.RecordHeader) []batch.RecordHeader {
+	return xslices.Filter(headers, func(h batch.RecordHeader) bool { return schemaHeaders[string(h.Key)] == mask.RootKey })
 }
 
 // apicurioID returns the part whose schema an Apicurio header names, or "".

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/keep"
 	"lockstep/internal/rules/mask"
@@ -177,10 +178,7 @@ func (s *Set) newTopic(r *rule, compacted bool) *Topic {
 	t := &Topic{set: s, rule: r}
 	t.compacted = compacted && (r.keep != nil || r.sampleVaries || mask.NewMasker(nil).Touches(r.key))
 	parts := []string{r.Format, r.KeyFormat, r.Keep, fmt.Sprint(r.sample(), r.OnError == "drop", t.compacted)}
-	var fields []string // in any order they give the same records
-	for _, m := range r.paths.Masks {
-		fields = append(fields, maskFingerprint(m))
-	}
+	fields := xslices.Map(r.paths.Masks, maskFingerprint) // in any order they give the same records
 	for _, p := range r.paths.Allow {
 		fields = append(fields, fmt.Sprintf("allow %q", p.Entry()))
 	}

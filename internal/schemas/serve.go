@@ -123,12 +123,7 @@ func (s *served) withID(r *http.Request) []version {
 	return s.ids.versions(contextID{contextOf(subject), int32(id)})
 }
 
-func (s *served) withGUID(r *http.Request) (found []version) {
+func (s *served) withGUID(r *http.Request) []version {
 	guid := r.PathValue("guid")
-	for _, v := range s.versions {
-		if v.GUID == guid {
-			found = append(found, v)
-		}
-	}
-	return found
+	return xslices.Filter(s.versions, func(v version) bool { return v.GUID == guid })
 }

@@ -93,11 +93,7 @@ func newFollower() follower {
 }
 
 func unknownPositions() []int64 {
-	pos := make([]int64, Partitions)
-	for p := range pos {
-		pos[p] = -1
-	}
-	return pos
+	return slices.Repeat([]int64{-1}, Partitions)
 }
 
 func (f *follower) begin() bool {

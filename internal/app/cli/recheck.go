@@ -7,6 +7,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -42,10 +43,7 @@ func (c *confirmedOrders) recheck(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		shown := make(map[string][]model.OrderStep)
-		for _, s := range c.shown[i] {
-			shown[s.Subject] = append(shown[s.Subject], s)
-		}
+		shown := xslices.Group(c.shown[i], func(s model.OrderStep) string { return s.Subject })
 		for _, s := range now {
 			if s.Refused == "" && !wasShown(c.orders[i].order.Kind, s, shown[s.Subject]) {
 				return ui.Refused(fmt.Errorf("the plan changed while the prompt was open (%s: %s): nothing was done; run the command again", s.Subject, s.Does))

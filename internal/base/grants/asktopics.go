@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -89,10 +90,7 @@ func (a *asker) askSettings(ctx context.Context, topics []string) error {
 // whether a topic exists.
 func (a *asker) askCreate(ctx context.Context, topics []string) error {
 	for chunk := range slices.Chunk(topics, topicsPerRequest) {
-		wanted := make([]kafka.NewTopic, len(chunk))
-		for i, topic := range chunk {
-			wanted[i] = kafka.NewTopic{Name: topic, Partitions: 1, Replication: 1}
-		}
+		wanted := xslices.Map(chunk, func(topic string) kafka.NewTopic { return kafka.NewTopic{Name: topic, Partitions: 1, Replication: 1} })
 		results, err := a.c.CreateTopics(ctx, validateWait, true, wanted...)
 		if err != nil {
 			return err

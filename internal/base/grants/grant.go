@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"lockstep/internal/base/xslices"
 )
 
 // Resource is an ACL resource type, as kafka-acls.sh names it.
@@ -125,10 +127,7 @@ func (g Grant) covers(h Grant) bool {
 // least removes every grant that another one covers, and sorts the rest. An optional grant never replaces a required one.
 func least(grants []Grant) []Grant {
 	grants = once(grants)
-	byName := make(map[Name][]Grant)
-	for _, g := range grants {
-		byName[g.Name] = append(byName[g.Name], g)
-	}
+	byName := xslices.Group(grants, func(g Grant) Name { return g.Name })
 	return slices.DeleteFunc(slices.Clone(grants), func(g Grant) bool {
 		instead := func(o Grant) bool { return compare(o, g) != 0 && o.covers(g) && (g.Optional || !o.Optional) }
 		return slices.ContainsFunc(g.Name.covering(), func(n Name) bool { return slices.ContainsFunc(byName[n], instead) })

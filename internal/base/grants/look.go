@@ -32,11 +32,6 @@ type Barred struct {
 	Topics []string
 }
 
-// OK reports whether the user is known to have every required grant.
-func (r Report) OK() bool {
-	return len(r.Missing)+len(r.Later)+len(r.Barred)+len(r.Unknown) == 0
-}
-
 // Look checks which of the needed grants the cluster's user has, and changes nothing. existing are the cluster's topics that
 // the grants' patterns match. An error means that the cluster does not respond; grants that its responses leave open are in
 // Unknown. ctx bounds the whole check.

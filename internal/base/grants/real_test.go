@@ -275,7 +275,7 @@ func TestLook_NoAuthorizer(t *testing.T) {
 	kafkatest.ForVersions(t, func(t *testing.T, version string) {
 		kc := kafkatest.Start(t, kafkatest.Options{Version: version, HeapMB: 400})
 		c := linktest.Dial(t, "backup", kc)
-		if r := look(t, c, Needed(everything(".*"), Target, onTarget())); r.Authorizer || !r.OK() {
+		if r := look(t, c, Needed(everything(".*"), Target, onTarget())); r.Authorizer || len(r.Missing)+len(r.Later)+len(r.Barred)+len(r.Unknown) > 0 {
 			t.Errorf("%+v", r)
 		}
 	})

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"lockstep/internal/base/xslices"
 )
 
 // stopKey keeps the YAML of a refused configuration from being run by mistake, since it is no key of Lockstep's.
@@ -88,11 +90,7 @@ func writeSettings(b *strings.Builder, settings []Setting) {
 func writeSetting(b *strings.Builder, key string, s Setting) {
 	value := scalar(s.Value)
 	if s.List != nil {
-		items := make([]string, len(s.List))
-		for i, item := range s.List {
-			items[i] = scalar(item)
-		}
-		value = "[" + strings.Join(items, ", ") + "]"
+		value = "[" + strings.Join(xslices.Map(s.List, scalar), ", ") + "]"
 	} else if s.Key == "tls" || s.Key == "sasl" {
 		value = "{}"
 	}

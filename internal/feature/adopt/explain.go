@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/offsetsync"
 )
 
@@ -64,10 +65,8 @@ func (m *matcher) originals(ctx context.Context, copies []entry, next int64, n i
 	if err != nil {
 		return nil, err
 	}
-	wanted, found := make(map[uint64]bool, len(copies)), make(map[uint64]entry, len(copies))
-	for _, t := range copies {
-		wanted[t.fingerprint] = true
-	}
+	wanted := xslices.Set(copies, func(t entry) uint64 { return t.fingerprint })
+	found := make(map[uint64]entry, len(copies))
 	for s, err := range m.source.entries(ctx, max(from, next), m.source.End) {
 		if err != nil {
 			return nil, err

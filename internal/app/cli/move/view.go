@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -126,13 +125,7 @@ func timeText(t time.Time) string {
 }
 
 // CutKey quotes a key as Go does, so that every byte can be printed, and cuts it to the column's width.
-func CutKey(key string) string {
-	q := strconv.Quote(key)
-	if utf8.RuneCountInString(q) <= keyWidth {
-		return q
-	}
-	return string([]rune(q)[:keyWidth-1]) + "…"
-}
+func CutKey(key string) string { return ui.Clip(strconv.Quote(key), keyWidth) }
 
 // remarks prints the warnings, refusals and notes below the tables.
 func (m *Mover) remarks(w io.Writer) {

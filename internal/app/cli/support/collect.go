@@ -73,10 +73,7 @@ func collect(cmd *cobra.Command, e *command.Env, o options, b *bundle) {
 		return
 	}
 	b.index.LinksFrom = "clusters"
-	var links []api.Link
-	for _, l := range cfg.Links {
-		links = append(links, api.Link{Name: l.Name, Staging: l.Staging()})
-	}
+	links := xslices.Map(cfg.Links, func(l config.Link) api.Link { return api.Link{Name: l.Name, Staging: l.Staging()} })
 	eachLink(links, func(l api.Link) {
 		own := clusters{standby.NewOffline(ctx, cfg, slog.New(slog.DiscardHandler))} // a shared one would wait for each target in turn
 		defer own.Close()

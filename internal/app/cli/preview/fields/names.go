@@ -6,15 +6,12 @@ import (
 	"strings"
 	"unicode"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/mask"
 )
 
 func set(words string) map[string]bool {
-	out := map[string]bool{}
-	for word := range strings.FieldsSeq(words) {
-		out[word] = true
-	}
-	return out
+	return xslices.SetOf(strings.Fields(words))
 }
 
 var (
