@@ -182,7 +182,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	wg.Go(func() { dstAddresses = AddressFindings(ctx, s.Dst) })
 	wg.Go(func() { dstQuotas = s.smallQuotas(ctx, s.Dst) })
 	wg.Go(func() { dstLacks = s.unsupportedRequests(ctx, s.Dst, kafka.Target) })
-	wg.Go(func() { p.Promotes = s.runPromotion(ctx, scope, meta, true) })
+	var promotes map[drift.Kind]drift.Outcome
+	wg.Go(func() { promotes = s.runPromotion(ctx, scope, meta, true) })
 	if s.Registry != nil {
 		ended := xslices.SetOf(p.FailedOver)
 		wg.Go(func() { schemaStatus = s.Registry.Check(ctx, s.Link, ended) })
@@ -213,6 +214,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	}
 	p.TargetGroups = s.readUnplannedGroups(ctx, &p)
 	wg.Wait()
+	p.Promotes = promotes
 	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
 	p.Problems = append(p.Problems, sinks.findings(&p, o)...)

@@ -38,7 +38,7 @@ func (j *job) handOver(ctx context.Context, dryRun bool) (all []handoverResult, 
 		case *acl.Part:
 			items, err = p.HandOver(ctx, h, back.ACLs)
 		case *quota.Part:
-			items, err = p.HandOver(ctx, h, back.Quotas, j.Forth.Journal.Throttled(j.failover().ID))
+			items, err = p.HandOver(ctx, h, back.Quotas, j.throttledQuotas())
 		default:
 			continue
 		}

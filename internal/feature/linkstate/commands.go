@@ -31,7 +31,7 @@ const (
 // A cell allows a command, or refuses it with a next step.
 type cell func(linkNames) (allowed bool, next model.Advice)
 
-type linkNames struct{ link, source string }
+type linkNames struct{ link, source, target string }
 
 // A row says when a command is allowed.
 type row struct {
@@ -79,7 +79,7 @@ func failBackAll(n linkNames) (bool, model.Advice) {
 }
 
 func moveBack(n linkNames) (bool, model.Advice) {
-	return false, model.Say("a planned failover of the reverse link returns to " + n.source)
+	return false, model.Say(n.target + " is the active cluster, and a planned failover of the reverse link returns to " + n.source)
 }
 
 func afterFailover(n linkNames) (bool, model.Advice) {
@@ -136,7 +136,7 @@ func (s State) Check(c Command, topics ...string) *Refusal {
 }
 
 func (s State) refusal(r row, topics []string) *Refusal {
-	names := linkNames{s.Link.Name, s.Link.Source}
+	names := linkNames{s.Link.Name, s.Link.Source, s.Link.Target}
 	if allowed, next := r.phases[s.Phase](names); !allowed {
 		return &Refusal{Cause: s.String(), Next: next}
 	}

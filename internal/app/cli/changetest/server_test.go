@@ -40,7 +40,7 @@ func TestServer_CarriesOverLaterCommits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
 				w.synced()
-				w.server().Line(3, "failover carry dr --yes", "link dr is not failed over")
+				w.server().Line(3, "failover carry dr --yes", "link dr was not failed over")
 				member := w.src.join(orders)
 				w.failOver(flags...)
 				w.server().Line(0, "failover carry dr --yes", "nothing to do", "1 group with members on a")
