@@ -144,7 +144,6 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	if err != nil {
 		return Picture{}, err
 	}
-	p.waves = s.waveLosses()
 	beat, _ := s.View.LastBeat()
 	parts, meta, err := s.mirrorPartitions(ctx, scope)
 	if err != nil {
@@ -250,6 +249,7 @@ func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, sid
 func (s *Standby) readStoredState(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope) (Picture, error) {
 	err := s.View.Barrier(ctx)
 	p := s.storedState(scope)
+	p.waves = s.waveLosses()
 	if o.Planned {
 		p.cut = nil
 	}

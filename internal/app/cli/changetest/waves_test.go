@@ -347,6 +347,17 @@ func TestRoundTrip_ResumesAMovedTopicThatWasExcluded(t *testing.T) {
 	}
 }
 
+func TestFailback_TakesAWavesFenceForNoChangeOfQuotas(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.failOver("--topics", orders, "--fence", "quota")
+		w.failOver()
+		if plan := w.must("failback", "plan", w.link); strings.Contains(plan, "quota change") {
+			t.Errorf("the plan names the fence's quotas:\n%s", plan)
+		}
+	}, orders)
+}
+
 func TestRoundTrip_NamesNewRecordsThatTheStandbyDeleted(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
