@@ -134,6 +134,15 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	return quota.Unslow(ctx, j.Fence, f.Limits)
 }
 
+// unfenceExcluded lifts the fence from the topics that were excluded while the run waited, since their producers stay.
+func (j *job) unfenceExcluded(ctx context.Context, run *model.FailoverRun) error {
+	f, _ := j.Journal.fencedBy(run.ID)
+	if topics := slices.DeleteFunc(f.Topics, j.observed.scope.Has); len(topics) > 0 {
+		return acl.Unfence(ctx, j.Fence, topics)
+	}
+	return nil
+}
+
 // pollSource lists the end offsets of the source's partitions that the run has to wait for: its lanes, and selected topics and
 // partitions that have appeared since the plan.
 func (j *job) pollSource(ctx context.Context) quiet.Poll {
@@ -221,15 +230,16 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 	}
 }
 
-// drainedText returns the drain step's detail. It names the lost mirrors that a forced run has accepted, and those of earlier waves
-// that lack records.
+// drainedText returns the drain step's detail. It names the mirrors that the run has not waited for: lost ones that a forced run has
+// accepted, those that are no longer selected, and those of earlier waves that lack records.
 func (j *job) drainedText() string {
 	text := "everything is on " + j.Dst.Name()
+	selects := selector(j.Link)
 	lacking := xslices.Filter(j.observed.Lanes, func(l Lane) bool {
 		if l.Moved {
 			return l.Missing() > 0 || l.Seen.OpenTransaction || (l.deleted() || l.Seen.Reason.HidesLag()) && j.observed.waves[l.Topic].lacking
 		}
-		return l.Seen.Reason == model.ReasonTargetLost
+		return l.Seen.Reason == model.ReasonTargetLost || !selects(l.Topic)
 	})
 	if lost := slices.Concat(j.observed.Hidden, xslices.SortedKeys(lacking, func(l Lane) string { return l.Topic })); len(lost) > 0 {
 		text += ", except perhaps " + phrase.List(lost)

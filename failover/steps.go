@@ -123,6 +123,9 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 		j.observed = p
 	}
 	run.Plan.Excluded = j.observed.scope.Excluded
+	if err := j.unfenceExcluded(ctx, run); err != nil {
+		return Result{}, err
+	}
 	if err := j.storeUncommitted(ctx, j.observed.Groups); err != nil { // the inventory drops these offsets once the link is stopped
 		return Result{}, err
 	}

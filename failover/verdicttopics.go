@@ -57,11 +57,18 @@ func (v *verdict) addExcludedTopic(name string, hasMirror bool) {
 	e := draft{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
 	switch {
 	case hasMirror && len(v.options.Topics) > 0:
-		e.key = "stale"
-		e.text = staleMirror
+		e = draft{kind: finding.TopicExcluded.At(model.LevelWarning), noun: "topic", text: staleMirror, remedy: model.Say("select it again, and let the link copy it first")}
+		if v.options.Planned && slices.ContainsFunc(v.Lanes, func(l Lane) bool { return l.Topic == name && l.Missing() > 0 }) {
+			e.kind.Level = model.LevelUnsafe // the run would call it drained
+		}
 	case hasMirror:
 		e.key = "claimed"
 		e.text = "no longer selected by this configuration, which no node has applied yet: a failover includes the mirror"
+		if v.options.Planned {
+			e.kind.Level = model.LevelWarning
+			e.text += ", and does not wait for its records"
+			e.remedy = model.Say("select it again; or, to leave it on the source, first run the link with this configuration")
+		}
 	}
 	v.add(e, name)
 }

@@ -132,9 +132,7 @@ type job struct {
 	hold         *failover.Hold      // the right to write to the run's journal; nil in a plan
 }
 
-// newJob reads both clusters. run is the run that is resumed; a new one has only its options.
-func (o Options) newJob(ctx context.Context, run model.FailoverRun) (*job, error) {
-	c := run.Plan.Options
+func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return nil, err
@@ -160,7 +158,7 @@ func (o Options) newJob(ctx context.Context, run model.FailoverRun) (*job, error
 		return nil, err
 	}
 	j.findSinks(ctx)
-	j.observed, err = j.observe(ctx, run)
+	j.observed, err = j.observe(ctx)
 	return j, err
 }
 
@@ -176,7 +174,7 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 		}
 		return o.planRestore(ctx, c.Topics)
 	}
-	j, err := o.newJob(ctx, model.FailoverRun{Plan: model.FailoverPlan{Options: c}})
+	j, err := o.newJob(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +197,7 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 		}
 		return &failover.Job{Plan: run.Plan, Standby: o.Forth, Unfinished: &run, Actions: r.actions}, nil
 	}
-	j, err := o.newJob(ctx, run)
+	j, err := o.newJob(ctx, run.Plan.Options)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,6 @@ type observedState struct {
 	at                time.Time
 	oldSourceReplaced bool // the old source has another cluster id than when it was copied
 	lanes             []*lane
-	excluded          []string // see [job.excludes]
 	// unexpected are the topics that the reverse link would copy back, although the link no longer copied them.
 	unexpected []string
 	// unprefixedTopics are topics of the new source that are not copied back, since their names do not fit the link's renaming.
@@ -111,7 +110,7 @@ func (o Options) checkSource(ctx context.Context) error {
 }
 
 // observe reads both clusters and measures every lane. It writes nothing.
-func (j *job) observe(ctx context.Context, run model.FailoverRun) (observedState, error) {
+func (j *job) observe(ctx context.Context) (observedState, error) {
 	p := observedState{at: time.Now()}
 	newMeta, err := j.Forth.Dst.Metadata(ctx)
 	if err != nil {
@@ -127,11 +126,7 @@ func (j *job) observe(ctx context.Context, run model.FailoverRun) (observedState
 	p.unexpected = topicsWhere(all, func(l *lane) bool {
 		return l.hasState && l.onOldSource && l.onNewSource && j.copiesBack(l) && j.state.Excludes(l.Topic)
 	})
-	p.excluded = topicsWhere(all, j.excludes)
-	if step := run.Step(StepQuiet); step != nil && step.State == model.RunDone {
-		p.excluded = run.Plan.Excluded
-	}
-	p.lanes = xslices.Filter(all, func(l *lane) bool { return linkstate.Scope{Excluded: p.excluded}.Has(l.Topic) })
+	p.lanes = xslices.Filter(all, func(l *lane) bool { return j.scope().Has(l.Topic) })
 	p.unprefixedTopics = j.unprefixedTopics(newMeta)
 	if err := j.markRecreated(ctx, p.lanes); err != nil {
 		return p, err
@@ -139,14 +134,11 @@ func (j *job) observe(ctx context.Context, run model.FailoverRun) (observedState
 	return p, j.measureLanes(ctx, p.lanes)
 }
 
-// excludes reports whether a lane's topic is outside the failback's scope: the failover has left it alone, or neither link selects it.
-func (j *job) excludes(l *lane) bool {
-	return j.leftByFailover(l.Topic) || j.state.Excludes(l.Topic) && !j.copiesBack(l)
-}
+// scope returns the failback's scope, which is that of its failover.
+func (j *job) scope() linkstate.Scope { return linkstate.ScopeOf(j.failover().Run.Plan) }
 
-func (j *job) leftByFailover(topic string) bool {
-	return j.state.Whole != nil && !linkstate.ScopeOf(j.state.Whole.Run.Plan).Has(topic)
-}
+// staysInUse reports whether neither link selects a lane's topic any more. The run exports its tail, and leaves its producers alone.
+func (j *job) staysInUse(l *lane) bool { return j.state.Excludes(l.Topic) && !j.copiesBack(l) }
 
 // topicsWhere returns, in order, the topics of the lanes that match.
 func topicsWhere(lanes []*lane, match func(*lane) bool) []string {
@@ -239,10 +231,13 @@ const readAtOnce = 32
 
 // measureLanes lists the lanes' start and end offsets on both clusters, and sets their divergences.
 func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
-	var oldParts, newParts []kafka.Part
+	var oldParts, newParts, inUse []kafka.Part
 	for _, l := range lanes {
 		if l.onOldSource {
 			oldParts = append(oldParts, l.oldPart)
+		}
+		if l.onOldSource && j.staysInUse(l) {
+			inUse = append(inUse, l.oldPart)
 		}
 		if l.onNewSource {
 			newParts = append(newParts, l.newPart)
@@ -250,6 +245,7 @@ func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
 	}
 	oldStarts := j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtStart, false)
 	oldEnds := j.Forth.Src.ListOffsets(ctx, oldParts, kafka.AtEnd, false)
+	maps.Copy(oldEnds, j.Forth.Src.ListOffsets(ctx, inUse, kafka.AtEnd, true)) // an export would wait at an open transaction
 	newStarts := j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtStart, false)
 	newEnds := j.Forth.Dst.ListOffsets(ctx, newParts, kafka.AtEnd, false)
 	frozen := j.cursorsAtFailover()

@@ -143,7 +143,7 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	unfit, notes := j.checkTailTopic(ctx)
 	needs := j.checkNeeds(ctx)
 	because := append(j.blockers(ctx), slices.Concat(unfit, needs.blockers)...)
-	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.observed.excluded, At: j.observed.at.UTC(), Because: because,
+	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.scope().Excluded, At: j.observed.at.UTC(), Because: because,
 		Notes: slices.Concat(j.notes(), j.keptTailNotes(ctx), j.inexactNotes(), notes, needs.notes), Steps: failover.Steps(j.actions(nil)), RPO: j.risks(ctx),
 		Transactions: j.partialTransactions(ctx)}
 	return withFindings(plan, needs.others)
@@ -210,7 +210,7 @@ func (j *job) neverFailedBack() (names []string) {
 		st, _ := j.reverseState.View.Lane(id)
 		forth, _ := j.Forth.Link.Selects(j.Back.TargetTopic(id.Topic))
 		back, _ := j.Back.Selects(id.Topic)
-		if back && (!forth || j.leftByFailover(j.Back.TargetTopic(id.Topic))) && replicator.Ended(st) && !slices.Contains(names, id.Topic) {
+		if back && (!forth || !j.scope().Has(j.Back.TargetTopic(id.Topic))) && replicator.Ended(st) && !slices.Contains(names, id.Topic) {
 			names = append(names, id.Topic)
 		}
 	}
@@ -273,10 +273,6 @@ func (j *job) notes() (out []string) {
 	}
 	if len(unselected) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(unselected), "partition"), phrase.List(unselected)))
-	}
-	if names := slices.DeleteFunc(slices.Clone(j.observed.excluded), j.leftByFailover); len(names) > 0 {
-		out = append(out, fmt.Sprintf("neither link selects %s that had failed over (%s): they stay as they are, and what only %s has of them is not exported",
-			phrase.Count(len(names), "topic"), phrase.List(names), old))
 	}
 	if names := j.observed.unprefixedTopics; len(names) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not copy %s of cluster %s (%s): it copies only names such as %s", j.Back.Name,

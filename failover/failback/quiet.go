@@ -18,7 +18,7 @@ import (
 const pollInterval = 300 * time.Millisecond
 
 // awaitQuiet waits until the old source's end offsets stop moving and no transaction is open there, then measures the lanes
-// again, and stores their divergences and the scope with the run.
+// again, and stores their divergences with the run.
 func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	wait := quiet.Wait{Cluster: j.Forth.Src, Period: failover.QuietFor(j.choices), Poll: j.pollOldSource, Transactions: true}
 	if err := wait.Run(ctx); err != nil {
@@ -32,7 +32,6 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 	}
 	divergences := xslices.Map(j.observed.lanes, func(l *lane) divergence { return l.divergence })
 	run.Plan.RPO = j.risks(ctx)
-	run.Plan.Excluded = j.observed.excluded
 	return failover.Result{Detail: "no writes for " + wait.Period.String()}, failover.KeepAll(ctx, j.hold, keptDivergences, divergences)
 }
 
@@ -47,6 +46,6 @@ func (j *job) checkOpenTransactions(ctx context.Context, f *findings) {
 }
 
 func (j *job) pollOldSource(ctx context.Context) quiet.Poll {
-	lanes := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.onOldSource })
+	lanes := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.onOldSource && !j.staysInUse(l) })
 	return quiet.List(ctx, j.Forth.Src, xslices.Map(lanes, func(l *lane) kafka.Part { return l.oldPart }))
 }

@@ -74,7 +74,7 @@ func TestForgottenSync_AddsACLsAndQuotasAfterAFailover(t *testing.T) {
 		w.dst.setQuota(orders, 0)
 		w.refused("topics", "sync", w.link, "--yes")
 		w.node.Stop()
-		if out, _ := w.run("topics", "diff", w.link); strings.Contains(out, "missing") {
+		if out, _ := w.run("topics", "diff", w.link); strings.Contains(out, "missing") || strings.Contains(out, "translates differently") {
 			w.t.Error(out)
 		}
 	}, orders, old)

@@ -6,7 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/test/kafkatest"
 )
 
 // noisy is a topic that the link has copied, and that stays in use on the first source.
@@ -94,6 +99,7 @@ func TestScope_AReverseLinkThatSelectsTheTopicHarmsNothing(t *testing.T) {
 		w.turn()
 		w.awaitPasses()
 		w.await(w.shows("degraded", "no", "not_empty"))
+		w.says(w.must("status"), "neither adopt nor delete it: add it to topics.exclude of link back")
 		w.wantUntouched(primary, mirror)
 		w.node.Reload(linksWithout(noisy))
 		w.await(w.shows("copying", "yes", ""))
@@ -119,11 +125,11 @@ func TestScope_HasWhatTheNodesCopiedLast(t *testing.T) {
 		w.node.Stop()
 		w.node.WriteConfig(linksWithout(noisy))
 		w.says(w.must("failover", "plan", "dr", "-o", "json"), "which no node has applied yet")
+		w.says(w.must("failover", "plan", "dr", "--planned"), "does not wait for its records")
 		w.must("failover", "run", "dr", "--yes")
 		if got := w.dst.config(noisy, "retention.ms"); got != "86400000" {
 			t.Errorf("the mirror was not promoted: its retention.ms is %s", got)
 		}
-		w.says(w.must("failback", "plan", "dr"), "neither link selects 1 topic that had failed over (t.noisy)")
 	}, noisy)
 }
 
@@ -135,8 +141,37 @@ func TestScope_ExcludingATopicEndsTheWaitForItsProducer(t *testing.T) {
 		w.await(w.hasCause("split_brain", true))
 		w.node.Reload(linksWithout(noisy))
 		w.await(w.hasCause("split_brain", false))
-		w.whileNoisy(w.src, ui.ExitOK, "failback resume dr --yes --export "+t.TempDir())
+		open := kafkatest.NewClient(w.t, w.src.Target, kgo.TransactionalID("open"), kgo.DefaultProduceTopic(noisy))
+		w.src.check(open.BeginTransaction())
+		w.src.check(open.ProduceSync(w.t.Context(), kgo.StringRecord("open")).FirstErr())
+		w.says(w.whileNoisy(w.src, ui.ExitOK, "failback resume dr --yes --export "+t.TempDir()), "records, in ") // its tail is exported
 		w.turn()
 		w.await(w.shows("copying", "yes", ""))
+	}, noisy)
+}
+
+func TestScope_APlannedWaveOfAnExcludedTopicIsNotSafe(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.exclude(2)
+		w.says(w.refused("failover", "run", "dr", "--topics", noisy, "--planned", "--yes"), "the mirror lacks everything written since", "select it again")
+		w.says(w.must("failover", "plan", "dr", "--topics", noisy), "safe: yes", "select it again")
+	}, noisy)
+}
+
+func TestScope_ATopicThatIsExcludedDuringTheWaitLosesItsFence(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.src.configure(noisy, "retention.ms", "86400000")
+		w.synced()
+		w.whileNoisy(w.src, ui.ExitTimeout, "failover run dr --planned --fence acl --quiet 2s --timeout 20s --yes")
+		w.node.Reload(linksWithout(noisy))
+		w.awaitPasses()
+		w.whileNoisy(w.src, ui.ExitOK, "failover resume dr --yes")
+		w.wantUntouched(w.src, w.dst)
+		acls, err := w.src.admin.DescribeACLs(w.t.Context(), kadm.NewACLs().Topics().ResourcePatternType(kadm.ACLPatternAny).Deny("User:*").DenyHosts().Operations())
+		w.src.check(err)
+		fenced := xslices.Map(acls[0].Described, func(a kadm.DescribedACL) string { return a.Name })
+		if slices.Contains(fenced, noisy) || !slices.Contains(fenced, steady) {
+			t.Errorf("the fenced topics are %q", fenced)
+		}
 	}, noisy)
 }

@@ -42,10 +42,10 @@ func planSummary(p model.FailoverPlan) string {
 	switch {
 	case p.Kind == model.KindDiscard:
 		return fmt.Sprintf("a discard of failover %s of link %s is %s", p.Options.Discards, p.Link, verdict)
-	case hasFinding(p, "failed_over") && len(p.Options.Topics) > 0:
+	case slices.ContainsFunc(p.Findings, func(f model.Finding) bool { return f.Kind == "failed_over" && len(f.Items) > 0 }):
 		return "--topics names a topic that is already failed over"
 	case hasFinding(p, "failed_over"):
-		return "link " + p.Link + " is already failed over"
+		return "link " + p.Link + " is already failed over, or idle"
 	case !canStart(p) || len(p.RPO) == 0:
 		return text
 	case p.Options.Planned:

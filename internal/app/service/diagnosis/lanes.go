@@ -108,6 +108,9 @@ func (d *diagnosis) laneAdvice(same []*api.Lane) model.Advice {
 		advice[0].Before = "then "
 		advice = fix.Prefixed("the mirror's " + strings.TrimPrefix(f.Items[0], first.Topic+" ") + " differs from the source's: ").And(advice)
 	}
+	if first.Reason == string(model.ReasonNotEmpty) {
+		advice = model.Say("if applications use that topic on " + d.Link.Target + ", neither adopt nor delete it: add it to topics.exclude of link " + link.Link).And(advice)
+	}
 	if !covered {
 		return advice.And(model.CmdLanesInState.With(link.Link, first.Shown()).In("for the other lanes, see ", ""))
 	}

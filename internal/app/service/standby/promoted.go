@@ -43,13 +43,15 @@ func (o *Offline) ShowMissing(ctx context.Context, name string, topics []string,
 	if err != nil {
 		return err
 	}
-	subject := name
-	if topics, _ = state.LinkState(o.LinkConfig(name)).Promoted(topics); len(topics) > 0 {
+	subject, now := name, state.LinkState(o.LinkConfig(name))
+	if topics, _ = now.Promoted(topics); len(topics) > 0 {
 		subject = name + ":" + strings.Join(topics, " "+name+":")
 	}
 	for kind, found := range missing.Outcomes {
 		all, names := r.Outcomes[kind], xslices.Set(found.Items, func(i drift.Item) string { return i.Name })
-		all.Items = slices.DeleteFunc(all.Items, func(i drift.Item) bool { return names[i.Name] })
+		all.Items = slices.DeleteFunc(all.Items, func(i drift.Item) bool {
+			return names[i.Name] || now.Stop != nil && i.State == drift.Pending && i.Source == nil // no link removes those any more
+		})
 		if all.Condition == drift.OK {
 			all.Condition, all.Why = found.Condition, found.Why
 		}
