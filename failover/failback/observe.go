@@ -126,7 +126,7 @@ func (j *job) observe(ctx context.Context) (observedState, error) {
 	p.unexpected = topicsWhere(all, func(l *lane) bool {
 		return l.hasState && l.onOldSource && l.onNewSource && j.copiesBack(l) && j.state.Excludes(l.Topic)
 	})
-	p.lanes = xslices.Filter(all, func(l *lane) bool { return j.scope().Has(l.Topic) })
+	p.lanes = xslices.Filter(all, func(l *lane) bool { return j.scope().Has(l.Topic) && (j.state.Whole != nil || !j.staysInUse(l)) })
 	p.unprefixedTopics = j.unprefixedTopics(newMeta)
 	if err := j.markRecreated(ctx, p.lanes); err != nil {
 		return p, err

@@ -68,7 +68,7 @@ func play(t *testing.T, j job) outcome {
 	cmd := exec.CommandContext(t.Context(), cmp.Or(j.Binary, self), "-test.run=^TestChanges_FewSteps$", "-test.v", "-test.timeout=15m")
 	cmd.Env = append(os.Environ(), playVariable+"="+string(encoded), plantVariable+"="+j.Plant, "GOMAXPROCS=1", "GOGC=400", "GOMEMLIMIT=1GiB")
 	log, failure := cmd.CombinedOutput()
-	o := outcome{History: j.History, Log: string(log)}
+	o := outcome{Log: string(log)}
 	stored, err := os.ReadFile(j.File)
 	if err := errors.Join(err, json.Unmarshal(stored, &o)); err != nil {
 		t.Fatalf("the history did not start: %v, %v\n%s", failure, err, log)

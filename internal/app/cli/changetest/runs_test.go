@@ -170,6 +170,9 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 		for _, earlier := range current {
 			s.runs[earlier.ID].past = true
 		}
+		for _, a := range s.apps {
+			a.leaving = !a.selected // the link that copies from now on may have had it
+		}
 		s.link, s.reverse, s.source = s.reverse, s.link, s.target()
 		s.failedOver = false
 		s.equal = nil
