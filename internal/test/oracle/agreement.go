@@ -17,8 +17,8 @@ func (o *Oracle) Disagreement(l Link, p Plan) []Violation {
 	switch why := o.reason(l, p); {
 	case len(o.now.Copied()) == 0 && p.Safe == "yes":
 		kind += ", when no topic is left to copy"
-	case why == "foreign_records" && slices.ContainsFunc(l.Causes, func(c Cause) bool { return c.Kind == "paused" }):
-		kind += ", because of foreign_records in a paused lane"
+	case slices.ContainsFunc(l.Causes, func(c Cause) bool { return c.Kind == "paused" }):
+		kind += ", because of " + why + " in a paused lane"
 	default:
 		kind += ", because of " + why
 	}

@@ -75,6 +75,7 @@ type Moment struct {
 
 	Source     Cluster // of the active link
 	SlowSource bool
+	SourceDown bool // for Lockstep
 	Topics     map[string]Topic
 	Consumers  map[string]Cluster // where they run
 	Producers  [2][]string        // the topics that are being written

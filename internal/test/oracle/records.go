@@ -193,6 +193,9 @@ func (o *Oracle) Counted(f Failover) {
 		if n > most && o.now.SlowSource {
 			kind = "the exact count of a loss is too high, while the old source is slow"
 		}
+		if n < least && f.After.Run.Plan.Options.Planned && o.now.SourceDown {
+			kind = "the exact count of a planned failover's loss is too low, while the old source is down"
+		}
 		o.Report(Violation{RecordsArrive, kind, fmt.Sprintf("it is %d, and the logs give %d to %d", n, least, most)})
 	}
 }
