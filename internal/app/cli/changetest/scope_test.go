@@ -175,3 +175,11 @@ func TestScope_ATopicThatIsExcludedDuringTheWaitLosesItsFence(t *testing.T) {
 		}
 	}, noisy)
 }
+
+func TestScope_OnRealKafka(t *testing.T) {
+	kafkatest.Long(t)
+	kafkatest.Require(t)
+	t.Parallel()
+	h := knownHistories(t)["excluded-topic-blocks-failback"]
+	checkFixed(t, h, play(t, job{History: h, OnKafka: true}), false)
+}
