@@ -78,6 +78,8 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.checkHangingTransactions(ctx), j.reserveFindings())
 	case r.Unfinished:
 		p.Problems = append(p.Problems, finding.RunOpen.New(r.Cause, r.Next))
+	case state.Phase == linkstate.Idle:
+		p.Problems = append(p.Problems, finding.NoTopics.New(r.Cause, r.Next))
 	default:
 		p.Problems = append(p.Problems, finding.FailedOver.New(r.Cause, r.Next, r.Topics...))
 	}

@@ -430,3 +430,13 @@ func TestACLs_AGrantOfAnotherClientIsNamedWhenTheSourceLosesIt(t *testing.T) {
 		}
 	}, orders)
 }
+
+func TestFailover_OfAnIdleReverseLinkIsNotCalledDone(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.says(w.refused("failover", "run", w.reverse, "--yes"), "is idle until a failback")
+		if plan := w.must("failover", "plan", w.reverse); strings.Contains(plan, "already failed over") {
+			t.Error(plan)
+		}
+	})
+}

@@ -45,7 +45,7 @@ func planSummary(p model.FailoverPlan) string {
 	case slices.ContainsFunc(p.Findings, func(f model.Finding) bool { return f.Kind == "failed_over" && len(f.Items) > 0 }):
 		return "--topics names a topic that is already failed over"
 	case hasFinding(p, "failed_over"):
-		return "link " + p.Link + " is already failed over, or idle"
+		return "link " + p.Link + " is already failed over"
 	case !canStart(p) || len(p.RPO) == 0:
 		return text
 	case p.Options.Planned:
