@@ -6,6 +6,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/term"
 )
 
@@ -69,5 +70,15 @@ type Terminal struct {
 	Stdin          io.Reader
 	Interactive    bool // stdin is a terminal
 	Stdout, Stderr io.Writer
+	Screen         bool   // both are a terminal
 	Output         string // the format that -o names
+	Verbose        bool
+}
+
+// Short reports whether to print the short form, which starts with the answer. Scripts read the long one.
+func (tty *Terminal) Short() bool { return tty.Screen && !tty.Verbose && tty.Output != "json" }
+
+// AddVerbose adds --verbose to a command that has a short form.
+func (tty *Terminal) AddVerbose(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&tty.Verbose, "verbose", "v", false, "print all details, as without a terminal")
 }

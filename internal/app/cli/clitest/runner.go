@@ -64,6 +64,11 @@ func (r Runner) Typing(text string) Runner {
 	return r.Piping(text).WithEnv(func(e *command.Env) { e.Interactive = true })
 }
 
+// OnScreen makes the output a terminal of 80 columns.
+func (r Runner) OnScreen() Runner {
+	return r.With("--width", "80").WithEnv(func(e *command.Env) { e.Screen = true })
+}
+
 // WithStderr replaces standard error, so that a test can act when a step is reported.
 func (r Runner) WithStderr(w io.Writer) Runner {
 	return r.WithEnv(func(e *command.Env) { e.Stderr = w })

@@ -25,7 +25,8 @@ const CompleteWithin = 2 * time.Second
 
 // NewEnv returns the environment of a command that reads the standard input of this process.
 func NewEnv(stdout, stderr io.Writer) *Env {
-	return &Env{Terminal: ui.Terminal{Stdin: os.Stdin, Interactive: ui.IsTerminal(os.Stdin), Stdout: stdout, Stderr: stderr}, LowerPriority: func() {}}
+	tty := ui.Terminal{Stdin: os.Stdin, Interactive: ui.IsTerminal(os.Stdin), Stdout: stdout, Stderr: stderr, Screen: ui.IsTerminal(stdout) && ui.IsTerminal(stderr)}
+	return &Env{Terminal: tty, LowerPriority: func() {}}
 }
 
 // Env is what all commands share: the terminal, the global flags and facts about the process.
