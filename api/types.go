@@ -55,7 +55,9 @@ type Link struct {
 	Name   string `json:"name"`
 	Source string `json:"source"`
 	Target string `json:"target"`
-	State  string `json:"state"` // a LinkState… word
+	// ReverseOf is the link's reverse_of in the configuration.
+	ReverseOf string `json:"reverse_of,omitempty"`
+	State     string `json:"state"` // a LinkState… word
 	// Reason, Detail, Remedy and Since describe a condition that blocks the entire link, if there is one.
 	Reason         string        `json:"reason,omitempty"`
 	Detail         string        `json:"detail,omitempty"`

@@ -87,10 +87,10 @@ func (j *job) complete(ctx context.Context, run *model.FailoverRun) (Result, err
 	case ctx.Err() != nil || errors.Is(err, ErrTaken):
 		return res, cmp.Or(err, ctx.Err())
 	case err == nil:
-		res.Detail = phrase.Clauses(phrase.GroupedCount(decision.Records, "record")+" appended", j.shiftedText(run))
+		res.Detail = phrase.Clauses(phrase.GroupedCount(decision.Records, "record")+" appended", run.Warn(j.shiftedText(run)))
 	case hopeless(err):
 		f.fault = err.Error()
-		res.Detail = "not all pending records are appended: " + err.Error()
+		res.Detail = run.Warn("not all pending records are appended: " + err.Error())
 	default:
 		f.fault = "the step complete is not done"
 		res.Left = "not all pending records are appended, so resume before applications start: " + phrase.Clauses(err.Error(), grantAdvice(err.Error()).String())

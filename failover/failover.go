@@ -88,6 +88,8 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		plan.Transactions = p.planCut(j.recordsAtRisk(ctx, p.Lanes))
 	}
 	plan.Clients = j.clientsText()
+	plan.LinkState = state.Phase.Name()
+	plan.Moves = model.Moves{Topics: len(topicsWhere(p.Lanes, func(Lane) bool { return true })), Groups: countGroups(p.Groups)}
 	return &Job{Plan: plan, Standby: s, Picture: &j.observed, Actions: j.actions}, nil
 }
 

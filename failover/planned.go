@@ -125,7 +125,9 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 		return nil // nothing was changed
 	}
 	if j.observed.Source != nil { // the source has gone down, and an unplanned failover must not wait for it
-		run.Step(StepFence).Detail = "the fence stays, because the source is unreachable: " + j.observed.Source.Error()
+		step := run.Step(StepFence)
+		step.Detail = "the fence stays, because the source is unreachable: " + j.observed.Source.Error()
+		step.Warning = step.Detail
 		return nil
 	}
 	if len(f.Topics) > 0 {
@@ -189,20 +191,23 @@ func (j *job) awaitQuiet(ctx context.Context, _ *model.FailoverRun) (Result, err
 
 // drain waits for the copy, and then for the source's consumers, which may write more.
 func (j *job) drain(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	res, err := j.awaitCopy(ctx)
+	err := j.awaitCopy(ctx)
 	if err != nil {
-		return res, err
+		return Result{}, err
 	}
 	active, waited := j.awaitConsumers(ctx)
 	if waited {
-		res, err = j.awaitCopy(ctx)
+		err = j.awaitCopy(ctx)
 	}
-	res.Detail = phrase.Clauses(res.Detail, j.recordConsumers(run, active))
-	return res, cmp.Or(err, ctx.Err())
+	consumers := j.recordConsumers(run, active)
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return Result{}, err
+	}
+	return Result{Detail: phrase.Clauses(j.drainedText(run), consumers)}, nil
 }
 
 // awaitCopy waits until every awaited partition is copied up to its high watermark.
-func (j *job) awaitCopy(ctx context.Context) (Result, error) {
+func (j *job) awaitCopy(ctx context.Context) error {
 	wait := waiting.BeginUnlimited(ctx, "the copy to cluster "+j.Dst.Name())
 	defer wait.End(ctx)
 	for began, poll := time.Now(), pause.NewPoll(sourcePollInterval); ; {
@@ -212,27 +217,27 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 		}
 		wait.Because(left)
 		if err == nil && left == "" {
-			return Result{Detail: j.drainedText()}, nil
+			return nil
 		}
 		late := time.Since(began) > drainTimeout
 		if open.Hangs || late && open.Detail != "" {
-			return Result{}, open.Err()
+			return open.Err()
 		}
 		if late {
 			if err == nil {
 				err = errors.New(left)
 			}
-			return Result{}, fmt.Errorf("%w; lockstep lag shows more; resume the run once the link copies", err)
+			return fmt.Errorf("%w; lockstep lag shows more; resume the run once the link copies", err)
 		}
 		if !poll.Wait(ctx, err) {
-			return Result{}, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
 }
 
 // drainedText returns the drain step's detail. It names the mirrors that the run has not waited for: lost ones that a forced run has
 // accepted, those that are no longer selected, and those of earlier waves that lack records.
-func (j *job) drainedText() string {
+func (j *job) drainedText(run *model.FailoverRun) string {
 	text := "everything is on " + j.Dst.Name()
 	selects := selector(j.Link)
 	lacking := xslices.Filter(j.observed.Lanes, func(l Lane) bool {
@@ -242,7 +247,7 @@ func (j *job) drainedText() string {
 		return l.Seen.Reason == model.ReasonTargetLost || !selects(l.Topic)
 	})
 	if lost := slices.Concat(j.observed.Hidden, xslices.SortedKeys(lacking, func(l Lane) string { return l.Topic })); len(lost) > 0 {
-		text += ", except perhaps " + phrase.List(lost)
+		return run.Warn(text + ", except perhaps " + phrase.List(lost))
 	}
 	return text
 }

@@ -46,13 +46,11 @@ func (inv Inventory) withMembers(read map[string]checkpoint.Group, unread func(g
 	return inv
 }
 
-// restartClients is part of every plan, because brokers may not know of a consumer that uses assign(), and never tell its library.
-const restartClients = "stop all consumers and producers before they can reach the target, and restart them there; a running consumer can skip or repeat records " +
-	"without an error. Only group members and idempotent producers of Java 4 and librdkafka can follow a bootstrap address that moves after the run"
-
-// clientsText says which clients must be restarted, and names those that the source shows.
+// clientsText says what to do with clients, and names those that cannot keep running. Its advice is for all of them, because
+// brokers may not know of a consumer that uses assign(), and never tell its library.
 func (j *job) clientsText() string {
 	p := &j.observed
+	restartClients := "stop all consumers and producers, then restart them on " + j.Dst.Name() + " (lockstep runbook applications)"
 	covered := xslices.Set(p.Groups, func(r checkpoint.Row) string { return r.Group })
 	var streams, shares, renamed, seen []string
 	for _, name := range slices.Sorted(maps.Keys(p.Inventory.Groups)) {
@@ -79,9 +77,6 @@ func (j *job) clientsText() string {
 	transactional := j.Seen.TransactionalTopics()
 	add("transactional producers of %s", topicsWhere(p.Lanes, func(l Lane) bool { return transactional[l.Topic] || l.Seen.OpenTransaction }))
 	add("producers of %s, where one has Lockstep's producer id and would see failed sends", topicsWhere(j.sharingLanes(), func(Lane) bool { return true }))
-	if slices.ContainsFunc(p.Lanes, func(l Lane) bool { return l.State.Turned != model.Cursor{} }) { // the mirrors remember older sequences
-		seen = append(seen, "idempotent producers of librdkafka that have run since they last wrote to "+j.Dst.Name())
-	}
 	if _, known := j.highestProducerID(); !known {
 		seen = append(seen, "idempotent producers, since no producer id of the source is stored")
 	} else {
@@ -130,5 +125,6 @@ func warn(ctx context.Context, run *model.FailoverRun, f model.Finding) string {
 	if ctx.Err() == nil && !strings.Contains(run.Plan.Clients, f.Remedy) {
 		run.Plan.Clients = "Warning: " + f.Remedy + ". Also: " + run.Plan.Clients
 	}
+	run.Warn(f.String())
 	return "warning: " + f.Detail
 }

@@ -85,6 +85,7 @@ func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s
 	s.Began = time.Now()
 	s.Ended = time.Time{}
 	s.Detail = ""
+	s.Warning = ""
 	if err := r.save(ctx, h, run); err != nil {
 		*s = was // the step has not started
 		return err

@@ -10,7 +10,6 @@ import (
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/feature/clients"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -71,7 +70,7 @@ func (j *job) actions(h *Hold) []Action {
 	}
 	promotes := "prepares " + j.Dst.Name() + " for clients: " + promotionText(j.observed.Promotes)
 	if highest, ok := j.highestProducerID(); ok {
-		promotes += fmt.Sprintf("; tries for up to %s to move its producer ids past %d", clients.MoveTimeout, highest)
+		promotes += fmt.Sprintf("; tries to move its producer ids past %d", highest)
 	}
 	out = append(out,
 		Action{Name: StepFreeze, Does: "records the offsets of " + phrase.Count(lanes, "lane") + " and " + phrase.Count(countGroups(j.observed.Groups), "group"), Lanes: lanes, CanUndo: true, Do: j.freeze},
@@ -186,7 +185,7 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 		if o.Blocks() {
 			left = append(left, string(kind)+": "+o.Why)
 		} else if o.Lasting {
-			limits = append(limits, string(kind)+": "+o.Why)
+			limits = append(limits, run.Warn(string(kind)+": "+o.Why))
 		}
 		for _, i := range o.Items {
 			if i.State == drift.Refused {
@@ -199,7 +198,7 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 	if note, err := j.promoteSchemas(ctx); err != nil {
 		left = append(left, "subjects may still be in IMPORT mode: "+err.Error())
 	} else if note != "" {
-		limits = append(limits, note)
+		limits = append(limits, run.Warn(note))
 	}
 	if moved := j.moveProducerIDs(ctx, run); moved != "" {
 		limits = append(limits, moved)
@@ -209,7 +208,7 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 	}
 	detail := promotionText(out)
 	if len(rejected) > 0 {
-		detail += "; " + j.Dst.Name() + " rejects " + phrase.List(rejected)
+		detail += "; " + run.Warn(j.Dst.Name()+" rejects "+phrase.List(rejected))
 	}
 	return j.appendFillers(ctx, run, Result{Detail: strings.Join(append([]string{detail}, limits...), "; ")})
 }

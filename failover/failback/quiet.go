@@ -3,6 +3,8 @@ package failback
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"lockstep/failover"
@@ -32,6 +34,9 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 	}
 	divergences := xslices.Map(j.observed.lanes, func(l *lane) divergence { return l.divergence })
 	run.Plan.RPO = j.risks(ctx)
+	if j.choices.Lossless && !run.Started(StepTail) && slices.ContainsFunc(run.Plan.RPO, model.TopicRisk.Lacks) {
+		return failover.Result{}, model.Refused(fmt.Errorf("%s has records that never reached %s", j.Forth.Src.Name(), j.Forth.Dst.Name()))
+	}
 	return failover.Result{Detail: "no writes for " + wait.Period.String()}, failover.KeepAll(ctx, j.hold, keptDivergences, divergences)
 }
 

@@ -57,6 +57,7 @@ func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Res
 	if err != nil {
 		return failover.Result{}, err
 	}
+	run.Warn(strings.Join(details, "; "))
 	// Always lift the initial stop: a node that is starting may be writing it right now.
 	for _, s := range append(j.reverseState.View.Stops(), offsetsync.Stop{ID: BirthStop}) {
 		if s.Lifted {

@@ -3,6 +3,8 @@ package model
 import (
 	"slices"
 	"time"
+
+	"lockstep/internal/base/phrase"
 )
 
 // FailoverKind says whether a run is a failover, a failback or a discard.
@@ -41,6 +43,8 @@ type FailoverOptions struct {
 	Transactions string `json:"transactions,omitempty"`
 	// Tail says what a failback does with records that never reached the target: keep, forward or rebuild.
 	Tail string `json:"tail,omitempty"`
+	// Lossless aborts a failback that finds such records.
+	Lossless bool `json:"lossless,omitempty"`
 	// Reverse is the link that copies the other way, in a failback.
 	Reverse string `json:"reverse,omitempty"`
 	// Discards is the id of the failover that a discard undoes.
@@ -73,6 +77,7 @@ type FailoverStep struct {
 	CanUndo bool      `json:"can_undo"`
 	State   RunState  `json:"state,omitempty"` // absent in a plan
 	Detail  string    `json:"detail,omitempty"`
+	Warning string    `json:"warning,omitempty"` // what an operator must know of a step that is done
 	Began   time.Time `json:"began,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
 }
@@ -92,6 +97,9 @@ type TopicRisk struct {
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
+// Lacks reports whether the target lacks records of the topic, or may.
+func (r TopicRisk) Lacks() bool { return r.Records == nil || *r.Records > 0 || r.AtLeast }
+
 // FailoverPlan says what a run would do now, and whether that is safe.
 type FailoverPlan struct {
 	Link    string          `json:"link"`
@@ -110,12 +118,33 @@ type FailoverPlan struct {
 	Groups   []GroupOutcome `json:"groups,omitempty"` // those that would not simply resume at their committed offsets
 	// Causes explain the findings that an operator can act on, the worst first. A stored run does not keep them.
 	Causes []Cause `json:"causes,omitzero"`
+	// LinkState and Moves are set in a failover.
+	LinkState LinkPhase `json:"link_state,omitempty"`
+	Moves     Moves     `json:"moves,omitzero"`
 	// Clients says which applications must be restarted after a failover. It does not affect Safe.
 	Clients string `json:"clients,omitempty"`
 	// Offsets is set for a failover of a link with offsets: preserve.
 	Offsets *Offsets `json:"offsets,omitempty"`
 	// Transactions is set for an unplanned failover, after a wave that may have cut one, and for their failback if the link has copied any.
 	Transactions *Transactions `json:"transactions,omitempty"`
+}
+
+// LinkPhase is the state of a link as a whole.
+type LinkPhase string
+
+// The phases.
+const (
+	PhaseCopying    LinkPhase = "copying"
+	PhaseInWaves    LinkPhase = "in_waves"
+	PhaseFailedOver LinkPhase = "failed_over"
+	PhaseReversed   LinkPhase = "reversed"
+	PhaseIdle       LinkPhase = "idle"
+)
+
+// Moves counts what a failover moves to the target.
+type Moves struct {
+	Topics int `json:"topics"`
+	Groups int `json:"groups"`
 }
 
 // GroupOutcome is a run's planned or actual effect on a consumer group that does not simply resume at its committed offsets.
@@ -182,6 +211,16 @@ func Discarded(runs []FailoverRun, failover string) bool {
 	return slices.ContainsFunc(runs, func(r FailoverRun) bool {
 		return r.Plan.Kind == KindDiscard && r.Plan.Options.Discards == failover && r.State != RunAborted
 	})
+}
+
+// Warn adds to the warning of the running step, and returns text.
+func (r *FailoverRun) Warn(text string) string {
+	for i, s := range r.Plan.Steps {
+		if s.State == RunRunning {
+			r.Plan.Steps[i].Warning = phrase.Clauses(s.Warning, text)
+		}
+	}
+	return text
 }
 
 // Step returns the step of a name, nil when the run has none.

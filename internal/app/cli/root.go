@@ -84,7 +84,7 @@ with only one link, neither is needed.`,
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
 	addGroup(root, "Every day", a.statusCommand(), a.lagCommand(), a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand())
-	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e), a.runbookCommand())
+	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.SwitchoverCommand(e), recovery.DrillCommand(e), a.runbookCommand())
 	addGroup(root, "Check and diagnose", a.gapsCommand(), verification.Command(e), a.readyCommand(), support.Command(e))
 	addGroup(root, "Committed offsets", offsets.Command(e), offsets.TranslateCommand(e), snapshots.Command(e))
 	addGroup(root, "Backup", archives.Command(e), archives.RestoreCommand(e))

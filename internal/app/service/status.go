@@ -105,7 +105,7 @@ func (r *running) show() api.Link {
 
 // facts collects the facts of a link, apart from those of assess.
 func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
-	a := api.Link{Name: r.cfg.Name, Source: r.cfg.Source, Target: r.cfg.Target, Groups: api.Counts{ByState: map[string]int{}}}
+	a := api.Link{Name: r.cfg.Name, Source: r.cfg.Source, Target: r.cfg.Target, ReverseOf: r.cfg.ReverseOf, Groups: api.Counts{ByState: map[string]int{}}}
 	a.Staging = r.cfg.Staging()
 	if l := r.link; l != nil {
 		if why := l.startCheck.waits.Load(); why != nil {

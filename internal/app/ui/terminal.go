@@ -26,14 +26,14 @@ func Width(w io.Writer) int {
 		return w.columns
 	case *os.File:
 		if columns, _, err := term.GetSize(int(w.Fd())); err == nil {
-			return cmp.Or(columns, defaultWidth)
+			return cmp.Or(columns, DefaultWidth)
 		}
 	}
 	return 0
 }
 
-// defaultWidth is for a terminal that reports no size.
-const defaultWidth = 80
+// DefaultWidth is for a terminal that reports no size.
+const DefaultWidth = 80
 
 // WithWidth returns w with the given Width, whether it is a terminal or not.
 func WithWidth(w io.Writer, columns int) io.Writer { return fixedWidth{w, columns} }

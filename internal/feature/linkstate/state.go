@@ -26,6 +26,11 @@ const (
 	Idle             // a reverse link before its first failback
 )
 
+// Name returns the phase as a plan states it.
+func (p Phase) Name() model.LinkPhase {
+	return [...]model.LinkPhase{model.PhaseCopying, model.PhaseInWaves, model.PhaseFailedOver, model.PhaseReversed, model.PhaseIdle}[p]
+}
+
 // TopicState is the state of one source topic.
 type TopicState int
 

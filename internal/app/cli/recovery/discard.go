@@ -35,6 +35,7 @@ Exit codes: 0 done; 3 not possible now, as while clients still use the target.`,
 	}
 	c.Timeout = time.Hour
 	c.AddFlags(cmd)
+	a.AddVerbose(cmd)
 	cmd.Flags().StringVar(&c.Export, "export", standby.ExportName,
 		"file or directory for the records that clients wrote to the target; %s is the run's ID. Without it, node.data_dir is used if the current directory is not writable")
 	cmd.Flags().Var((*command.Seconds)(&c.req.Options.Quiet), "quiet", "how long the target must be without writes (default 10s)")

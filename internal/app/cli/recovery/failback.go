@@ -23,11 +23,9 @@ func FailbackCommand(e *command.Env) *cobra.Command {
 has reverse_of in the configuration; if it is missing, the plan prints the line to add. Records
 that were never copied are exported before anything changes.
 
-To return to the original primary later, run a planned failover and then a failback of the
-reverse link.`,
+It moves no application. To return to the original primary later, run lockstep switchover.`,
 		Example: `  lockstep failback run dr
-  lockstep failover run dr-back --planned
-  lockstep failback run dr-back`,
+  lockstep switchover --to primary`,
 	}
 	cmd.AddCommand(a.failbackPlanCommand(), a.failbackRunCommand(), a.failbackResumeCommand(), a.failbackAbortCommand(), a.failbackStatusCommand(),
 		a.failbackExportCommand())
@@ -53,6 +51,7 @@ func (a *app) failbackPlanCommand() *cobra.Command {
 	}
 	addExport(cmd, &of)
 	addFailbackOptions(cmd, &o)
+	a.AddVerbose(cmd)
 	return a.OneLink(cmd)
 }
 

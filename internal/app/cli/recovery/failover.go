@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -137,6 +138,7 @@ func (a *app) failoverPlanCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.planRun(cmd, standby.RunOptions{}, o) },
 	}
 	addFailoverOptions(cmd, &o)
+	a.AddVerbose(cmd)
 	return a.OneLink(cmd)
 }
 
@@ -164,10 +166,15 @@ type failoverConsent struct {
 // running makes cmd execute the run that c describes, and adds the flags that all runs have.
 func (a *app) running(c *failoverConsent, cmd *cobra.Command) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.failOver(cmd, command.Link(cmd), *c) }
+	a.addRunFlags(c, cmd)
+	return a.OneLink(cmd)
+}
+
+func (a *app) addRunFlags(c *failoverConsent, cmd *cobra.Command) {
 	c.Timeout = time.Hour
 	c.AddFlags(cmd)
+	a.AddVerbose(cmd)
 	cmd.Flags().BoolVar(&c.req.TakeOver, "take-over", false, "take the run from another machine, even if that one is alive")
-	return a.OneLink(cmd)
 }
 
 func (a *app) failoverRunCommand() *cobra.Command {
@@ -212,7 +219,10 @@ func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error
 	c.req.By, c.req.Reason = standby.Operator(), c.Reason
 	return a.withRunner(cmd, c.RunOptions, func(d api.FailoverKeeper) (err error) {
 		var recheck func(context.Context) error
-		view := new(runView)
+		view := &runView{short: a.Short()}
+		if view.short {
+			view.link = a.clustersOf(cmd.Context(), cmd, link)
+		}
 		own, local := d.(*standby.Runner)
 		switch {
 		case c.Yes && !c.DryRun: // planning twice would cost time in an outage
@@ -227,12 +237,25 @@ func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error
 		if err != nil || c.DryRun {
 			return err
 		}
-		return a.Proceed(cmd.Context(), &c.Consent, recheck, func(ctx context.Context) error { return a.execute(ctx, cmd, d, link, c.req, view) })
+		return a.Proceed(cmd.Context(), &c.Consent, recheck, func(ctx context.Context) error {
+			run, err := a.execute(ctx, d, link, c.req, view)
+			if run.ID == "" {
+				return err
+			}
+			if a.Output == "json" {
+				if err := a.showFailoverRun(run); err != nil {
+					return err
+				}
+			}
+			a.writeRunResult(a.resultWriter(), run, a.clustersOf(ctx, cmd, link))
+			return failoverVerdict(ctx, run, err, fmt.Sprintf("lockstep %s resume %s resumes it", run.Plan.Kind.Command(), link))
+		})
 	})
 }
 
-func (a *app) execute(ctx context.Context, cmd *cobra.Command, d api.FailoverKeeper, link string, req api.FailoverRequest, view *runView) error {
-	steps := newStepReporter(a.Stderr)
+// execute carries out a run, and prints its steps and their outcome. If the run has no ID, the error says all there is to say.
+func (a *app) execute(ctx context.Context, d api.FailoverKeeper, link string, req api.FailoverRequest, view *runView) (none model.FailoverRun, _ error) {
+	steps := newStepReporter(a.Stderr, view.short)
 	own, local := d.(*standby.Runner)
 	if local {
 		own.Changed, own.Progress = steps.report, steps.count
@@ -241,46 +264,48 @@ func (a *app) execute(ctx context.Context, cmd *cobra.Command, d api.FailoverKee
 	run, err := d.Failover(ctx, link, req)
 	stop()
 	if view.plan.Safe == "no" && !req.Force {
-		return notSafe(view.plan)
+		return none, notSafe(view.plan)
 	}
 	if answer, answered := errors.AsType[*api.Error](err); answered || run.ID == "" && err != nil {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return ui.WithExitCode(ui.ExitTimeout, err)
+			return none, ui.WithExitCode(ui.ExitTimeout, err)
 		}
 		if answered && answer.Code == api.CodeInternal { // a service sends no run with the error of a step
-			return fmt.Errorf("%w\nnext: see whether a run is left to resume:\n%s", err, ui.CommandIndent+a.Line("failover status", link))
+			return none, fmt.Errorf("%w\nnext: see whether a run is left to resume:\n%s", err, ui.CommandIndent+a.Line("failover status", link))
 		}
-		return err
+		return none, err
 	}
-	w := a.Stdout
-	if a.Output == "json" {
-		if err := a.showFailoverRun(run); err != nil {
-			return err
+	if a.Output != "json" {
+		if !local && !view.short { // a service does not report steps as they start
+			writeSteps(a.Stdout, run.Plan.Steps, true)
 		}
-		w = a.Stderr
-	} else {
-		if !local { // a service does not report steps as they start
-			writeSteps(w, run.Plan.Steps, true)
-		}
-		fmt.Fprintln(w)
-		view.writeOutcome(w, run)
+		fmt.Fprintln(a.Stdout)
+		view.writeOutcome(a.Stdout, run)
 	}
-	a.writeRunResult(w, run, a.clustersOf(ctx, cmd, link))
-	return failoverVerdict(ctx, run, err)
+	return run, err
 }
 
-// clustersOf returns a link with its clusters' names and the target's brokers. A failure only makes the result less specific.
-func (a *app) clustersOf(ctx context.Context, cmd *cobra.Command, name string) api.Link {
+// links returns the links of the service that --server names, else those of the configuration.
+func (a *app) links(ctx context.Context, cmd *cobra.Command) ([]api.Link, error) {
 	if a.Server == "" {
-		if cfg, err := a.Load(cmd); err == nil {
-			l, _ := cfg.Link(name)
-			return api.Link{Source: l.Source, Target: l.Target, TargetBrokers: cfg.Clusters[l.Target].Brokers}
+		cfg, err := a.Load(cmd)
+		if err != nil {
+			return nil, err
 		}
-	} else if svc, err := a.Service(cmd); err == nil {
-		links, _ := svc.Links(ctx)
-		if i := slices.IndexFunc(links, func(l api.Link) bool { return l.Name == name }); i >= 0 {
-			return links[i]
-		}
+		return xslices.Map(cfg.Links, func(l config.Link) api.Link { return standby.Configured(cfg, l) }), nil
+	}
+	svc, err := a.Service(cmd)
+	if err != nil {
+		return nil, err
+	}
+	return svc.Links(ctx)
+}
+
+// clustersOf returns a link with its clusters' names and brokers. A failure only makes the output less specific.
+func (a *app) clustersOf(ctx context.Context, cmd *cobra.Command, name string) api.Link {
+	links, _ := a.links(ctx, cmd)
+	if i := slices.IndexFunc(links, func(l api.Link) bool { return l.Name == name }); i >= 0 {
+		return links[i]
 	}
 	return api.Link{Source: "the source", Target: "the target"}
 }
@@ -312,7 +337,11 @@ func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link 
 	if c.DryRun {
 		return nil, a.showFailoverRun(runs[0])
 	}
-	writeSteps(a.Stderr, runs[0].Plan.Steps, true)
+	if a.Short() {
+		writeAttention(a.Stderr, runs[0])
+	} else {
+		writeSteps(a.Stderr, runs[0].Plan.Steps, true)
+	}
 	verb := "resumes"
 	if c.req.Abort {
 		verb = "undoes"
@@ -345,7 +374,7 @@ func (a *app) previewNew(cmd *cobra.Command, d api.FailoverKeeper, link string, 
 	if plan.Safe != "yes" && !c.req.Force {
 		return nil, notSafe(plan)
 	}
-	writeDecision(a.Stderr, plan)
+	view.writeDecision(a.Stderr)
 	if !c.req.Force { // the run itself rejects any new reason
 		return nil, nil
 	}
@@ -377,16 +406,15 @@ func newReason(confirmed, now model.FailoverPlan) string {
 	return ""
 }
 
-// failoverVerdict gives the end of a run its exit code.
-func failoverVerdict(ctx context.Context, run model.FailoverRun, err error) error {
-	again := fmt.Sprintf("; lockstep %s resume %s resumes it", run.Plan.Kind.Command(), run.Plan.Link)
+// failoverVerdict gives the end of a run its exit code. again says how to resume it.
+func failoverVerdict(ctx context.Context, run model.FailoverRun, err error, again string) error {
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return ui.WithExitCode(ui.ExitTimeout, fmt.Errorf("%w%s", err, again))
+		return ui.WithExitCode(ui.ExitTimeout, fmt.Errorf("%w; %s", err, again))
 	case err != nil:
-		return fmt.Errorf("%w%s", err, again)
+		return fmt.Errorf("%w; %s", err, again)
 	case run.State == model.RunPartly:
-		return ui.WithExitCode(ui.ExitPartial, errors.New("the run is incomplete"+again))
+		return ui.WithExitCode(ui.ExitPartial, errors.New("the run is incomplete; "+again))
 	case run.State == model.RunDone && notWhole(run.Plan) != "" && run.Plan.Options.Transactions != config.TransactionsAll:
 		return ui.WithExitCode(ui.ExitPartial, errors.New("the failover is done, but transactions may be partial: "+notWhole(run.Plan)))
 	}

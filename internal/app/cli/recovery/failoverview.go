@@ -21,12 +21,25 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	if a.Output == "json" {
 		return a.Print(api.FailoverPlan{Schema: api.Schema, Plan: p}, nil)
 	}
-	new(runView).writePlan(a.Stdout, a.addressed(p))
+	p = a.addressed(p)
+	flags := command.GivenFlags(cmd.LocalFlags(), "dry-run", "yes", "force", "timeout", "verbose")
+	if a.Short() {
+		shortPlan{p, a.clustersOf(cmd.Context(), cmd, p.Link)}.write(a.Stdout, func(w io.Writer) {
+			outage, _ := sourceOutage(p)
+			for _, step := range outage.Next {
+				ui.WriteNext(w, step.Text, step.Command)
+			}
+			a.writePlanNext(w, p, flags)
+		})
+		return nil
+	}
+	new(runView).writePlan(a.Stdout, p)
 	if canStart(p) {
 		writeSteps(a.Stdout, p.Steps, false)
 		fmt.Fprintln(a.Stdout)
 	}
-	a.writePlanResult(a.Stdout, p, command.GivenFlags(cmd.LocalFlags(), "dry-run", "yes", "force", "timeout"))
+	ui.WriteResult(a.Stdout, planSummary(p))
+	a.writePlanNext(a.Stdout, p, flags)
 	return nil
 }
 

@@ -45,7 +45,7 @@ func writeAnswer(w io.Writer, p model.FailoverPlan) {
 	}
 	fmt.Fprintln(w, verdict)
 	for _, c := range notes {
-		ui.WriteCause(w, "note", c, listed(p, c)...)
+		ui.WriteCause(w, label(c), c, listed(p, c)...)
 	}
 	fmt.Fprintln(w)
 }
@@ -61,12 +61,18 @@ func listed(p model.FailoverPlan, c model.Cause) []string {
 	return c.Items
 }
 
-func writeCause(w io.Writer, c model.Cause, items ...string) {
-	label := strings.ToUpper(string(c.Severity))
-	if c.Unsafe {
-		label = "UNSAFE"
+func label(c model.Cause) string {
+	switch {
+	case c.Unsafe:
+		return "UNSAFE"
+	case c.Severity == model.SeverityInfo:
+		return "note"
 	}
-	ui.WriteCause(w, label, c, items...)
+	return strings.ToUpper(string(c.Severity))
+}
+
+func writeCause(w io.Writer, c model.Cause, items ...string) {
+	ui.WriteCause(w, label(c), c, items...)
 	fmt.Fprintln(w)
 }
 

@@ -11,8 +11,9 @@ import (
 	"lockstep/internal/model"
 )
 
-// stepReporter prints a line when a step of a run starts, and shows the progress of the running one.
+// stepReporter shows the progress of a run's current step. Unless short, it prints a line when a step starts.
 type stepReporter struct {
+	short    bool
 	progress *ui.Progress
 	w        io.Writer
 	last     map[string]model.RunState
@@ -21,9 +22,9 @@ type stepReporter struct {
 	current ui.Work
 }
 
-func newStepReporter(w io.Writer) *stepReporter {
+func newStepReporter(w io.Writer, short bool) *stepReporter {
 	p := ui.NewProgress(w)
-	return &stepReporter{progress: p, w: p.LogWriter(), last: make(map[string]model.RunState)}
+	return &stepReporter{short: short, progress: p, w: p.LogWriter(), last: make(map[string]model.RunState)}
 }
 
 func (r *stepReporter) report(run model.FailoverRun) {
@@ -33,17 +34,27 @@ func (r *stepReporter) report(run model.FailoverRun) {
 			continue
 		}
 		r.last[s.Name] = s.State
+		if s.State == model.RunRunning {
+			r.begin(s, i+1, len(run.Plan.Steps))
+		}
 		switch now := time.Now().UTC().Format(time.RFC3339) + "  "; {
+		case r.short:
 		case s.State == model.RunRunning:
-			r.mu.Lock()
-			r.current = ui.Work{Label: fmt.Sprintf("step %d of %d: %s", i+1, len(run.Plan.Steps), s.Name), Unit: "records"}
-			r.mu.Unlock()
 			ui.WriteHanging(r.w, now, s.Name+": "+s.Does)
 		case s.State == model.RunAborted:
 			ui.WriteHanging(r.w, now, s.Name+": aborted")
 		case was == model.RunRunning && stepOutcome(s) != "":
 			ui.WriteHanging(r.w, strings.Repeat(" ", len(now)+2), stepOutcome(s))
 		}
+	}
+}
+
+func (r *stepReporter) begin(s model.FailoverStep, n, of int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.current = ui.Work{Label: fmt.Sprintf("step %d of %d: %s", n, of, s.Name), Unit: "records"}
+	if r.short {
+		r.current.Label = fmt.Sprintf("%d/%d %s", n, of, s.Does)
 	}
 }
 
@@ -71,5 +82,11 @@ func (r *stepReporter) count(done, total int64) {
 func (r *stepReporter) work() ui.Work {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.current
+	work := r.current
+	room := ui.DefaultWidth - len("  1m10s")
+	if work.Total > 0 {
+		room = ui.DefaultWidth / 3 // the rest is for the counts
+	}
+	work.Label = ui.Clip(work.Label, room)
+	return work
 }

@@ -13,7 +13,7 @@ import (
 func TestStepReporter_PrintsTimesThatLockstepAccepts(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	r := newStepReporter(&out)
+	r := newStepReporter(&out, false)
 	start := time.Now().Truncate(time.Second)
 	for _, state := range []model.RunState{model.RunRunning, model.RunDone} {
 		r.report(model.FailoverRun{Plan: model.FailoverPlan{Steps: []model.FailoverStep{{Name: "freeze", State: state}}}})

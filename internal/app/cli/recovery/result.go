@@ -13,23 +13,26 @@ import (
 	"lockstep/failover/failback"
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
-func hasFinding(p model.FailoverPlan, kinds ...string) bool {
-	return slices.ContainsFunc(p.Findings, func(f model.Finding) bool { return slices.Contains(kinds, f.Kind) })
+func hasFinding(p model.FailoverPlan, kinds ...finding.Kind) bool {
+	return slices.ContainsFunc(p.Findings, func(f model.Finding) bool {
+		return slices.ContainsFunc(kinds, func(k finding.Kind) bool { return k.Name == f.Kind })
+	})
 }
 
 // withoutSource reports whether an unplanned failover's source does not respond. The finding source_down needs stored end offsets.
 func withoutSource(p model.FailoverPlan) bool {
-	return p.Kind == model.KindFailover && !p.Options.Planned && !hasFinding(p, "source_alive")
+	return p.Kind == model.KindFailover && !p.Options.Planned && !hasFinding(p, finding.SourceAlive)
 }
 
 // canStart reports whether a run of the plan can start, if only with --force.
 func canStart(p model.FailoverPlan) bool {
-	return p.Safe == "yes" || p.Kind == model.KindFailover && !hasFinding(p, "failed_over", "run_open", "source_needed", "target_down", "no_topics")
+	return p.Safe == "yes" || p.Kind == model.KindFailover && !hasFinding(p, finding.FailedOver, finding.RunOpen, finding.SourceNeeded, finding.TargetDown, finding.NoTopics)
 }
 
 // planSummary is the verdict and the loss in one sentence.
@@ -42,9 +45,9 @@ func planSummary(p model.FailoverPlan) string {
 	switch {
 	case p.Kind == model.KindDiscard:
 		return fmt.Sprintf("a discard of failover %s of link %s is %s", p.Options.Discards, p.Link, verdict)
-	case slices.ContainsFunc(p.Findings, func(f model.Finding) bool { return f.Kind == "failed_over" && len(f.Items) > 0 }):
+	case slices.ContainsFunc(p.Findings, func(f model.Finding) bool { return f.Kind == finding.FailedOver.Name && len(f.Items) > 0 }):
 		return "--topics names a topic that is already failed over"
-	case hasFinding(p, "failed_over"):
+	case hasFinding(p, finding.FailedOver):
 		return "link " + p.Link + " is already failed over"
 	case !canStart(p) || len(p.RPO) == 0:
 		return text
@@ -98,19 +101,18 @@ func writeTail(w io.Writer, run model.FailoverRun) bool {
 	return true
 }
 
-// writePlanResult ends a plan. flags are the options that it was made with.
-func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string) {
+// writePlanNext ends a plan. flags are the options that it was made with.
+func (a *app) writePlanNext(w io.Writer, p model.FailoverPlan, flags []string) {
 	run := func(more ...string) string {
 		if p.Kind == model.KindDiscard {
 			return a.Line(slices.Concat([]string{"failover discard", p.Link, p.Options.Discards}, flags)...)
 		}
 		return a.Line(slices.Concat([]string{string(p.Kind), "run", p.Link}, flags, more)...)
 	}
-	ui.WriteResult(w, planSummary(p))
 	switch {
-	case p.Safe == "yes" && hasFinding(p, "source_alive"):
+	case p.Safe == "yes" && hasFinding(p, finding.SourceAlive):
 		text := "to lose nothing"
-		if hasFinding(p, "not_running", "paused") { // a planned failover waits for the copy
+		if hasFinding(p, finding.NotRunning, finding.Paused) { // a planned failover waits for the copy
 			text += ", let the link copy again, and then"
 		}
 		ui.WriteNext(w, text, run("--planned"))
@@ -118,29 +120,12 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 		ui.WriteNext(w, "only if the source is down for its applications too", run())
 	case p.Safe == "yes":
 		ui.WriteNext(w, "", run())
-	case hasFinding(p, "failed_over"):
+	case hasFinding(p, finding.FailedOver):
 		ui.WriteNext(w, "", a.Line("failover status", p.Link))
 	case canStart(p):
 		ui.WriteNext(w, "fix the causes above, or accept them", run("--force"))
 	default:
 		ui.WriteNext(w, "see the causes above; no run can start now", "")
-	}
-}
-
-// writeDecision repeats, right above the prompt, what the operator agrees to.
-func writeDecision(w io.Writer, p model.FailoverPlan) {
-	ui.Printf(w, "%s\n", planSummary(p))
-	if writeTail(w, model.FailoverRun{Plan: p}) && p.Options.Tail == failback.TailKeep {
-		ui.WriteHanging(w, "  instead, ", "--tail forward appends them to the target, and --tail rebuild empties the old topics and copies them again")
-	}
-	if why := notWhole(p); why != "" {
-		ui.WriteHanging(w, "transactions may be partial: ", why)
-	}
-	if withoutSource(p) {
-		ui.Printf(w, "if only the network is cut, both clusters will accept writes\n")
-	}
-	if i := slices.IndexFunc(p.Steps, func(s model.FailoverStep) bool { return !s.CanUndo }); i >= 0 {
-		ui.WriteHanging(w, "", "it cannot be undone once it reaches step "+p.Steps[i].Name+", which "+p.Steps[i].Does)
 	}
 }
 
@@ -172,7 +157,9 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 			ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failback resume", p.Link))
 		}
 		ui.WriteNext(w, "check that the service copies", a.Line("status"))
-		ui.WriteNext(w, "to return to "+l.Source, a.Line("failover run", p.Options.Reverse, "--planned"))
+		if l.ReverseOf == "" { // otherwise the applications are at home
+			ui.WriteNext(w, "to return to "+l.Source, a.Line("switchover", p.Link, "--to", phrase.ShellWord(l.Source)))
+		}
 	}
 }
 
@@ -198,12 +185,8 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	if slices.ContainsFunc(p.Groups, func(g model.GroupOutcome) bool { return g.State == model.GroupActiveOnSource }) {
 		a.writeCarry(w, p.Link)
 	}
-	if len(l.TargetBrokers) == 0 {
-		ui.WriteNext(w, "restart "+clients+" on "+l.Target, "")
-	} else {
-		ui.WriteNext(w, "restart "+clients+" with", "bootstrap.servers="+strings.Join(l.TargetBrokers, ","))
-	}
-	if len(p.Options.Topics) == 0 {
+	writeRestart(w, clients, l.Target, l.TargetBrokers)
+	if len(p.Options.Topics) == 0 && !a.Short() { // the short form does not name those that cannot
 		ui.WriteHanging(w, "      ", "or move their bootstrap address there, for those that can follow")
 	}
 	when := "when " + l.Source + " is up, make it the standby"
@@ -212,6 +195,22 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 		when = "then make " + l.Source + " the standby"
 	}
 	ui.WriteNext(w, when, a.Line("failback run", p.Link))
+}
+
+func writeRestart(w io.Writer, clients, cluster string, brokers []string) {
+	if len(brokers) == 0 {
+		ui.WriteNext(w, "restart "+clients+" on "+cluster, "")
+	} else {
+		ui.WriteNext(w, "restart "+clients+" with", "bootstrap.servers="+strings.Join(brokers, ","))
+	}
+}
+
+// resultWriter returns where sentences go: JSON has standard output to itself.
+func (a *app) resultWriter() io.Writer {
+	if a.Output == "json" {
+		return a.Stderr
+	}
+	return a.Stdout
 }
 
 func (a *app) writeCarry(w io.Writer, link string) {

@@ -32,6 +32,13 @@ func writeTransactions(w io.Writer, ts *model.Transactions) {
 	fmt.Fprintln(w)
 }
 
+// writeTransactionsBriefly prints their summary, unless no transaction is at stake.
+func writeTransactionsBriefly(w io.Writer, ts *model.Transactions) {
+	if ts != nil && (ts.Cut != nil || ts.Incomplete || len(ts.Partial) > 0 || len(atRiskTable(ts.AtRisk).Rows) > 0) {
+		ui.Printf(w, "transactions: %s\n", ts.Summary)
+	}
+}
+
 func atRiskTable(ranges []model.RecordsAtRisk) *ui.Table {
 	t := &ui.Table{Head: []string{"PARTITION", "AT RISK", "SOURCE OFFSETS", "TARGET OFFSETS"}}
 	for _, r := range ranges {

@@ -24,7 +24,7 @@ func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 	case plan.Kind != model.KindFailover:
 		plan.Causes = diagnosis.OfSentences(plan)
 	default:
-		f := diagnosis.Facts{Findings: plan.Findings, Link: r.Offline.apiLink(s.Link), Renames: Renames(s.Link), Run: s.State().Open}
+		f := diagnosis.Facts{Findings: plan.Findings, Link: Configured(r.Offline.cfg, s.Link), Renames: Renames(s.Link), Run: s.State().Open}
 		f.Link.Pauses = shownPauses(s.View, s.Journal)
 		if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == finding.FailedOver.Name }) {
 			markFailedOver(ctx, &f.Link, s, job.Picture.Source == nil)
@@ -53,10 +53,10 @@ func markFailedOver(ctx context.Context, link *api.Link, s *failover.Standby, so
 	}
 }
 
-// apiLink returns an api.Link with only the fields that come from the configuration.
-func (o *Offline) apiLink(l config.Link) api.Link {
-	return api.Link{Name: l.Name, Source: l.Source, Target: l.Target, Staging: l.Staging(),
-		SourceBrokers: o.cfg.Clusters[l.Source].Brokers, TargetBrokers: o.cfg.Clusters[l.Target].Brokers}
+// Configured returns an api.Link with only the fields that come from the configuration.
+func Configured(cfg *config.Config, l config.Link) api.Link {
+	return api.Link{Name: l.Name, Source: l.Source, Target: l.Target, ReverseOf: l.ReverseOf, Staging: l.Staging(),
+		SourceBrokers: cfg.Clusters[l.Source].Brokers, TargetBrokers: cfg.Clusters[l.Target].Brokers}
 }
 
 // TargetError says that a link's state cannot be read because its target does not respond, or rejects the login.
@@ -76,7 +76,7 @@ func (o *Offline) targetError(ctx context.Context, l config.Link, err error) err
 	if _, reason := kafka.Classify(err); !connect && !gaveUp && reason != model.ReasonNetwork {
 		return err
 	}
-	cause := diagnosis.Diagnose(diagnosis.Facts{Link: o.apiLink(l), Target: &diagnosis.Outage{Err: err}})[0]
+	cause := diagnosis.Diagnose(diagnosis.Facts{Link: Configured(o.cfg, l), Target: &diagnosis.Outage{Err: err}})[0]
 	cause.Detail = "" // err already has the detail
 	return &TargetError{err, cause}
 }

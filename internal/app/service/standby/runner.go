@@ -166,10 +166,10 @@ func (r *Runner) Failover(ctx context.Context, link string, req api.FailoverRequ
 		do = job.Abort
 	}
 	run, err := do(ctx, failover.Request{By: req.By, Reason: req.Reason, TakeOver: req.TakeOver}, r.Changed)
-	if run.Plan.Kind == model.KindDiscard && model.IsRefused(err) { // abort, since an unfinished run would block a failback
+	if (run.Plan.Kind == model.KindDiscard || run.Plan.Options.Lossless) && model.IsRefused(err) { // abort, since an unfinished run would block a failback
 		job.Unfinished = &run
 		if _, abortErr := job.Abort(ctx, failover.Request{}, nil); abortErr == nil {
-			return model.FailoverRun{}, api.Refused("", "%v; the failover is not discarded", err)
+			return model.FailoverRun{}, api.Refused("", "%v; %s", err, map[model.FailoverKind]string{model.KindDiscard: "the failover is not discarded", model.KindFailback: "the failback is aborted"}[run.Plan.Kind])
 		}
 	}
 	var busy *failover.BusyError

@@ -1,0 +1,140 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockstep/api"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
+)
+
+// This file has the decisions of a switchover. It does no I/O.
+
+// move is one run of a switchover.
+type move struct {
+	kind    model.FailoverKind
+	link    api.Link
+	plan    model.FailoverPlan // of a new run
+	resumes *model.FailoverRun
+}
+
+// pairFor returns the only link with a cluster at either end, and its reverse link if it has one. named is "" or one of the two.
+func pairFor(links []api.Link, named, cluster string) (forward, reverse api.Link, _ error) {
+	links = xslices.Filter(links, func(l api.Link) bool { return !l.Staging })
+	reverseOf := func(forward api.Link) (none api.Link) {
+		if i := slices.IndexFunc(links, func(l api.Link) bool { return l.ReverseOf == forward.Name }); i >= 0 {
+			return links[i]
+		}
+		return none
+	}
+	var clusters []string
+	var found, paired []api.Link
+	for _, l := range links {
+		if l.ReverseOf != "" || named != "" && named != l.Name && named != reverseOf(l).Name {
+			continue
+		}
+		clusters = append(clusters, l.Source, l.Target)
+		if l.Source == cluster || l.Target == cluster {
+			found = append(found, l)
+		}
+	}
+	if paired = xslices.Filter(found, func(l api.Link) bool { return l.Target == cluster || reverseOf(l).Name != "" }); len(paired) > 0 {
+		found = paired // the others only lead away from the cluster
+	}
+	slices.Sort(clusters)
+	choices := phrase.List(slices.Compact(clusters))
+	switch {
+	case len(found) == 1:
+		return found[0], reverseOf(found[0]), nil
+	case len(found) > 1:
+		names := xslices.Map(found, func(l api.Link) string { return l.Name })
+		return forward, reverse, ui.Usage(fmt.Errorf("%d links join cluster %s with another (%s): name one with --link, and move each in turn", len(found), cluster, phrase.List(names)))
+	case len(clusters) == 0 && named != "":
+		return forward, reverse, ui.Usage(fmt.Errorf("no link %q keeps a standby", named))
+	case len(clusters) == 0:
+		return forward, reverse, ui.Usage(errors.New("no link keeps a standby"))
+	case cluster == "":
+		return forward, reverse, ui.Usage(fmt.Errorf("name the cluster to move to with --to: one of %s", choices))
+	}
+	return forward, reverse, ui.Usage(fmt.Errorf("--to %q: want one of %s", cluster, choices))
+}
+
+// resumption returns the move that resumes a link's newest open run, if a switchover to that cluster could have started it.
+// Another run must end first, unless it is partly done: such a run may never end.
+func resumption(link api.Link, open []model.FailoverRun, to string) (move, error) {
+	if len(open) == 0 {
+		return move{}, nil
+	}
+	run := open[0]
+	switch o := run.Plan.Options; {
+	case o.Lossless, o.Planned && len(o.Topics) == 0 && link.Target == to:
+		return move{kind: run.Plan.Kind, link: link, resumes: &run}, nil
+	case run.State == model.RunPartly:
+		return move{}, nil
+	}
+	return move{}, ui.Refused(fmt.Errorf("%s %s of link %s is %s, and is no part of a switchover to %s: end it first, with lockstep %s resume %[3]s or lockstep %[6]s abort %[3]s",
+		run.Plan.Kind, run.ID, link.Name, run.State, to, run.Plan.Kind.Command()))
+}
+
+// kindAfter returns the kind of the next run of the active link, or "" if the applications' cluster is to, and has a standby.
+func kindAfter(link api.Link, phase model.LinkPhase, to string) (model.FailoverKind, error) {
+	switch {
+	case phase == model.PhaseFailedOver:
+		return model.KindFailback, nil
+	case phase != model.PhaseCopying && phase != model.PhaseInWaves:
+		return "", ui.Refused(fmt.Errorf("neither link %s nor its reverse link copies; lockstep status shows why", link.Name))
+	case link.Target == to:
+		return model.KindFailover, nil
+	case phase == model.PhaseInWaves:
+		return "", ui.Refused(fmt.Errorf("some topics of link %s have moved to %s, and cannot return alone: first move the rest with lockstep switchover --to %s, or undo a test with lockstep failover discard %[1]s",
+			link.Name, link.Target, phrase.ShellWord(link.Target)))
+	}
+	return "", nil
+}
+
+// outline says which runs are left.
+func (m move) outline(to string) string {
+	src, dst := m.link.Source, m.link.Target
+	var text string
+	switch {
+	case m.kind == model.KindFailover:
+		text = fmt.Sprintf("%s takes over, then %s becomes its standby", dst, src)
+	case dst == to:
+		text = fmt.Sprintf("%s has taken over, and %s becomes its standby", dst, src)
+	default:
+		text = fmt.Sprintf("%s is active since a failover, so %s first becomes its standby, and then takes over. If that failover was only a test, run lockstep failover discard %s instead", dst, src, m.link.Name)
+	}
+	if m.resumes != nil {
+		text += fmt.Sprintf("; this resumes %s %s", m.kind, m.resumes.ID)
+	}
+	return text
+}
+
+// costly are the warnings with which a run would leave records out, or make a group's later commits impossible to carry over.
+var costly = []finding.Kind{finding.TopicExcluded, finding.GroupBeforeStart, finding.LaterCommitsAtFailback, finding.ReverseSelectsMore, finding.RecordsMissed}
+
+// obstacle says why a switchover does not start the run, or "".
+func (m move) obstacle() string {
+	if m.plan.Safe != "yes" {
+		return fmt.Sprintf("a %s of link %s is not safe, for the reasons above", m.kind, m.link.Name)
+	}
+	if m.kind == model.KindFailback && slices.ContainsFunc(m.plan.RPO, model.TopicRisk.Lacks) {
+		return fmt.Sprintf("%s lacks records of %s, or may: a failback exports them, and its --tail forward appends them to %[1]s", m.link.Target, m.link.Source)
+	}
+	for _, f := range m.plan.Findings {
+		if f.Level == model.LevelWarning && slices.ContainsFunc(costly, func(k finding.Kind) bool { return k.Name == f.Kind }) {
+			return "a switchover does not accept the warning " + f.Kind + " above"
+		}
+	}
+	return ""
+}
+
+// uneventful reports whether a new run has nothing that an operator should read first.
+func (m move) uneventful() bool {
+	return m.resumes == nil && m.obstacle() == "" && len(model.Texts(m.plan.Findings, model.LevelWarning)) == 0
+}
