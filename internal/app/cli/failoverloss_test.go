@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"strings"
 	"sync"
 	"testing"
@@ -12,16 +11,6 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// beforeSeal is a standard error that calls its function when a run reports the step seal.
-type beforeSeal func()
-
-func (f beforeSeal) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("seal: ")) {
-		f()
-	}
-	return len(line), nil
-}
-
 // Minutes can pass between the plan and the seals, at the prompt or waiting for a broker.
 func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
 	t.Parallel()
@@ -29,12 +18,12 @@ func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			g := newSharedGroup(t)
-			write := beforeSeal(sync.OnceFunc(func() {
+			write := atText{"seal: ", sync.OnceFunc(func() {
 				kafkatest.Produce(t, g.src, "one", 0, kafkatest.Records(7, 2))
 				if sourceFails {
 					g.src.Close()
 				}
-			}))
+			})}
 			mustContain(t, lockstep(t).WithStderr(write).Want(ui.ExitOK, "failover", "run", "dr", "--yes", "-c", g.file).Stdout, want)
 		})
 	}

@@ -36,6 +36,7 @@ type incident struct {
 	*servicetest.Node
 	t        *testing.T
 	src, dst kafkatest.Target
+	screen   bool     // the output is a terminal, which gets the short form
 	orders   []string // the values in the source's topic orders
 }
 
@@ -81,6 +82,7 @@ func (i *incident) command(args ...string) (string, error) {
 	both := ui.Synchronized(&out)
 	inDirectory := lockstep(i.t).With("--width", "80").WithEnv(func(e *command.Env) {
 		e.Stdout, e.Stderr = both, both
+		e.Screen = i.screen
 		e.ConfigDir = filepath.Dir(i.File)
 	})
 	if _, _, code := inDirectory.Run(args...); code != ui.ExitOK {
