@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -62,7 +63,13 @@ func TestShortPlan_LaggingThenSourceDown(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		i := atScreen(t)
-		lockstep(t).For(i.Node).Want(ui.ExitOK, "topics", "pause", "dr:orders", "--yes")
+		i.Dst.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			i.Dst.KeepControl()
+			if bytes.Contains(r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records, []byte("late-0")) {
+				i.Dst.SleepControl(func() { <-t.Context().Done() })
+			}
+			return nil, nil, false
+		})
 		i.writeOrders(i.src, "late")
 		i.plans("lagging", 20)
 		silence(i.Src)

@@ -105,7 +105,7 @@ func TestSwitchover_StopsAtRecordsThatOnlyTheOldSourceHas(t *testing.T) {
 					r.Line(ui.ExitOK, "failover run dr --planned")
 					r.WithStderr(atText{text, late}).Want(ui.ExitRefused, "switchover", "--to", "b")
 				}
-				r.Line(ui.ExitRefused, "switchover --to b").ErrorSays("b lacks records of a", "lockstep failback run dr -c")
+				r.Line(ui.ExitRefused, "switchover --to b").ErrorSays("b lacks records of a", "lockstep failback run dr --tail forward -c")
 				r.Line(ui.ExitOK, "failback run dr --tail forward --export "+filepath.Join(t.TempDir(), "tail"))
 				r.Line(ui.ExitOK, "switchover --to b", "nothing to do")
 				holds(t, i.dst, "orders", i.orders...)
@@ -142,6 +142,7 @@ func TestSwitchover_ChangesNothingIfItCannotFinish(t *testing.T) {
 		g.run(ui.ExitUsage, "switchover --to b --yes --fence wall", "--fence wall: want")
 		g.src.Close()
 		g.run(ui.ExitRefused, "switchover --to b --yes", "a planned failover needs the source", "lockstep failover run dr")
+		g.run(ui.ExitRefused, "switchover --to a --yes", "a is the active cluster, but does not respond")
 		if runs := clitest.JSON[api.FailoverRuns](lockstep(t), "failover", "list", "dr", "-c", g.file).Runs; len(runs) > 0 {
 			t.Errorf("runs: %+v", runs)
 		}

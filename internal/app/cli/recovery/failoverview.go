@@ -30,6 +30,9 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 				ui.WriteNext(w, step.Text, step.Command)
 			}
 			a.writePlanNext(w, p, flags)
+			if outage.Runbook != "" {
+				ui.Printf(w, "runbook: lockstep runbook %s\n", phrase.ShellWord(outage.Runbook))
+			}
 		})
 		return nil
 	}

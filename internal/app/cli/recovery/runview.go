@@ -40,12 +40,19 @@ func (v *runView) writePlan(w io.Writer, p model.FailoverPlan) {
 // writeDecision repeats, right above the prompt, what the operator agrees to.
 func (v *runView) writeDecision(w io.Writer) {
 	p := v.plan
-	if !v.short {
+	instead := "  instead, "
+	if v.short {
+		instead = "instead of --tail keep, "
+		fmt.Fprintln(w)
+	} else {
 		ui.Printf(w, "%s\n", planSummary(p))
 		writeTail(w, model.FailoverRun{Plan: p})
 	}
+	if v.short && p.Kind == model.KindFailover && !p.Options.Planned {
+		ui.Printf(w, "stop the clients before they can reach %s, and restart them there afterwards\n", v.link.Target)
+	}
 	if records, _ := missing(p); records > 0 && p.Options.Tail == failback.TailKeep {
-		ui.WriteHanging(w, "  instead, ", "--tail forward appends them to the target, and --tail rebuild empties the old topics and copies them again")
+		ui.WriteHanging(w, instead, "--tail forward appends them to the target, and --tail rebuild empties the old topics and copies them again")
 	}
 	if why := notWhole(p); why != "" {
 		ui.WriteHanging(w, "transactions may be partial: ", why)

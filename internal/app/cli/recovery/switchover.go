@@ -137,6 +137,8 @@ func (s *switchover) nextMove() (m move, err error) {
 		m.plan, err = s.plan(m)
 	case m.kind == model.KindFailover && len(s.runs) > 0:
 		m.plan, err = s.awaitCopy(m)
+	case m.kind == "" && err == nil && hasFinding(m.plan, finding.SourceNeeded):
+		err = ui.Refused(fmt.Errorf("%s is the active cluster, but does not respond; lockstep status says what to do", s.to))
 	}
 	return m, err
 }
@@ -227,16 +229,18 @@ func (s *switchover) preview(w io.Writer, m move, view *runView) error {
 	return nil
 }
 
-// refuse names the command with which an operator can accept what a switchover does not.
+// refuse names the command with which an operator can decide what a switchover does not.
 func (s *switchover) refuse(m move, why string) error {
-	if m.plan.Safe != "yes" {
-		return ui.Refused(fmt.Errorf("%s; fix that, and repeat this command", why))
-	}
 	line := s.Line("failback run", m.link.Name)
-	if m.kind == model.KindFailover {
+	switch {
+	case m.plan.Safe != "yes":
+		return ui.Refused(fmt.Errorf("%s; fix that, and repeat this command", why))
+	case m.kind == model.KindFailover:
 		line = s.Line("failover run", m.link.Name, "--planned")
+	case m.hasTail():
+		line = s.Line("failback run", m.link.Name, "--tail", failback.TailForward)
 	}
-	return ui.Refused(fmt.Errorf("%s\nnext: fix that, or decide with this command; then repeat the switchover:\n%s", why, ui.CommandIndent+line))
+	return ui.Refused(fmt.Errorf("%s\nnext: to accept that, run this command, and then repeat the switchover:\n%s", why, ui.CommandIndent+line))
 }
 
 // finish prints the result. last is the move that was planned last, and err why it is not done.
@@ -260,7 +264,7 @@ func (s *switchover) finish(last move, err error) error {
 		return nil
 	}
 	ui.WriteResult(w, state)
-	writeRestart(w, "all clients", s.to, last.link.SourceBrokers)
+	writeRestart(w, "the clients that have not moved yet", s.to, last.link.SourceBrokers)
 	ui.WriteNext(w, "check that the service copies", s.Line("status"))
 	return nil
 }

@@ -123,8 +123,8 @@ func (m move) obstacle() string {
 	if m.plan.Safe != "yes" {
 		return fmt.Sprintf("a %s of link %s is not safe, for the reasons above", m.kind, m.link.Name)
 	}
-	if m.kind == model.KindFailback && slices.ContainsFunc(m.plan.RPO, model.TopicRisk.Lacks) {
-		return fmt.Sprintf("%s lacks records of %s, or may: a failback exports them, and its --tail forward appends them to %[1]s", m.link.Target, m.link.Source)
+	if m.hasTail() {
+		return fmt.Sprintf("%s lacks records of %s, or may. Stop any producer there. A failback with --tail forward appends them to %[1]s, after newer ones; with --tail keep it only exports them", m.link.Target, m.link.Source)
 	}
 	for _, f := range m.plan.Findings {
 		if f.Level == model.LevelWarning && slices.ContainsFunc(costly, func(k finding.Kind) bool { return k.Name == f.Kind }) {
@@ -132,6 +132,11 @@ func (m move) obstacle() string {
 		}
 	}
 	return ""
+}
+
+// hasTail reports whether a failback would find records that only the old source has.
+func (m move) hasTail() bool {
+	return m.kind == model.KindFailback && slices.ContainsFunc(m.plan.RPO, model.TopicRisk.Lacks)
 }
 
 // uneventful reports whether a new run has nothing that an operator should read first.
