@@ -2,9 +2,8 @@ package model
 
 import (
 	"slices"
+	"strings"
 	"time"
-
-	"lockstep/internal/base/phrase"
 )
 
 // FailoverKind says whether a run is a failover, a failback or a discard.
@@ -216,8 +215,8 @@ func Discarded(runs []FailoverRun, failover string) bool {
 // Warn adds to the warning of the running step, and returns text.
 func (r *FailoverRun) Warn(text string) string {
 	for i, s := range r.Plan.Steps {
-		if s.State == RunRunning {
-			r.Plan.Steps[i].Warning = phrase.Clauses(s.Warning, text)
+		if s.State == RunRunning && text != "" {
+			r.Plan.Steps[i].Warning = strings.TrimPrefix(s.Warning+"; "+text, "; ")
 		}
 	}
 	return text

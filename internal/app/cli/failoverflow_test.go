@@ -87,7 +87,12 @@ func TestFailover_EachNextStepWorks(t *testing.T) {
 		kafkatest.Produce(t, p.Dst, "users", 0, fresh)
 		holds(t, p.Src, "users", want...)
 		out, _ = follow(out)
-		saysOnce(t, out, "bootstrap.servers="+p.Src.Brokers()[0], "lockstep failback run dr-back")
+		saysOnce(t, out, "bootstrap.servers="+p.Src.Brokers()[0], "a is active, and b is its standby through link dr")
+		lockstep(t).For(p).Want(ui.ExitOK, "switchover", "--to", "b", "--yes", "--quiet", "0.5")
+		lockstep(t).For(p).Want(ui.ExitOK, "failover", "run", "dr-back", "--planned", "--yes", "--quiet", "0.5").Says("lockstep failback run dr-back")
+		if home := lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr-back", "--yes", "--quiet", "0.5").Text(); strings.Contains(home, "to return to") {
+			t.Errorf("at home, the advice is to leave:\n%s", home)
+		}
 	})
 }
 

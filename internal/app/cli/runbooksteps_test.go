@@ -173,8 +173,7 @@ func (o *operator) sourceDown() {
 	o.startPrimary()
 	o.run("failover status", "MISSING RECORDS BYTES LAG orders 3 ")
 	o.run("failback run")
-	o.run("failover run dr-back")
-	o.run("failback run dr-back")
+	o.run("switchover", "primary is active, and backup is its standby")
 	o.copies(o.primary, o.backup)
 }
 
