@@ -13,7 +13,6 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/xslices"
 )
 
 const offlineTopics = "\n\nIt queries the running service, or else both clusters. With --link, topics need no LINK: prefix."
@@ -123,77 +122,12 @@ func partitionsText(t api.Topic) string {
 	return fmt.Sprintf("%d, target %d", t.Partitions, t.TargetPartitions)
 }
 
-func (a *app) topicsDiffCommand() *cobra.Command {
-	var link string
-	var open bool
-	c := &cobra.Command{
-		Use:   "diff [LINK | LINK:TOPIC...]",
-		Short: "Compare partitions, topic configs, ACLs and quotas",
-		Long: `Compare partition counts, replication factors, topic configs, ACLs, quotas and users of source
-and target. SIDE says which side has to change; "lockstep" means that it is synced
-automatically.
-
-Exit code 1 means that a difference needs an operator (states kept, held, refused, missing,
-unavailable), or that something could not be compared. Intended differences do not count.` + offlineTopics,
-		Example: `  lockstep topics diff --open
-  lockstep topics diff dr:orders`,
-		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: a.completeCopied,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			orders, err := linkOrTopicOrders("", link, args)
-			if err != nil {
-				return ui.Usage(err)
-			}
-			out := api.Diff{Schema: api.Schema, Kinds: []api.Kept{}, Differences: []api.Difference{}}
-			var cannot []string
-			err = a.askTarget(cmd, cmp.Or(link, onlyLink(orders)), func(b api.Backend, name string) error {
-				topics, wanted := topicsOf(orders, name)
-				if !wanted {
-					return nil
-				}
-				d, err := b.Diff(cmd.Context(), name, topics)
-				if err != nil && link == "" && len(orders) == 0 && isIdle(cmd.Context(), b, name) {
-					return nil // it compares nothing
-				}
-				out.Kinds, out.Differences = append(out.Kinds, d.Kinds...), append(out.Differences, d.Differences...)
-				for _, k := range d.Kinds {
-					if k.Why != "" {
-						cannot = append(cannot, fmt.Sprintf("%s: %s: %s: %s", name, k.Kind, k.Condition, k.Why))
-					}
-				}
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			if open {
-				out.Differences = slices.DeleteFunc(out.Differences, func(d api.Difference) bool { return !d.Open() })
-			}
-			if err := a.Print(out, a.diffTable(out.Differences)); err != nil {
-				return err
-			}
-			for _, line := range cannot {
-				ui.Printf(a.Stderr, "%s\n", line)
-			}
-			return openDifferences(out)
-		},
-	}
-	c.Flags().StringVar(&link, "link", "", "only this link")
-	c.Flags().BoolVar(&open, "open", false, "only differences that need an operator")
-	return c
-}
-
 // onlyLink is the link that all orders are for, "" for several or none.
 func onlyLink(orders []linkOrder) string {
 	if len(orders) == 1 {
 		return orders[0].link
 	}
 	return ""
-}
-
-func isIdle(ctx context.Context, b api.Backend, link string) bool {
-	links, err := b.Links(ctx)
-	return err == nil && slices.ContainsFunc(links, func(l api.Link) bool { return l.Name == link && l.Idle() })
 }
 
 // topicsOf returns the topics that are named for a link. wanted is false if only other links are named.
@@ -204,53 +138,6 @@ func topicsOf(orders []linkOrder, link string) (topics []string, wanted bool) {
 		}
 	}
 	return nil, len(orders) == 0
-}
-
-// openDifferences returns an error if an operator must resolve a difference, or if the comparison was incomplete.
-func openDifferences(d api.Diff) error {
-	n, unkept := xslices.Count(d.Differences, func(x api.Difference) bool { return x.Open() && !x.Warning }), []string{}
-	for _, k := range d.Kinds {
-		if k.Unkept() {
-			unkept = append(unkept, k.Kind)
-		}
-	}
-	switch {
-	case n > 0:
-		return fmt.Errorf("an operator must resolve %s", phrase.GroupedCount(n, "difference"))
-	case len(unkept) > 0:
-		return fmt.Errorf("not everything could be compared: %s", strings.Join(unkept, ", "))
-	}
-	return nil
-}
-
-func (a *app) diffTable(ds []api.Difference) *ui.Table {
-	t := &ui.Table{Head: []string{"SUBJECT", "WHAT", "SOURCE", "TARGET", "STATE", "SIDE", "WHY"}}
-	for _, d := range ds {
-		subject := d.Link
-		if d.Topic != "" {
-			subject += ":" + ui.Printable(d.Topic)
-		}
-		t.Add(subject, cmp.Or(d.Name, d.Kind), valueText(d.Source), valueText(d.Target), d.State,
-			cmp.Or(d.Side, "lockstep"), d.Why)
-		if d.Effect != "" && a.Output == "table" {
-			t.Add("", "effect", ui.Harmless(d.Effect))
-		}
-		if d.Remedy != "" && a.Output == "table" {
-			t.Add("", "what to do", ui.Harmless(remedyText(d.Remedy)))
-		}
-	}
-	return t
-}
-
-// valueText shows a value that may not be there, or be empty.
-func valueText(v *string) string {
-	switch {
-	case v == nil:
-		return "-"
-	case *v == "":
-		return `""`
-	}
-	return ui.Printable(*v)
 }
 
 func (a *app) completeCopied(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
