@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"lockstep/api"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
@@ -22,12 +23,14 @@ var (
 		"ls": {"list", "members"}, "list": {"members"}, "get": {"show", "list", "status"}, "describe": {"show", "list", "status"}, "show": {"list", "status"},
 		"delete": {"remove"}, "rm": {"remove"}, "start": {"run", "resume"}, "stop": {"pause", "abort"}, "cancel": {"abort"}, "promote": {"failover"},
 		"undo": {"abort", "discard"}, "rollback": {"abort", "discard", "undo"}, "consumer-groups": {"groups"}, "nodes": {"cluster"}, "partitions": {"lanes"},
+		"backup": {"archive"}, "check": {"validate", "verify"},
 	}
 	// phrases are the guesses that no rule leads from. The configuration's clusters are Kafka's, which validate lists.
 	phrases = map[string][]string{
 		"clusters": {"validate", "cluster members"}, "clusters list": {"validate", "cluster members"}, "config check": {"validate"},
 		"groups lag": {"lag --groups"}, "lag groups": {"lag --groups"}, "groups reset": {"offsets reset"}, "topics restore": {"failback plan --topics"},
 		"failback ls": {"failover list"}, "failback list": {"failover list"},
+		"backup": {"archive", "cluster backup"}, "check": {"validate", "verify", "archive check --help"},
 	}
 	usualVerbs = []string{"list", "members", "plan", "run", "show"} // for a noun without one
 )
@@ -35,6 +38,9 @@ var (
 // suggest prints the command lines that may have been meant by one that cmd has rejected. It runs none, and each would prompt.
 func (a *app) suggest(cmd *cobra.Command, err error) {
 	args := without(a.Args, "--yes", "--yes=true", "-y")
+	if a.suggestForCluster(cmd, args, err) {
+		return
+	}
 	lines := guessFlag(cmd, args, err)
 	if len(lines) == 0 && (isNotFound(err) || !parses(a.Args)) {
 		lines = guessCommand(cmd, args)
@@ -42,21 +48,30 @@ func (a *app) suggest(cmd *cobra.Command, err error) {
 	if len(lines) == 0 && isNotFound(err) {
 		lines = a.guessLink(cmd, args)
 	}
+	a.printGuesses(cmd, lines, "")
+}
+
+// printGuesses prints the lines that are valid, or else those that show the help of their commands. note follows each summary.
+func (a *app) printGuesses(cmd *cobra.Command, lines [][]string, note string) {
 	someParse := slices.ContainsFunc(lines, parses)
 	for _, line := range lines {
 		meant, _, _ := cmd.Root().Find(line)
 		if !someParse {
 			line = append(pathOf(meant), "--help")
 		}
-		if parses(line) || !someParse && meant != cmd {
-			ui.Printf(a.Stderr, "%s:\n%s\n", meant.Short, ui.CommandIndent+command.Typed(line))
+		if someParse && parses(line) || !someParse && meant != cmd {
+			ui.Printf(a.Stderr, "%s:\n%s\n", meant.Short+note, ui.CommandIndent+command.Typed(line))
 		}
 	}
 }
 
 func parses(args []string) bool {
 	c, rest, err := newRoot(&command.Env{}).Find(args)
-	return err == nil && c.ParseFlags(rest) == nil && c.ValidateArgs(c.Flags().Args()) == nil
+	if err != nil {
+		return false
+	}
+	c.InitDefaultHelpFlag()
+	return c.ParseFlags(rest) == nil && (c.Flags().Changed("help") || c.ValidateArgs(c.Flags().Args()) == nil)
 }
 
 // guessFlag corrects a flag's name, or gives --quiet its duration.
@@ -72,6 +87,9 @@ func guessFlag(cmd *cobra.Command, args []string, err error) [][]string {
 	flags := map[string]string{"--json": "--output=json", "--csv": "--output=csv", "--format": "--output"}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { flags["--"+f.Name] = "--" + f.Name })
 	typed := "--" + unknown.GetSpecifiedName()
+	if typed == toFlag { // a word of its own, and no abbreviation
+		return nil
+	}
 	return replaced(args, typed, flags[closest(typed, command.SortedKeys(flags))])
 }
 
@@ -122,6 +140,8 @@ func match(c *cobra.Command, words, names []string) (rank int, used []string) {
 		return 2, []string{words[verb]}
 	case noun == 0 && len(words) < 3 && slices.Contains(usualVerbs, c.Name()), verb == 0 && exact: // failover dr, pause dr
 		return 1, words[:1]
+	case alone && len(names) > 0 && slices.Contains(synonyms[names[0]], c.Name()): // start
+		return 1, words[:1]
 	}
 	return 0, nil
 }
@@ -129,11 +149,10 @@ func match(c *cobra.Command, words, names []string) (rank int, used []string) {
 // guessLink takes a first argument that is no link for a misspelt link, or else for a topic.
 func (a *app) guessLink(cmd *cobra.Command, args []string) [][]string {
 	name := cmd.Flags().Arg(0)
-	if name == "" || strings.ContainsAny(name, ":/") || !strings.Contains(cmd.Use, "[LINK |") && (cmd.Flag("link") == nil || command.Link(cmd) != name) {
+	if name == "" || strings.ContainsAny(name, ":/") || name != typedLink(cmd) {
 		return nil
 	}
-	cmd.SetContext(cmd.Root().Context()) // its own has ended
-	links, _ := a.CompleteLinks(cmd, nil, "")
+	links := xslices.Map(a.linksForGuess(cmd), func(l api.Link) string { return l.Name })
 	switch link := input.Nearest(name, links); {
 	case link != "":
 		return replaced(args, name, link)

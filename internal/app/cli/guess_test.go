@@ -74,6 +74,30 @@ func TestGuess_WorksOrNamesTheCommand(t *testing.T) {
 			"links pause orders -y": "topics pause dr:orders; topics pause dr-back:orders",
 			"failover plan dr-bak":  "failover plan dr-back",
 
+			"failover run b -y":             "failover run dr",
+			"failover run --to b --planned": "failover run dr --planned",
+			"failover plan --to=a":          "failover plan dr-back",
+			"failover run dr --to b":        "failover run dr",
+			"failover run --link dr --to a": "failover run --link dr-back",
+			"failover plan --link b":        "failover plan --link dr",
+			"failover --to b":               "failover list dr; failover plan dr; failover run dr",
+			"failback run --to a":           "failback run dr",
+			"failback plan a":               "failback plan dr",
+			"failback plan b":               "failback plan dr-back",
+			"status b":                      "status dr",
+			"topics diff b":                 "topics diff dr",
+			"failover run --to nowhere":     "",
+			"topics pause orders --to b":    "topics pause --link dr orders",
+			"failover ls --to b":            "failover list dr",
+			"failover status b":             "failover status dr",
+			"links show b":                  "links show dr",
+
+			"backup":            "archive; cluster backup",
+			"backup list vault": "archive list vault",
+			"check":             "validate; verify; archive check --help",
+			"check dr":          "archive check dr; verify dr",
+			"start":             "run",
+
 			"failover discard dr-bak --dry-run": "failover discard dr-back --dry-run",
 
 			"failover plan dr --planed":  "failover plan dr --planned",
@@ -103,6 +127,18 @@ func TestGuess_WorksOrNamesTheCommand(t *testing.T) {
 			}
 		}
 	})
+}
+
+//lockstep:race
+func TestGuess_TakesClustersFromTheService(t *testing.T) {
+	t.Parallel()
+	run := lockstep(t).With("--server", cannedService(t))
+	const direction = "(link dr copies from primary to backup)"
+	run.Line(ui.ExitUsage, "failover run --to backup", "unknown flag: --to", direction, "lockstep failover run dr --server")
+	run.Line(ui.ExitUsage, "status primary", direction, "lockstep status dr --server")
+	for _, line := range []string{"failover run --to primary", "failback run --to backup"} { // dr leads the other way
+		lacks(run.Line(ui.ExitUsage, line), "--server")
+	}
 }
 
 func TestGuess_HidesThePasswordOfTheServer(t *testing.T) {

@@ -152,14 +152,20 @@ func (e *Env) WithLinks(cmd *cobra.Command, names []string) ([]string, error) {
 	return out, nil
 }
 
-// links returns the links of the service that --server names, else of the configuration. Without a valid configuration they
-// are those of the running service, which keeps its last valid one.
+// links returns the names of Links.
 func (e *Env) links(cmd *cobra.Command) ([]string, error) {
+	links, err := e.Links(cmd)
+	return xslices.Map(links, func(l api.Link) string { return l.Name }), err
+}
+
+// Links returns the links of the service that --server names, else the names and clusters of those in the configuration. Without
+// a valid configuration they are those of the running service, which keeps its last valid one.
+func (e *Env) Links(cmd *cobra.Command) ([]api.Link, error) {
 	var invalid error
 	if e.Server == "" && e.hasConfig() {
 		var cfg *config.Config
 		if cfg, invalid = e.Load(cmd); invalid == nil {
-			return xslices.Map(cfg.Links, func(l config.Link) string { return l.Name }), nil
+			return xslices.Map(cfg.Links, func(l config.Link) api.Link { return api.Link{Name: l.Name, Source: l.Source, Target: l.Target} }), nil
 		}
 	}
 	svc, err := e.Service(cmd)
@@ -170,7 +176,7 @@ func (e *Env) links(cmd *cobra.Command) ([]string, error) {
 	if err != nil && invalid != nil && !denied(err) {
 		return nil, invalid
 	}
-	return xslices.Map(links, func(l api.Link) string { return l.Name }), err
+	return links, err
 }
 
 // CompleteLinks offers the links as the first argument.
