@@ -168,7 +168,7 @@ func (a *Ages) Age(id model.Lane, src int64, now time.Time) (age time.Duration, 
 const (
 	// listOffsetsEvery is how often the source's offsets are listed for such lanes.
 	listOffsetsEvery = 2 * time.Second
-	// staleAfter is the age at which source offsets that cannot be listed become unknown.
+	// staleAfter is the age at which source offsets become unknown, unless a fetch has confirmed them.
 	staleAfter = 15 * time.Second
 )
 
@@ -204,13 +204,28 @@ func (fs *fetchers) listSourceOffsets(ctx context.Context) {
 	}
 }
 
+// forgetUnconfirmed marks the source's offsets as unknown once they are stale. It waits for no request: with a silent broker, a
+// fetch and then the listing take much longer than that to fail.
+func (l *lane) forgetUnconfirmed(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.hasLagLocked() && now.Sub(l.source.updatedAt) >= staleAfter && now.Sub(l.source.confirmedAt) >= staleAfter {
+		l.source.forgetLocked()
+	}
+}
+
+// hasLagLocked is false for a lane without a cursor, and for a closed one.
+func (l *lane) hasLagLocked() bool {
+	return (l.opening.n > 0 || l.phase == phasePaused) && l.phase != phaseClosed
+}
+
 // needsSourceOffsets reports whether the source's offsets must be listed, because no fetch response has reported them or will.
 func (l *lane) needsSourceOffsets(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.opening.n == 0 && l.phase != phasePaused, l.phase == phaseClosed:
-		return false // without a cursor there is no lag
+	case !l.hasLagLocked():
+		return false
 	case now.Sub(l.source.updatedAt) < listOffsetsEvery/2 && !l.fetch.replica.inUse:
 		return false // fresh; for a lane that fetches from a follower, only the readable end may be (see watchReplicas)
 	}

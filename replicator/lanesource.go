@@ -13,6 +13,7 @@ type sourceState struct {
 
 	start, stable, end int64     // log start offset, last stable offset and high watermark; -1: unknown
 	updatedAt          time.Time // when those were last reported
+	confirmedAt        time.Time // when a fetch last succeeded; its response omits offsets that have not changed
 	stableAt           time.Time // when the last stable offset last moved or equalled the high watermark
 	points             lagPoints
 	caughtUp           catchUp

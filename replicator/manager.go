@@ -310,6 +310,7 @@ func (m *Manager) watch(context.Context) {
 	now, lanes := m.now(), m.all()
 	for _, l := range lanes {
 		l.checkOverdue(now)
+		l.forgetUnconfirmed(now)
 		m.noticeOtherWorker(l, m.view)
 		if m.opt.Shared {
 			m.removeIfRetired(l)

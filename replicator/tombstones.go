@@ -102,6 +102,9 @@ func (l *lane) notePoll(gen uint32, sent time.Time) {
 	if gen != l.gen || !l.phase.open() || end < 0 {
 		return
 	}
+	if !l.fault.atSource && !l.fetch.replica.inUse {
+		l.source.confirmedAt = l.m.now()
+	}
 	if c.next.IsZero() || c.nextEnd <= l.landing.cursor.Src {
 		c.at = c.asOf(l.landing.cursor.Src)
 		c.next, c.nextEnd = sent, end

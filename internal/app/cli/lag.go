@@ -15,7 +15,9 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
 )
 
 // lagWanted is what the lag command was asked for.
@@ -66,11 +68,8 @@ records (10000) or a duration with a unit (30s, 5m).`,
 				return err
 			}
 			err = a.Print(out, a.lagTable(w, out))
-			if a.Output == "table" && w.lanes() && len(out.Lag) == 0 {
-				ui.Printf(a.Stderr, "no lanes: the link is starting or idle, or no topic matches; see lockstep status\n")
-			}
-			if a.Output == "table" && slices.ContainsFunc(out.Lag, func(l api.Lag) bool { return l.State == api.TopicFailedOver }) {
-				ui.Printf(a.Stderr, "failed_over lanes have no standby; lockstep status shows what to do\n")
+			if a.Output == "table" && w.lanes() {
+				a.explainLag(out.Lag)
 			}
 			return err
 		},
@@ -86,6 +85,22 @@ records (10000) or a duration with a unit (30s, 5m).`,
 	f.String("crit", "", "exit 2 above this: records (100000), or a duration with unit (5m)")
 	c.SetFlagErrorFunc(a.lagFlagError)
 	return c
+}
+
+// explainLag says what the table of lanes does not.
+func (a *app) explainLag(lanes []api.Lag) {
+	if len(lanes) == 0 {
+		ui.Printf(a.Stderr, "no lanes: the link is starting or idle, or no topic matches; see lockstep status\n")
+	}
+	if slices.ContainsFunc(lanes, func(l api.Lag) bool { return l.State == api.TopicFailedOver }) {
+		ui.Printf(a.Stderr, "failed_over lanes have no standby; lockstep status shows what to do\n")
+	}
+	unknown := xslices.Count(lanes, func(l api.Lag) bool {
+		return l.Records == nil && l.State != api.TopicFailedOver && l.State != string(model.StateClosed)
+	})
+	if unknown > 0 {
+		ui.Printf(a.Stderr, "the lag of %s is not known; lockstep status shows why\n", phrase.GroupedCount(unknown, "lane"))
+	}
 }
 
 // looksLikeThreshold matches an argument that lacks its --warn or --crit, and is not meant as a link.

@@ -111,6 +111,9 @@ func judge(s lagSubject, warn, crit *threshold) (code int, detail string) {
 
 // lagText says how far a subject is behind, in both units.
 func lagText(s lagSubject) string {
+	if s.records == nil && s.why == "" && s.state == string(model.StateCopying) {
+		return "lag is not known: the source has not reported its end offset"
+	}
 	if s.records == nil {
 		return "lag is not known: " + cmp.Or(s.why, s.state)
 	}

@@ -161,6 +161,9 @@ func (t *topic) status(n int32) model.LaneStatus {
 	return s
 }
 
+// staleAfter is the age at which a partition's source offsets no longer show that nothing is left to copy.
+const staleAfter = 15 * time.Second
+
 // Status returns the source partitions of all topics as lanes, in order.
 func (c *Copier) Status() (out []model.LaneStatus) {
 	c.mu.Lock()
@@ -170,6 +173,9 @@ func (c *Copier) Status() (out []model.LaneStatus) {
 		for i, s := range t.shown.lanes {
 			if since := t.shown.behindSince[i]; !since.IsZero() && s.LagRecords() > 0 {
 				s.LagSeconds = time.Since(since).Seconds()
+			}
+			if s.LagRecords() == 0 && s.State != model.StateFinished && time.Since(s.Told) >= staleAfter {
+				s.SrcStart, s.SrcStable, s.SrcEnd, s.Readable = -1, -1, -1, -1
 			}
 			if s.State == model.StateCopying && waitingSince.UnixMilli() > 0 && time.Since(waitingSince) >= retryingAfter {
 				s.State, s.Reason, s.Since, s.Remedy = model.StateRetrying, model.ReasonLeaderUnavailable, waitingSince, model.Remedy(model.ReasonLeaderUnavailable, s.Lane)
