@@ -118,9 +118,13 @@ const offersPatience = time.Second
 
 // brokerOffers asks one broker which requests it accepts.
 func (c *Cluster) brokerOffers(ctx context.Context, broker int32) (map[int16]offer, error) {
+	return offersOf(ctx, BrokerOf(ctx, c.admin, broker))
+}
+
+func offersOf(ctx context.Context, broker kmsg.Requestor) (map[int16]offer, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1"
-	resp, err := req.RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
+	resp, err := req.RequestWith(ctx, broker)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka/login"
 )
@@ -47,7 +48,8 @@ func (e *ConnectError) Unwrap() error { return e.Err }
 // connections records why connections to a cluster's brokers fail. The client library retries until a deadline, and then often
 // returns only that the deadline has passed.
 type connections struct {
-	worked atomic.Bool // the cluster has responded with this configuration
+	worked     atomic.Bool            // the cluster has responded with this configuration
+	controller atomic.Pointer[string] // a configured address at which a KRaft controller listens
 
 	mu      sync.Mutex       // guards the fields below
 	failed  map[string]error // by address, until a connection succeeds
@@ -143,6 +145,33 @@ func (c *Cluster) explain(err error) error {
 	return &ConnectError{Cause: "no response from " + strings.Join(addrs[:min(len(addrs), most)], ", "), Err: err}
 }
 
+// onlyControllers reports whether the configured addresses that respond are all those of KRaft controllers, and notes one for
+// diagnose. err is that of a metadata request. A controller closes the connection at it, as a broker does that requires SASL, so
+// only the requests that they offer tell them apart.
+func (c *Cluster) onlyControllers(ctx context.Context, err error) bool {
+	if c.connections.worked.Load() || !isClosed(err) && !isTimeout(err) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, BrokerPatience)
+	defer cancel()
+	var controller *string
+	failed := c.connections.failures(0)
+	for i, seed := range c.probe.SeedBrokers() {
+		if failed[c.cfg.Brokers[i]] != nil {
+			continue
+		}
+		offers, err := offersOf(ctx, seed)
+		if _, isBroker := offers[kmsg.Metadata.Int16()]; isBroker {
+			return false
+		}
+		if _, votes := offers[kmsg.Vote.Int16()]; err == nil && votes {
+			controller = &c.cfg.Brokers[i]
+		}
+	}
+	c.connections.controller.Store(controller)
+	return controller != nil
+}
+
 // diagnose returns the cause of an error that a change of the configuration would fix, and that change; else "".
 func (c *Cluster) diagnose(err error) (cause, remedy string) {
 	if cause, remedy = c.diagnoseConnection(err); cause != "" && c.cfg.Properties != "" {
@@ -153,6 +182,9 @@ func (c *Cluster) diagnose(err error) (cause, remedy string) {
 
 func (c *Cluster) diagnoseConnection(err error) (cause, remedy string) {
 	key := "clusters." + c.cfg.Name
+	if addr := c.connections.controller.Load(); addr != nil && !c.connections.worked.Load() {
+		return *addr + " is a KRaft controller's listener, which serves no clients", "set " + key + ".brokers to addresses from the brokers' advertised.listeners"
+	}
 	// Brokers that shut down close connections too, so that is a sign of a wrong protocol only while nothing has worked.
 	closed := isClosed(err) && !c.connections.worked.Load()
 	if failed, ok := errors.AsType[*handshakeError](err); ok {

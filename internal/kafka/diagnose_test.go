@@ -56,6 +56,27 @@ func failingLogin(t *testing.T, code *kerr.Error) []string {
 	return fake.ListenAddrs()
 }
 
+// controllerPort is the listener of a KRaft controller. As Kafka 4.3 does, it offers the quorum's requests and neither Produce
+// nor Metadata, and closes the connection at a request that it has not offered.
+func controllerPort(t *testing.T, opts ...kfake.Opt) []string {
+	t.Helper()
+	fake := newFake(t, append(opts, kfake.NumBrokers(1))...)
+	fake.Control(func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		switch resp := r.ResponseKind().(type) {
+		case *kmsg.ApiVersionsResponse:
+			for key, version := range map[kmsg.Key]int16{kmsg.SASLHandshake: 1, kmsg.ApiVersions: 4, kmsg.SASLAuthenticate: 2, kmsg.Vote: 2} {
+				resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: version})
+			}
+			return resp, nil, true
+		case *kmsg.SASLHandshakeResponse, *kmsg.SASLAuthenticateResponse:
+			return nil, nil, false
+		}
+		return nil, errors.New("disabled api"), true
+	})
+	return fake.ListenAddrs()
+}
+
 func TestConnectError_NamesTheCauseAndTheKey(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
@@ -67,6 +88,7 @@ func TestConnectError_NamesTheCauseAndTheKey(t *testing.T) {
 	}
 	secure, alerting, silent := brokers(kfake.TLS(ca.server("b", true))), listener(t, "\x15\x03\x03\x00\x02\x02\x50"), listener(t, "")
 	withSASL := brokers(kfake.EnableSASL(), kfake.Superuser("PLAIN", "pat", "secret"))
+	controller := controllerPort(t)
 	login := func(password string) *config.SASL {
 		return &config.SASL{Mechanism: "plain", Username: "pat", Password: config.NewSecret(password)}
 	}
@@ -86,7 +108,10 @@ func TestConnectError_NamesTheCauseAndTheKey(t *testing.T) {
 			[]string{`user "pat" with PLAIN`, "the broker's reason", "clusters.dc.sasl.username, password", "ends with a blank"}},
 		"wrong mechanism":   {config.Cluster{Brokers: failingLogin(t, kerr.UnsupportedSaslMechanism), SASL: login("hunter2")}, []string{"set clusters.dc.sasl.mechanism"}},
 		"port without SASL": {config.Cluster{Brokers: failingLogin(t, kerr.IllegalSaslState), SASL: login("hunter2")}, []string{"remove clusters.dc.sasl"}},
-		"silent":            {config.Cluster{Brokers: silent}, []string{"no response from " + silent[0]}},
+		"controller":        {config.Cluster{Brokers: controller}, []string{controller[0] + " is a KRaft controller", "set clusters.dc.brokers"}},
+		"controller with SASL": {config.Cluster{Brokers: controllerPort(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "pat", "secret")), SASL: login("secret")},
+			[]string{"is a KRaft controller"}},
+		"silent": {config.Cluster{Brokers: silent}, []string{"no response from " + silent[0]}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -98,6 +98,9 @@ func (c *Cluster) metadata(ctx context.Context, cl *kgo.Client, topics []string)
 			c.connections.worked.Store(true)
 			return m, nil
 		}
+		if c.onlyControllers(ctx, err) {
+			break
+		}
 		if action, _ := Classify(err); action != Refresh && action != Retry || !pause.For(ctx, metadataPause<<try) {
 			break
 		}
