@@ -9,6 +9,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -24,53 +25,49 @@ func (a *app) completeTopics(cmd *cobra.Command, args []string, _ string) ([]str
 
 // completeGroups offers the groups of all links, or of the one that --link names.
 func (a *app) completeGroups(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	var out []string
-	only := cmd.Flag("link").Value.String()
-	a.eachKnown(cmd, func(ctx context.Context, svc *api.Client, link string) {
-		if only != "" && only != link {
-			return
+	return a.complete(cmd, args, func(ctx context.Context, svc *api.Client, link string) ([]string, error) {
+		if only := command.Link(cmd); only != "" && only != link {
+			return nil, nil
 		}
 		groups, err := svc.FilteredGroups(ctx, link, api.GroupFilter{})
-		if err != nil {
-			return // nothing to offer
-		}
-		for _, g := range groups {
-			if !slices.Contains(args, g.Group) {
-				out = append(out, g.Group)
-			}
-		}
+		return xslices.Map(groups, func(g api.Group) string { return g.Group }), err
 	})
-	return out, cobra.ShellCompDirectiveNoFileComp
+}
+
+// completeCopied offers the topics that the links do not skip.
+func (a *app) completeCopied(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return a.complete(cmd, args, func(ctx context.Context, svc *api.Client, link string) ([]string, error) {
+		topics, err := svc.Topics(ctx, link)
+		return xslices.Map(chooseTopics(topics, nil, false), func(t api.Topic) string { return t.Link + ":" + t.Topic }), err
+	})
 }
 
 func (a *app) completeStopped(cmd *cobra.Command, args []string, name func(api.Lane) string) ([]string, cobra.ShellCompDirective) {
-	var out []string
-	a.eachKnown(cmd, func(ctx context.Context, svc *api.Client, link string) {
+	return a.complete(cmd, args, func(ctx context.Context, svc *api.Client, link string) ([]string, error) {
 		lanes, err := svc.FilteredLanes(ctx, link, api.LaneFilter{States: []string{string(model.StateStopped)}})
-		if err != nil {
-			return // nothing to offer
-		}
-		for _, l := range lanes {
-			if n := name(l); !slices.Contains(args, n) && (len(out) == 0 || out[len(out)-1] != n) {
-				out = append(out, n)
-			}
-		}
+		return slices.Compact(xslices.Map(lanes, name)), err
 	})
-	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-func (a *app) eachKnown(cmd *cobra.Command, f func(ctx context.Context, svc *api.Client, link string)) {
+// nameLister returns the names that a link has to offer.
+type nameLister func(ctx context.Context, svc *api.Client, link string) ([]string, error)
+
+// complete offers the names of all links of the service, except those in args. After an error there is nothing to offer.
+func (a *app) complete(cmd *cobra.Command, args []string, list nameLister) (out []string, _ cobra.ShellCompDirective) {
 	svc, err := a.Service(cmd)
 	if err != nil {
-		return
+		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), command.CompleteWithin)
 	defer cancel()
 	links, err := svc.Links(ctx)
 	if err != nil {
-		return
+		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	for _, l := range links {
-		f(ctx, svc, l.Name)
+		if names, err := list(ctx, svc, l.Name); err == nil {
+			out = append(out, xslices.Filter(names, func(name string) bool { return !slices.Contains(args, name) })...)
+		}
 	}
+	return out, cobra.ShellCompDirectiveNoFileComp
 }

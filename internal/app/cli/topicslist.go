@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -35,11 +33,7 @@ target; lockstep topics diff shows them. Excluded topics are listed with --all, 
 				return ui.Usage(err)
 			}
 			out := api.Topics{Schema: api.Schema, Topics: []api.Topic{}}
-			err = a.askTarget(cmd, cmp.Or(link, onlyLink(orders)), func(b api.Backend, name string) error {
-				names, wanted := topicsOf(orders, name)
-				if !wanted {
-					return nil
-				}
+			err = a.askTopics(cmd, link, orders, func(b api.Backend, name string, names []string) error {
 				topics, err := b.Topics(cmd.Context(), name)
 				out.Topics = append(out.Topics, chooseTopics(topics, names, all)...)
 				return err
@@ -122,36 +116,18 @@ func partitionsText(t api.Topic) string {
 	return fmt.Sprintf("%d, target %d", t.Partitions, t.TargetPartitions)
 }
 
-// onlyLink is the link that all orders are for, "" for several or none.
-func onlyLink(orders []linkOrder) string {
-	if len(orders) == 1 {
-		return orders[0].link
+// askTopics is askTarget for the links that orders name, or for all if there are none. f gets the topics that are named for a link.
+func (a *app) askTopics(cmd *cobra.Command, only string, orders []linkOrder, f func(b api.Backend, name string, topics []string) error) error {
+	if only == "" && len(orders) == 1 {
+		only = orders[0].link
 	}
-	return ""
-}
-
-// topicsOf returns the topics that are named for a link. wanted is false if only other links are named.
-func topicsOf(orders []linkOrder, link string) (topics []string, wanted bool) {
-	for _, o := range orders {
-		if o.link == link {
-			return o.order.Topics, true
+	return a.askTarget(cmd, only, func(b api.Backend, name string) error {
+		if len(orders) == 0 {
+			return f(b, name, nil)
 		}
-	}
-	return nil, len(orders) == 0
-}
-
-func (a *app) completeCopied(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	var out []string
-	a.eachKnown(cmd, func(ctx context.Context, svc *api.Client, link string) {
-		topics, err := svc.Topics(ctx, link)
-		if err != nil {
-			return // nothing to offer
+		if i := slices.IndexFunc(orders, func(o linkOrder) bool { return o.link == name }); i >= 0 {
+			return f(b, name, orders[i].order.Topics)
 		}
-		for _, t := range topics {
-			if name := t.Link + ":" + t.Topic; t.State != api.TopicSkipped && !slices.Contains(args, name) {
-				out = append(out, name)
-			}
-		}
+		return nil
 	})
-	return out, cobra.ShellCompDirectiveNoFileComp
 }
