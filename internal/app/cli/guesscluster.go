@@ -22,7 +22,8 @@ const toFlag = "--to"
 // suggestForCluster handles a cluster's name in place of a link, or after a --to that cmd does not have. It prints the command
 // line with each link that leads there, and reports whether there is one.
 func (a *app) suggestForCluster(cmd *cobra.Command, args []string, err error) bool {
-	name, named := typedLink(cmd), "" // named is the argument that the link replaces
+	var named string // the argument that the link replaces
+	name := typedLink(cmd)
 	unknown, isFlag := errors.AsType[*pflag.NotExistError](err)
 	switch {
 	case isFlag && "--"+unknown.GetSpecifiedName() == toFlag && (cmd.Flag("link") != nil || cmd.HasParent() && cmd.HasSubCommands()):
