@@ -41,7 +41,7 @@ unavailable), or that something could not be compared. Intended differences do n
 			}
 			out := api.Diff{Schema: api.Schema, Kinds: []api.Kept{}, Differences: []api.Difference{}}
 			var cannot []string
-			short, ended := a.Short() && a.Output == "table", map[string]string{}
+			short, ended := a.Short(), map[string]string{}
 			err = a.askTopics(cmd, link, orders, func(b api.Backend, name string, topics []string) error {
 				d, err := b.Diff(cmd.Context(), name, topics)
 				if err != nil && link == "" && len(orders) == 0 && linkOf(cmd.Context(), b, name).Idle() {

@@ -76,7 +76,7 @@ type Terminal struct {
 }
 
 // Short reports whether to print the short form, which starts with the answer. Scripts read the long one.
-func (tty *Terminal) Short() bool { return tty.Screen && !tty.Verbose && tty.Output != "json" }
+func (tty *Terminal) Short() bool { return tty.Screen && !tty.Verbose && tty.Output == "table" }
 
 // AddVerbose adds --verbose to a command that has a short form.
 func (tty *Terminal) AddVerbose(cmd *cobra.Command) {

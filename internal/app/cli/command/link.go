@@ -11,6 +11,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/config"
+	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/xslices"
 )
@@ -158,14 +159,14 @@ func (e *Env) links(cmd *cobra.Command) ([]string, error) {
 	return xslices.Map(links, func(l api.Link) string { return l.Name }), err
 }
 
-// Links returns the links of the service that --server names, else the names and clusters of those in the configuration. Without
-// a valid configuration they are those of the running service, which keeps its last valid one.
+// Links returns the links of the service that --server names, else those of the configuration. Without a valid
+// configuration they are those of the running service, which keeps its last valid one.
 func (e *Env) Links(cmd *cobra.Command) ([]api.Link, error) {
 	var invalid error
 	if e.Server == "" && e.hasConfig() {
 		var cfg *config.Config
 		if cfg, invalid = e.Load(cmd); invalid == nil {
-			return xslices.Map(cfg.Links, func(l config.Link) api.Link { return api.Link{Name: l.Name, Source: l.Source, Target: l.Target} }), nil
+			return xslices.Map(cfg.Links, func(l config.Link) api.Link { return standby.Configured(cfg, l) }), nil
 		}
 	}
 	svc, err := e.Service(cmd)

@@ -18,7 +18,6 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -221,7 +220,7 @@ func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error
 		var recheck func(context.Context) error
 		view := &runView{short: a.Short()}
 		if view.short {
-			view.link = a.clustersOf(cmd.Context(), cmd, link)
+			view.link = a.clustersOf(cmd, link)
 		}
 		own, local := d.(*standby.Runner)
 		switch {
@@ -247,7 +246,7 @@ func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error
 					return err
 				}
 			}
-			a.writeRunResult(a.resultWriter(), run, a.clustersOf(ctx, cmd, link))
+			a.writeRunResult(a.resultWriter(), run, a.clustersOf(cmd, link))
 			return failoverVerdict(ctx, run, err, fmt.Sprintf("lockstep %s resume %s resumes it", run.Plan.Kind.Command(), link))
 		})
 	})
@@ -285,25 +284,9 @@ func (a *app) execute(ctx context.Context, d api.FailoverKeeper, link string, re
 	return run, err
 }
 
-// links returns the links of the service that --server names, else those of the configuration.
-func (a *app) links(ctx context.Context, cmd *cobra.Command) ([]api.Link, error) {
-	if a.Server == "" {
-		cfg, err := a.Load(cmd)
-		if err != nil {
-			return nil, err
-		}
-		return xslices.Map(cfg.Links, func(l config.Link) api.Link { return standby.Configured(cfg, l) }), nil
-	}
-	svc, err := a.Service(cmd)
-	if err != nil {
-		return nil, err
-	}
-	return svc.Links(ctx)
-}
-
 // clustersOf returns a link with its clusters' names and brokers. A failure only makes the output less specific.
-func (a *app) clustersOf(ctx context.Context, cmd *cobra.Command, name string) api.Link {
-	links, _ := a.links(ctx, cmd)
+func (a *app) clustersOf(cmd *cobra.Command, name string) api.Link {
+	links, _ := a.Links(cmd)
 	if i := slices.IndexFunc(links, func(l api.Link) bool { return l.Name == name }); i >= 0 {
 		return links[i]
 	}

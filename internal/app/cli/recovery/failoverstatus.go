@@ -61,7 +61,7 @@ func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, run model.
 			return err
 		}
 	default:
-		after.takeCounted(a.clustersOf(cmd.Context(), cmd, run.Plan.Link).Losses)
+		after.takeCounted(a.clustersOf(cmd, run.Plan.Link).Losses)
 	}
 	if after.FollowedBy != nil {
 		after.Loss = nil // a failback changes the old source's logs

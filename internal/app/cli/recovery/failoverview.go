@@ -24,7 +24,7 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	p = a.addressed(p)
 	flags := command.GivenFlags(cmd.LocalFlags(), "dry-run", "yes", "force", "timeout", "verbose")
 	if a.Short() {
-		shortPlan{p, a.clustersOf(cmd.Context(), cmd, p.Link)}.write(a.Stdout, func(w io.Writer) {
+		shortPlan{p, a.clustersOf(cmd, p.Link)}.write(a.Stdout, func(w io.Writer) {
 			outage, _ := sourceOutage(p)
 			for _, step := range outage.Next {
 				ui.WriteNext(w, step.Text, step.Command)

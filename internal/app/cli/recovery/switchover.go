@@ -81,7 +81,7 @@ func (s *switchover) run(cmd *cobra.Command) (err error) {
 
 // choosePair finds the link that ends at the cluster, and the link in the other direction.
 func (s *switchover) choosePair() error {
-	links, err := s.links(s.cmd.Context(), s.cmd)
+	links, err := s.Links(s.cmd)
 	if err != nil {
 		return err
 	}
