@@ -86,7 +86,10 @@ func TestLink_RestartsAfterItsStateTopicWasTruncated(t *testing.T) {
 func loseStateRecords(t *testing.T, p *servicetest.Node, keys ...string) {
 	t.Helper()
 	var refused, removed, told atomic.Bool
-	onStateFetch(p, func(part *kmsg.FetchResponseTopicPartition) bool {
+	onStateFetchAt(p, func(offset int64, part *kmsg.FetchResponseTopicPartition) bool {
+		if offset == 0 { // another reader, which has read nothing that could be lost
+			return false
+		}
 		if !removed.Load() {
 			refused.Store(true)
 			part.ErrorCode = kerr.NotLeaderForPartition.Code
