@@ -34,14 +34,14 @@ func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, liste
 		v.checkApplication(name, groups[name], topics, moves)
 	}
 	for _, held := range heldOutcomes(p.Groups) {
-		v.add(draft{kind: finding.GroupHeld, key: held.Group, noun: "pipeline", text: "would process input again: " + held.Detail,
-			remedy: model.Say("let that topic copy again before the failover")}, held.Group)
+		v.Add(finding.Draft{Kind: finding.GroupHeld, Key: held.Group, Noun: "pipeline", Text: "would process input again: " + held.Detail,
+			Remedy: model.Say("let that topic copy again before the failover")}, model.OfGroup(held.Group))
 	}
 	if len(o.Topics) > 0 && s.Applications != nil {
 		v.checkProducers(s.Applications(o.Topics), s.mirrorNames(linkstate.Scope{}))
 		v.checkStillSynced(p.Promotes)
 	}
-	return v.findings()
+	return v.Findings()
 }
 
 // checkApplication reports a group that uses one of the failover's topics, if it also uses topics that stay on the source, or
@@ -56,11 +56,11 @@ func (v *verdict) checkApplication(name string, g checkpoint.Group, topics []str
 		return
 	}
 	if hasMembers(g) && v.options.Planned {
-		v.add(draft{kind: finding.GroupOnSource, noun: "group", text: "with members on the source: what they read after the failover is read again on the target",
-			remedy: model.Say("stop them after the producers; the run waits up to " + consumersTimeout.String() + " for them to read the rest")}, name)
+		v.Add(finding.Draft{Kind: finding.GroupOnSource, Text: "with members on the source: what they read after the failover is read again on the target",
+			Remedy: model.Say("stop them after the producers; the run waits up to " + consumersTimeout.String() + " for them to read the rest")}, model.OfGroup(name))
 	}
 	if left := slices.DeleteFunc(used, v.covers); len(left) > 0 && len(v.options.Topics) > 0 {
-		v.addLeftBehind("group", name, "also using", left)
+		v.addLeftBehind("group", model.OfGroup(name), "also using", left)
 	}
 }
 
@@ -83,15 +83,15 @@ func (v *verdict) checkProducers(wave ownership.Applications, mirrors map[string
 	for _, user := range slices.Sorted(maps.Keys(writes)) {
 		left := xslices.Filter(writes[user], func(mirror string) bool { return staying[mirror] != "" })
 		if len(left) > 0 {
-			v.addLeftBehind("principal", user, "also allowed to write to", xslices.SortedKeys(left, func(mirror string) string { return staying[mirror] }))
+			v.addLeftBehind("principal", model.Subject{Principal: user}, "also allowed to write to", xslices.SortedKeys(left, func(mirror string) string { return staying[mirror] }))
 		}
 	}
 }
 
-func (v *verdict) addLeftBehind(noun, name, verb string, topics []string) {
-	v.add(draft{kind: finding.LeftBehind, key: noun + strings.Join(topics, ","), noun: noun,
-		text:   fmt.Sprintf("%s %s that this wave leaves on the source (%s)", verb, phrase.Count(len(topics), "topic"), phrase.ListUpTo(namedItems, topics)),
-		remedy: model.Say("if one application needs them all, add them to --topics")}, name)
+func (v *verdict) addLeftBehind(noun string, user model.Subject, verb string, topics []string) {
+	v.Add(finding.Draft{Kind: finding.LeftBehind, Key: noun + strings.Join(topics, ","), Noun: noun,
+		Text:   fmt.Sprintf("%s %s that this wave leaves on the source (%s)", verb, phrase.Count(len(topics), "topic"), phrase.ListUpTo(namedItems, topics)),
+		Remedy: model.Say("if one application needs them all, add them to --topics")}, user)
 }
 
 // checkStillSynced names the ACLs and quotas of a wave's applications that the link keeps comparing with the source.
@@ -102,8 +102,8 @@ func (v *verdict) checkStillSynced(promotes map[drift.Kind]drift.Outcome) {
 	}{{drift.ACL, "ACL"}, {drift.Quota, "quota"}} {
 		for _, i := range promotes[of.kind].Items {
 			if i.State == drift.InSync {
-				v.add(draft{kind: finding.FollowsSource, key: of.noun, noun: of.noun,
-					text: "still compared with the source after this wave: a change there that could take access from its applications is held"}, i.Name)
+				v.Add(finding.Draft{Kind: finding.FollowsSource, Key: of.noun, Noun: of.noun,
+					Text: "still compared with the source after this wave: a change there that could take access from its applications is held"}, model.Subject{Name: i.Name})
 			}
 		}
 	}

@@ -95,14 +95,8 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 
 // buildPlan returns the steps, the expected loss and the verdict of a failover from the observed state p.
 func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
-	found := Judge(p, o)
-	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, Excluded: p.scope.Excluded, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
-		Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...), Findings: found,
-		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Groups: outcomes(p.Groups), Offsets: p.offsets.compared}
-	if len(plan.Because) > 0 {
-		plan.Safe = "no"
-	}
-	return plan
+	return finding.VerdictOf(Judge(p, o)).In(model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, Excluded: p.scope.Excluded, At: p.At.UTC(),
+		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Groups: outcomes(p.Groups), Offsets: p.offsets.compared})
 }
 
 // LinkStop returns the stop of the whole link, if there is one that has not been lifted.

@@ -166,7 +166,9 @@ func (j *job) reserveFindings() []model.Finding {
 	if len(short) == 0 {
 		return nil
 	}
-	items := xslices.Map(short, func(r reservation) string { return fmt.Sprintf("%s up to offset %d, not %d", r, r.To, r.Wanted) })
-	return []model.Finding{finding.ReserveShort.New(phrase.Count(len(short), "partition")+" with a shortened reserve: "+risk+"it would skip new records",
+	items := xslices.Map(short, func(r reservation) model.Subject {
+		return model.OfPartition(r.Topic, r.Partition).Saying(fmt.Sprintf("up to offset %d, not %d", r.To, r.Wanted))
+	})
+	return []model.Finding{finding.ReserveShort.About(phrase.Count(len(short), "partition")+" with a shortened reserve: "+risk+"it would skip new records",
 		model.Say("compare the jobs' stored offsets; --reserve takes longer, and fills up to a million offsets in each partition"), items...)}
 }

@@ -3,9 +3,9 @@ package failover
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -39,7 +39,7 @@ func (s *Standby) FromNode(k Known) Picture {
 		if k.Source != nil && (out.Condition == drift.Unreachable || out.Condition == drift.Partly) {
 			out.Condition = drift.OK // the pass needs the source, and a promotion does not
 		}
-		if strings.HasSuffix(out.Why, model.WhyNotTrimmed) {
+		if out.Reason == finding.NotTrimmed {
 			out.Lasting = true // only a warning, since a promotion deletes no records
 		}
 		p.Promotes[kind] = out

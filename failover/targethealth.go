@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/replicator"
 	"lockstep/replicator/term"
@@ -31,6 +33,18 @@ type TargetHealth struct {
 	Faults []PartitionFault
 	// NoController says that no broker reaches an active controller. It is checked only if nothing else is wrong.
 	NoController bool
+
+	brokers map[string][]model.BrokerFault // by the name of a fault's partition
+}
+
+// subject returns a fault's partition, with its brokers.
+func (h TargetHealth) subject(f PartitionFault) model.Subject {
+	topic, number, _ := strings.Cut(f.Name, "/")
+	s := model.Subject{Topic: topic, Brokers: h.brokers[f.Name]}
+	if n, err := strconv.ParseInt(number, 10, 32); err == nil {
+		s.Partition = new(int32(n))
+	}
+	return s
 }
 
 // OK reports whether nothing is wrong.
@@ -122,8 +136,8 @@ func (s *Standby) checkTargetOnce(ctx context.Context, scope linkstate.Scope) Ta
 	add(RoleTransactions, transactionsTopic, transactionsTopic, func(p int32) bool {
 		return p == coordinatorPartition(term.TransactionalID(s.Link.Name), len(meta.Topics[transactionsTopic].Parts))
 	})
-	h := TargetHealth{Faults: b.faults(degraded, s.minISRs(ctx, b, degraded))}
-	h.Faults = s.checkTransactionCoordinator(ctx, b, h.Faults, meta.Topics[transactionsTopic].Err)
+	h := b.health(degraded, s.minISRs(ctx, b, degraded))
+	h.Faults = s.checkTransactionCoordinator(ctx, b, h, meta.Topics[transactionsTopic].Err)
 	if h.OK() {
 		h.NoController = s.Dst.LacksController(ctx, b.responding())
 	}
@@ -162,7 +176,8 @@ func coordinatorPartition(id string, n int) int32 {
 // checkTransactionCoordinator corrects the faults of __transaction_state. It drops them if the link cannot seal or may not use
 // its transactional id, since terms then start without that coordinator. If the topic is hidden from this user, it adds a
 // fault when the coordinator cannot be found or does not respond.
-func (s *Standby) checkTransactionCoordinator(ctx context.Context, b brokerStates, faults []PartitionFault, topicErr error) []PartitionFault {
+func (s *Standby) checkTransactionCoordinator(ctx context.Context, b brokerStates, h TargetHealth, topicErr error) []PartitionFault {
+	faults := h.Faults
 	ofTransactions := func(f PartitionFault) bool { return f.Role == RoleTransactions }
 	hidden := errors.Is(topicErr, kerr.TopicAuthorizationFailed)
 	if !hidden && !slices.ContainsFunc(faults, ofTransactions) {
@@ -180,7 +195,8 @@ func (s *Standby) checkTransactionCoordinator(ctx context.Context, b brokerState
 	case hidden && err != nil:
 		fault.Cause = err.Error()
 	case hidden && !b.responds(broker):
-		fault.Cause = b.explain([]int32{broker}, nil)
+		h.brokers[fault.Name] = b.unusable([]int32{broker}, nil)
+		fault.Cause = explain(h.brokers[fault.Name])
 	default:
 		return faults
 	}
@@ -237,8 +253,9 @@ func (b brokerStates) inSync(p kafka.PartMeta) int { return xslices.Count(p.ISR,
 // assumedMinISR replaces a min.insync.replicas that cannot be read. It is the usual value for three replicas.
 const assumedMinISR = 2
 
-// faults returns the partitions that accept no writes. Like a broker, it requires no more replicas than a partition has.
-func (b brokerStates) faults(parts []writtenPartition, minISRs map[string]int) (out []PartitionFault) {
+// health names the partitions that accept no writes. Like a broker, it requires no more replicas than a partition has.
+func (b brokerStates) health(parts []writtenPartition, minISRs map[string]int) TargetHealth {
+	h := TargetHealth{brokers: make(map[string][]model.BrokerFault)}
 	for _, p := range parts {
 		minISR, known := minISRs[p.topic]
 		setting := fmt.Sprintf("min.insync.replicas is %d", minISR)
@@ -250,30 +267,32 @@ func (b brokerStates) faults(parts []writtenPartition, minISRs map[string]int) (
 		if !below && b.responds(p.Leader) {
 			continue
 		}
-		f := PartitionFault{Role: p.role, Name: fmt.Sprintf("%s/%d", p.name, p.Partition), NoLeader: !below, Cause: b.explain(p.Replicas, p.ISR)}
+		brokers := b.unusable(p.Replicas, p.ISR)
+		f := PartitionFault{Role: p.role, Name: fmt.Sprintf("%s/%d", p.name, p.Partition), NoLeader: !below, Cause: explain(brokers)}
 		if below {
 			f.Cause = fmt.Sprintf("%d of %d replicas in sync, and %s: %s", inSync, len(p.Replicas), setting, f.Cause)
 		}
-		out = append(out, f)
+		h.Faults = append(h.Faults, f)
+		h.brokers[f.Name] = brokers
+	}
+	return h
+}
+
+// unusable returns the replicas that are not in sync, or do not respond.
+func (b brokerStates) unusable(replicas, isr []int32) (out []model.BrokerFault) {
+	for _, id := range slices.Sorted(slices.Values(replicas)) {
+		switch address, listed := b.addresses[id]; {
+		case !listed:
+			out = append(out, model.BrokerFault{ID: id, State: model.BrokerDown})
+		case b.failed[id] != nil:
+			out = append(out, model.BrokerFault{ID: id, Address: address, State: model.BrokerSilent})
+		case !slices.Contains(isr, id):
+			out = append(out, model.BrokerFault{ID: id, Address: address, State: model.BrokerOutOfSync})
+		}
 	}
 	return out
 }
 
-// explain names the replicas that are not in sync, or do not respond.
-func (b brokerStates) explain(replicas, isr []int32) string {
-	var out []string
-	for _, id := range slices.Sorted(slices.Values(replicas)) {
-		switch address, listed := b.addresses[id]; {
-		case !listed:
-			out = append(out, fmt.Sprintf("broker %d is down", id))
-		case b.failed[id] != nil:
-			out = append(out, fmt.Sprintf("broker %d at %s does not respond", id, address))
-		case !slices.Contains(isr, id):
-			out = append(out, fmt.Sprintf("broker %d at %s is out of sync", id, address))
-		}
-	}
-	if len(out) == 0 {
-		return "no leader is elected"
-	}
-	return strings.Join(out, ", ")
+func explain(brokers []model.BrokerFault) string {
+	return cmp.Or(strings.Join(xslices.Map(brokers, model.BrokerFault.String), ", "), "no leader is elected")
 }

@@ -36,7 +36,7 @@ func TestFaults_CountOnlyReplicasThatRespond(t *testing.T) {
 			"without a leader on the target, unsealed until there is one: broker 1 at a:1 does not respond"},
 	} {
 		p := picture(lane("orders", 0))
-		p.Target.Faults = c.brokers.faults([]writtenPartition{{c.part, RoleMirror, "orders", "orders"}}, c.minISRs)
+		p.Target = c.brokers.health([]writtenPartition{{c.part, RoleMirror, "orders", "orders"}}, c.minISRs)
 		if got := strings.Join(Dangers(p), "\n"); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

@@ -43,7 +43,7 @@ func (v *verdict) checkUndeleted(l *Lane, known []verify.Mismatch) {
 	if v.Source != nil { // no lane opens without its source
 		remedy = "delete them with kafka-delete-records.sh, which needs delete in the topic's cleanup.policy"
 	}
-	v.add(draft{kind: finding.Mismatch, key: "undeleted", noun: "lane", text: "with records on the target that a rebuild or a discard had deleted",
-		remedy: v.forceAdvice(remedy + "; or ")},
-		fmt.Sprintf("%s (below target offset %d)", l.name(), below))
+	v.Add(finding.Draft{Kind: finding.Mismatch.For("undeleted"), Text: "with records on the target that a rebuild or a discard had deleted",
+		Remedy: v.forceAdvice(remedy + "; or ")},
+		l.subject().Saying(fmt.Sprintf("(below target offset %d)", below)))
 }

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"lockstep/internal/base/finding"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
@@ -23,6 +21,11 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	if v.link == "" && len(p.Lanes) > 0 {
 		v.link = p.Lanes[0].Link
 	}
+	if p.Source != nil {
+		v.WithoutSource = v.forceAdvice("without it, ")
+	}
+	v.checkTargetResponds() // first, since that causes most other findings
+	v.Put(p.Problems...)
 	v.checkTarget()
 	v.checkLink()
 	v.checkRequests()
@@ -34,7 +37,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	v.checkGroups()
 	v.checkPromotion()
 	v.checkSchemas()
-	return v.findings()
+	return v.Findings()
 }
 
 // Dangers lists the reasons why an unplanned failover of the whole link would be unsafe. It is empty if there are none.
@@ -45,77 +48,20 @@ func Dangers(p Picture) []string {
 // verdict collects the findings of one judgement.
 type verdict struct {
 	Picture
+	finding.List
 	options model.FailoverOptions
 	link    string
 	selects func(topic string) bool
 	// leaderless are the lanes that checkTarget has named for lack of a leader.
 	leaderless map[string]bool
-
-	found []draft
-	index map[string]int // into found, by level, kind and key
 }
 
 func newVerdict(p Picture, o model.FailoverOptions) *verdict {
-	return &verdict{Picture: p, options: o, link: p.Link.Name, selects: selector(p.Link), index: make(map[string]int)}
+	return &verdict{Picture: p, options: o, link: p.Link.Name, selects: selector(p.Link)}
 }
 
-// draft is a finding that is still collecting items. Items with the same level, kind and key share one, with the text and
-// remedy of the first.
-type draft struct {
-	kind   finding.Kind
-	key    string
-	noun   string // what an item is, such as "lane"
-	text   string // follows the items in the sentence, so it must suit singular and plural
-	remedy model.Advice
-	// needsSource says that the remedy cannot work while the source is down.
-	needsSource bool
-	items       []string
-}
-
-// add notes a finding about an item, or about the link as a whole when item is "".
-func (v *verdict) add(e draft, item string) {
-	key := string(e.kind.Level) + "\x00" + e.kind.Name + "\x00" + e.key
-	i, ok := v.index[key]
-	if !ok {
-		i = len(v.found)
-		v.index[key] = len(v.found)
-		v.found = append(v.found, e)
-	}
-	if items := v.found[i].items; item != "" && (len(items) == 0 || items[len(items)-1] != item) {
-		v.found[i].items = append(items, item)
-	}
-}
-
-// namedItems is how many items a finding's sentence names.
-const namedItems = 10
-
-// findings turns the drafts into sentences, adds v.Problems, and sorts the result with unsafe findings first.
-func (v *verdict) findings() []model.Finding {
-	out := make([]model.Finding, 0, len(v.found)+len(v.Problems))
-	for _, e := range v.found {
-		f := e.kind.New(e.text, e.remedy, e.items...)
-		switch n := len(e.items); {
-		case n == 1:
-			f.Detail = fmt.Sprintf("%s %s %s", e.noun, e.items[0], e.text)
-		case n > 1:
-			f.Detail = fmt.Sprintf("%s (%s) %s", phrase.Count(n, e.noun), phrase.ListUpTo(namedItems, e.items), e.text)
-		}
-		if e.kind.Level == model.LevelUnsafe && e.needsSource && v.Source != nil {
-			f.Remedy, f.Advice = e.remedy.Prefixed("once the source is back: ").And(v.forceAdvice("without it, ")).Fields()
-		}
-		out = append(out, f)
-	}
-	first := 0
-	if v.Target.Err != nil {
-		first = 1 // an unreachable target stays first, since it causes most other findings
-	}
-	out = slices.Insert(out, first, v.Problems...)
-	levels := []model.Level{model.LevelUnsafe, model.LevelWarning, model.LevelNote}
-	slices.SortStableFunc(out, func(a, b model.Finding) int {
-		return cmp.Compare(slices.Index(levels, a.Level), slices.Index(levels, b.Level))
-	})
-	return out
-}
+// namedItems is how many items a sentence names.
+const namedItems = finding.NamedItems
 
 func (v *verdict) forceAdvice(before string) model.Advice {
 	return v.command(model.CmdForce).In(before, " accepts it")
@@ -147,7 +93,7 @@ func (v *verdict) covers(topic string) bool {
 // checkLink adds the link-wide findings, including how old the information about the source is.
 func (v *verdict) checkLink() {
 	add := func(kind finding.Kind, text string, remedy model.Advice) {
-		v.add(draft{kind: kind, text: text, remedy: remedy}, "")
+		v.Add(finding.Draft{Kind: kind, Text: text, Remedy: remedy})
 	}
 	if v.Link.StopAt != "" {
 		add(finding.StopAt, "the link has stop_at "+v.Link.StopAt+": later records are not copied", v.forceAdvice("remove stop_at from the link; or "))
@@ -165,14 +111,14 @@ func (v *verdict) checkLink() {
 		add(finding.SourceDown, fmt.Sprintf("the source does not answer; its ends were seen last at %s, and what was written to it later is not counted", timeText(oldest)), nil)
 	}
 	if v.Source == nil && !v.Reported.IsZero() && !v.linkRunning() {
-		v.add(draft{kind: finding.NotRunning, text: "no lockstep node has reported on this link since " + timeText(v.Reported), remedy: model.CmdRun.With().In("", " resumes copying")}, "")
+		v.Add(finding.Draft{Kind: finding.NotRunning, Text: "no lockstep node has reported on this link since " + timeText(v.Reported), Remedy: model.CmdRun.With().In("", " resumes copying")})
 	}
 	if v.Inventory.Topics == nil {
 		add(finding.NotListed, "no list of the source's topics and groups is stored, so this plan cannot name those that never reached the target", nil)
 	}
 	if v.Unlisted != nil {
-		v.add(draft{kind: finding.ListingFailed, remedy: v.command(model.CmdFailoverPlan).In("", " lists them again"),
-			text: fmt.Sprintf("the source's topics and groups could not be listed (%v), so those created since lockstep last stored them are not named", v.Unlisted)}, "")
+		v.Add(finding.Draft{Kind: finding.ListingFailed, Remedy: v.command(model.CmdFailoverPlan).In("", " lists them again"),
+			Text: fmt.Sprintf("the source's topics and groups could not be listed (%v), so those created since lockstep last stored them are not named", v.Unlisted)})
 	}
 }
 

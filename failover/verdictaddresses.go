@@ -20,7 +20,7 @@ func AddressFindings(ctx context.Context, c *kafka.Cluster) []model.Finding {
 		if wrong.Unproven {
 			kind = finding.SharedAddress
 		}
-		out = append(out, kind.New(fmt.Sprintf("on cluster %s, %v", c.Name(), wrong), model.Say(kafka.AddressRemedy), wrong.Address))
+		out = append(out, kind.About(fmt.Sprintf("on cluster %s, %v", c.Name(), wrong), model.Say(kafka.AddressRemedy), model.Subject{Name: wrong.Address}))
 	}
 	return out
 }

@@ -168,12 +168,12 @@ func excludedSinks(link config.Link) func(group string) bool {
 
 // addOfGroup adds a finding about a group's offsets on the target. If the group may be the target's own, the remedy also names
 // the configuration key that stops syncing it.
-func (v *verdict) addOfGroup(group string, e draft, item string) {
-	if filter, err := v.Link.Groups.Filter(); err == nil && filter.SyncsAsSink(group) {
-		e.key += " sink"
-		e.remedy = e.remedy.And(model.Say("if the target has its own Connect cluster with such a sink, set groups.connect_sinks: false instead"))
-	} else if e.remedy.String() == stopMembers {
-		e.remedy = e.remedy.And(model.Say("if they are the target's own application, add the group to groups.exclude instead"))
+func (v *verdict) addOfGroup(e finding.Draft, s model.Subject) {
+	if filter, err := v.Link.Groups.Filter(); err == nil && filter.SyncsAsSink(s.Group) {
+		e.Key += " sink"
+		e.Remedy = e.Remedy.And(model.Say("if the target has its own Connect cluster with such a sink, set groups.connect_sinks: false instead"))
+	} else if e.Remedy.String() == stopMembers {
+		e.Remedy = e.Remedy.And(model.Say("if they are the target's own application, add the group to groups.exclude instead"))
 	}
-	v.add(e, item)
+	v.Add(e, s)
 }

@@ -96,7 +96,7 @@ func (v *verdict) checkCut() {
 		v.checkWhole(c)
 		v.checkCutAge(c)
 	} else if v.options.Planned && v.Link.KeepsTransactions() && v.keptTail() != "" {
-		v.add(v.keptTailDraft(), "")
+		v.Add(v.keptTailDraft())
 	}
 }
 
@@ -104,15 +104,15 @@ func (v *verdict) checkWhole(c *model.LinkCut) {
 	if c.Whole || v.options.Transactions == config.TransactionsAll {
 		return
 	}
-	e := draft{kind: finding.NotWhole, text: "an unplanned failover may leave transactions in part: " + c.NotWhole, remedy: grantAdvice(c.NotWhole + c.HeldBy)}
+	e := finding.Draft{Kind: finding.NotWhole, Text: "an unplanned failover may leave transactions in part: " + c.NotWhole, Remedy: grantAdvice(c.NotWhole + c.HeldBy)}
 	if c.NotWhole == v.keptTail() {
 		e = v.keptTailDraft()
 	}
 	if v.options.Transactions == config.TransactionsWhole {
-		e.kind.Level = model.LevelUnsafe
-		e.remedy = model.Say("omit --transactions whole to accept that")
+		e.Kind.Level = model.LevelUnsafe
+		e.Remedy = model.Say("omit --transactions whole to accept that")
 	}
-	v.add(e, "")
+	v.Add(e)
 }
 
 // grantAdvice is for a denial. It takes text, since that is how the leader stores its errors.
@@ -123,10 +123,10 @@ func grantAdvice(cause string) model.Advice {
 	return model.CmdValidate.With().In("grant the missing ACLs; ", " prints the commands")
 }
 
-func (v *verdict) keptTailDraft() draft {
-	e := draft{kind: finding.NotWhole, text: "applications may not stay exact on the target: " + v.keptTail()}
+func (v *verdict) keptTailDraft() finding.Draft {
+	e := finding.Draft{Kind: finding.NotWhole, Text: "applications may not stay exact on the target: " + v.keptTail()}
 	if v.Source == nil && len(v.FailedOver) == 0 { // otherwise the mirrors may be the only copy
-		e.remedy = model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("before a failover, if applications have computed them again, delete those topics on the standby, cluster "+v.Link.Target+", and then run ", "")
+		e.Remedy = model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("before a failover, if applications have computed them again, delete those topics on the standby, cluster "+v.Link.Target+", and then run ", "")
 	}
 	return e
 }
@@ -136,17 +136,17 @@ func (v *verdict) checkCutAge(c *model.LinkCut) {
 	if !costly && (v.Source != nil || c.AgeSeconds <= cutStaleAfter.Seconds()) {
 		return
 	}
-	e := draft{kind: finding.CutStale, text: fmt.Sprintf("the newest cut of whole transactions is of %s, and so are the offsets of all groups; it leaves out %s", timeText(c.At), leftOutText(c.LeftOut))}
+	e := finding.Draft{Kind: finding.CutStale, Text: fmt.Sprintf("the newest cut of whole transactions is of %s, and so are the offsets of all groups; it leaves out %s", timeText(c.At), leftOutText(c.LeftOut))}
 	if c.HeldBy != "" {
-		e.text += ": " + c.HeldBy
+		e.Text += ": " + c.HeldBy
 	}
 	if costly && v.options.Transactions == "" {
-		e.kind.Level = model.LevelUnsafe
+		e.Kind.Level = model.LevelUnsafe
 		remedy := "fail over with --transactions whole to accept it, or with --transactions all to keep those records, which applications then write again"
 		if v.Source == nil {
 			remedy = "end what holds the cut back; or " + remedy
 		}
-		e.remedy = model.Say(remedy)
+		e.Remedy = model.Say(remedy)
 	}
-	v.add(e, "")
+	v.Add(e)
 }

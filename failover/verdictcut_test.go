@@ -17,7 +17,7 @@ func TestKeptTail_DeletionIsAdvisedOnlyForAStandby(t *testing.T) {
 		"failed over":    {Picture{FailedOver: []string{""}}, false},
 	} {
 		v := verdict{Picture: c.picture, link: "back"}
-		if remedy := v.keptTailDraft().remedy; remedy.HasCommand() != c.want {
+		if remedy := v.keptTailDraft().Remedy; remedy.HasCommand() != c.want {
 			t.Errorf("%s: the remedy is %q", name, remedy)
 		}
 	}

@@ -28,10 +28,22 @@ type groupOffset struct {
 	committer      checkpoint.Committer
 }
 
+func (o *groupOffset) subject() model.Subject {
+	return model.Subject{Group: o.group, Topic: o.Topic, Partition: new(o.Partition)}
+}
+
+func skipsRecords(group string, n int64) model.Subject {
+	return model.Subject{Group: group, Records: n}.Saying("skips " + phrase.Count(n, "record"))
+}
+
+func skipsOffsets(group string, n int64) model.Subject {
+	return model.Subject{Group: group, Offsets: n}.Saying("skips " + phrase.Count(n, "offset"))
+}
+
 // checkGroups adds findings for the source's groups that would not resume on the target where they left off.
 func (v *verdict) checkGroups() {
 	if v.Link.Name != "" && !v.Link.Groups.Sync {
-		v.add(draft{kind: finding.GroupsOff, text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"}, "")
+		v.Add(finding.Draft{Kind: finding.GroupsOff, Text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"})
 	}
 	v.checkListing()
 	lanes := make(map[checkpoint.Key]*Lane, len(v.Lanes))
@@ -40,8 +52,8 @@ func (v *verdict) checkGroups() {
 	}
 	if v.options.Suspect == "" {
 		for _, name := range suspects(v.Groups) {
-			v.add(draft{kind: finding.GroupSuspect, noun: "group", text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
-				remedy: v.command(model.CmdHoldSuspects).In("", " keeps the earlier offset, --suspect follow takes the new one")}, name)
+			v.Add(finding.Draft{Kind: finding.GroupSuspect, Text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
+				Remedy: v.command(model.CmdHoldSuspects).In("", " keeps the earlier offset, --suspect follow takes the new one")}, model.OfGroup(name))
 		}
 	}
 	if v.Link.Name == "" || v.Link.Groups.Sync {
@@ -51,7 +63,7 @@ func (v *verdict) checkGroups() {
 	}
 	for _, r := range v.Groups {
 		if strings.Contains(r.Detail, checkpoint.MetadataDropped) {
-			v.add(draft{kind: finding.MetadataDropped, noun: "group", text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, r.Group)
+			v.Add(finding.Draft{Kind: finding.MetadataDropped, Text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, model.OfGroup(r.Group))
 		}
 	}
 	v.checkTransactions()
@@ -66,13 +78,13 @@ func (v *verdict) checkListing() {
 	neverRead := v.Inventory.Groups == nil && len(v.Groups) == 0 && v.Link.Groups.Sync
 	switch {
 	case neverRead && why == "" && v.Source != nil && v.Inventory.Topics != nil: // the source may have had no group, so this only warns
-		v.add(draft{kind: finding.GroupsUnread.At(model.LevelWarning), remedy: model.Say("set the consumers' offsets on the target before you start them"),
-			text: "the source failed before its groups were first synced, so consumers start where their auto.offset.reset says, and may skip records"}, "")
+		v.Add(finding.Draft{Kind: finding.GroupsUnread.At(model.LevelWarning), Remedy: model.Say("set the consumers' offsets on the target before you start them"),
+			Text: "the source failed before its groups were first synced, so consumers start where their auto.offset.reset says, and may skip records"})
 	case neverRead && why != "":
-		v.add(draft{kind: finding.GroupsUnread, text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
-			remedy: model.CmdValidate.With().In("", " names missing ACLs").And(model.Say("groups.sync: false does without groups")), needsSource: true}, "")
+		v.Add(finding.Draft{Kind: finding.GroupsUnread, Text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
+			Remedy: model.CmdValidate.With().In("", " names missing ACLs").And(model.Say("groups.sync: false does without groups")), NeedsSource: true})
 	case why != "":
-		v.add(draft{kind: finding.GroupsStale, text: fmt.Sprintf("not all groups of the source can be read (%s): they resume at the offsets that were synced last", why)}, "")
+		v.Add(finding.Draft{Kind: finding.GroupsStale, Text: fmt.Sprintf("not all groups of the source can be read (%s): they resume at the offsets that were synced last", why)})
 	}
 	filter, err := v.Link.Groups.Filter()
 	if err != nil {
@@ -82,16 +94,16 @@ func (v *verdict) checkListing() {
 		switch g, why := v.Inventory.Groups[name], filter.Excludes(name); {
 		case strings.HasPrefix(name, "lockstep."):
 		case filter.RenamedSink(name): // the sink is stored only if the link once synced it
-			v.add(draft{kind: finding.SinkRenamed, noun: "group", text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
-				remedy: model.Say("if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target")}, name)
+			v.Add(finding.Draft{Kind: finding.SinkRenamed, Text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
+				Remedy: model.Say("if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target")}, model.OfGroup(name))
 		case why != "":
-			v.add(draft{kind: finding.GroupExcluded, key: why, noun: "group", text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, name)
+			v.Add(finding.Draft{Kind: finding.GroupExcluded, Key: why, Text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, model.OfGroup(name))
 		case g.Type != "":
-			v.add(draft{kind: finding.GroupUnsupported, key: string(g.Type), noun: "group",
-				text: "of type " + string(g.Type) + ", without committed offsets that could be synced: on the target, the group's reset policy decides where to start"}, name)
+			v.Add(finding.Draft{Kind: finding.GroupUnsupported.For(string(g.Type)),
+				Text: "of type " + string(g.Type) + ", without committed offsets that could be synced: on the target, the group's reset policy decides where to start"}, model.OfGroup(name))
 		case g.equal(SourceGroup{}) && !v.hasPlannedRow(name) && (v.Link.Name == "" || v.Link.Groups.Sync):
-			v.add(draft{kind: finding.GroupUnreadable, noun: "group", text: "never read from the source: on the target, auto.offset.reset decides where to start",
-				remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(name), v.link).In("", " has the cause").And(model.Say("groups.exclude excludes the group")), needsSource: true}, name)
+			v.Add(finding.Draft{Kind: finding.GroupUnreadable, Text: "never read from the source: on the target, auto.offset.reset decides where to start",
+				Remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(name), v.link).In("", " has the cause").And(model.Say("groups.exclude excludes the group")), NeedsSource: true}, model.OfGroup(name))
 		}
 	}
 }
@@ -231,18 +243,18 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 			continue
 		case checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied, "":
 			if o.target < 0 && !o.unknown { // the lane's own finding says whether that is more than lag
-				v.add(draft{kind: finding.GroupWaiting, noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
+				v.Add(finding.Draft{Kind: finding.GroupWaiting, Text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, model.OfGroup(name))
 			}
 			continue
 		default:
 		}
 		if o.unknown {
-			v.add(draft{kind: finding.GroupUnknown, noun: "group", remedy: v.unknownRemedy(name),
-				text: strings.TrimSuffix("with committed offsets on the target that are not known: "+o.detail, ": ")}, name)
+			v.Add(finding.Draft{Kind: finding.GroupUnknown, Remedy: v.unknownRemedy(name),
+				Text: strings.TrimSuffix("with committed offsets on the target that are not known: "+o.detail, ": ")}, model.OfGroup(name))
 			continue
 		}
 		if o.skips > 0 && o.committer == checkpoint.Member {
-			v.add(draft{kind: finding.GroupReadAhead, noun: "group", text: "with consumers that have read ahead on the target: their committed offsets stay"}, name)
+			v.Add(finding.Draft{Kind: finding.GroupReadAhead, Text: "with consumers that have read ahead on the target: their committed offsets stay"}, model.OfGroup(name))
 			continue
 		}
 		if o.target < 0 && unsynced == nil {
@@ -257,14 +269,14 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 		holes += l.inHoles(o.source)
 		if unmapped(l, o.source) {
-			v.add(draft{kind: finding.GroupUnmapped, noun: "group",
-				text: "before the offset map of an adopted topic: consumers resume at the mirror's log start and read records again"}, fmt.Sprintf("%s in %s", name, o.Key))
+			v.Add(finding.Draft{Kind: finding.GroupUnmapped,
+				Text: "before the offset map of an adopted topic: consumers resume at the mirror's log start and read records again"}, o.subject())
 		}
 		switch h, missing := v.missingHead(l); {
 		case !missing || o.source >= h.to || l.Expires && o.source < h.from:
 		case h.asSource:
-			v.add(draft{kind: finding.GroupBeforeStart, key: "as source", noun: "group", text: "that the target deleted while it was the source"},
-				fmt.Sprintf("%s skips %s", name, phrase.Count(int(h.to-max(o.source, h.from)), "offset")))
+			v.Add(finding.Draft{Kind: finding.GroupBeforeStart.For("as_source"), Text: "that the target deleted while it was the source"},
+				skipsOffsets(name, h.to-max(o.source, h.from)))
 		case h.deleted:
 			deleted += h.to - max(o.source, h.from)
 			deletedIn = l
@@ -274,23 +286,23 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 	}
 	if unsynced != nil {
-		v.addOfGroup(name, draft{kind: finding.GroupNotSynced, key: string(unsynced.state), noun: "group", remedy: v.groupRemedy(unsynced), needsSource: unsynced.state != checkpoint.StateActiveOnTarget,
-			text: "without a committed offset on the target (" + string(unsynced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, fmt.Sprintf("%s in %s", name, unsynced.Key))
+		v.addOfGroup(finding.Draft{Kind: finding.GroupNotSynced.For(string(unsynced.state)), Remedy: v.groupRemedy(unsynced), NeedsSource: unsynced.state != checkpoint.StateActiveOnTarget,
+			Text: "without a committed offset on the target (" + string(unsynced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, unsynced.subject())
 	}
 	if skipping != nil {
-		v.addOfGroup(name, draft{kind: finding.GroupSkips, noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
-			remedy: v.skipRemedy(skipping, lanes[skipping.Key], offsets)}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(skips), "record")))
+		v.addOfGroup(finding.Draft{Kind: finding.GroupSkips, Text: "after a failover: the committed offset on the target is ahead of the source's",
+			Remedy: v.skipRemedy(skipping, lanes[skipping.Key], offsets)}, skipsRecords(name, skips))
 	}
 	if deletedIn != nil {
-		v.add(draft{kind: finding.GroupRecordsDeleted, noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
-			remedy: model.CmdRebuild.On(deletedIn.Lane).In("let the group catch up, or ", "")}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(deleted), "offset")))
+		v.Add(finding.Draft{Kind: finding.GroupRecordsDeleted, Text: "that the source still has and the mirror has deleted", NeedsSource: true,
+			Remedy: model.CmdRebuild.On(deletedIn.Lane).In("let the group catch up, or ", "")}, skipsOffsets(name, deleted))
 	}
 	if holes > 0 { // the hole's own finding decides the verdict
-		v.add(draft{kind: finding.GroupBeforeHole, noun: "group", text: "that the adopted copy lacks"}, fmt.Sprintf("%s skips %s", name, phrase.Count(holes, "record")))
+		v.Add(finding.Draft{Kind: finding.GroupBeforeHole, Text: "that the adopted copy lacks"}, skipsRecords(name, holes))
 	}
 	if uncopied > 0 {
-		v.add(draft{kind: finding.GroupBeforeStart, noun: "group", text: "that were never copied, because the lane was started at a later offset", remedy: v.historyRemedy(uncopiedIn)},
-			fmt.Sprintf("%s skips %s", name, phrase.Count(int(uncopied), "offset")))
+		v.Add(finding.Draft{Kind: finding.GroupBeforeStart, Text: "that were never copied, because the lane was started at a later offset", Remedy: v.historyRemedy(uncopiedIn)},
+			skipsOffsets(name, uncopied))
 	}
 }
 
@@ -304,13 +316,13 @@ func (v *verdict) checkActive(o *groupOffset) bool {
 	case !o.unknown && (o.target < 0 || o.skips > 0 && o.committer != checkpoint.MaybeMember):
 		return false
 	case o.skips > 0:
-		v.add(draft{kind: finding.GroupAhead, noun: "group", text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
-			remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(o.group), v.link).In("", " has the offsets")}, o.group)
+		v.Add(finding.Draft{Kind: finding.GroupAhead, Text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
+			Remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(o.group), v.link).In("", " has the offsets")}, model.OfGroup(o.group))
 	case o.blocked:
-		v.addOfGroup(o.group, draft{kind: finding.GroupBlocked, noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
-			remedy: model.Say(stopMembers)}, o.group)
+		v.addOfGroup(finding.Draft{Kind: finding.GroupBlocked, Text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
+			Remedy: model.Say(stopMembers)}, model.OfGroup(o.group))
 	default:
-		v.add(draft{kind: finding.GroupActive, noun: "group", text: "with members on the target: what they commit there stays"}, o.group)
+		v.Add(finding.Draft{Kind: finding.GroupActive, Text: "with members on the target: what they commit there stays"}, model.OfGroup(o.group))
 	}
 	return true
 }
@@ -374,8 +386,8 @@ func (v *verdict) checkTransactions() {
 		planned = model.Say("a planned failover (--planned) avoids that")
 	}
 	for _, topic := range topics {
-		v.add(draft{kind: finding.TransactionalTopics, noun: "topic", remedy: planned,
-			text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, topic)
+		v.Add(finding.Draft{Kind: finding.TransactionalTopics, Remedy: planned,
+			Text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, model.OfTopic(topic))
 	}
 	for name, g := range v.Inventory.Groups {
 		if g.Streams {
@@ -384,8 +396,8 @@ func (v *verdict) checkTransactions() {
 	}
 	slices.Sort(apps)
 	for _, name := range apps {
-		v.add(draft{kind: finding.StreamsRepeats, noun: "Kafka Streams application",
-			text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, name)
+		v.Add(finding.Draft{Kind: finding.StreamsRepeats, Noun: "Kafka Streams application",
+			Text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, model.OfGroup(name))
 	}
 }
 

@@ -24,7 +24,7 @@ func (v *verdict) checkLanes() {
 			v.checkGaps(l)
 		}
 		if l.Readable < 0 && !l.Extra && !l.deleted() {
-			v.add(draft{kind: finding.EndUnknown, noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
+			v.Add(finding.Draft{Kind: finding.EndUnknown, Text: "without a known end offset on the source: how much is missing is not known"}, l.subject())
 		}
 	}
 }
@@ -37,49 +37,51 @@ func (v *verdict) newerThanInventory(l *Lane) bool {
 
 func (l *Lane) name() string { return fmt.Sprintf("%s/%d", l.Topic, l.Partition) }
 
+func (l *Lane) subject() model.Subject { return model.OfPartition(l.Topic, l.Partition) }
+
 // checkState judges why a lane is not at the source's end offset. It reports whether the lane's offset ranges should be
 // checked too, which needs a reliable offset map and an existing source topic. recent says that the partition was created seconds ago.
 func (v *verdict) checkState(l *Lane, recent bool) bool {
-	unsafe := func(kind finding.Kind, key, text string, remedy model.Advice) {
-		v.add(draft{kind: kind, key: key, noun: "lane", text: text, remedy: remedy, needsSource: kind != finding.NoLeader && kind != finding.CursorUnknown}, l.name())
+	unsafe := func(kind finding.Kind, text string, remedy model.Advice) {
+		v.Add(finding.Draft{Kind: kind, Text: text, Remedy: remedy, NeedsSource: l.Led && l.Err == nil}, l.subject())
 	}
 	reason, behind := l.Seen.Reason, l.Missing() != 0
 	switch {
 	case v.leaderless[l.name()]: // checkTarget names it with the brokers
 	case !l.Led:
-		unsafe(finding.NoLeader, "", unsealedText, v.unsealedRemedy())
+		unsafe(finding.NoLeader.For(string(RoleMirror)), unsealedText, v.unsealedRemedy())
 	case l.Err != nil:
-		unsafe(finding.CursorUnknown, "", "copied up to an unknown offset: "+l.Err.Error(), model.CmdShowLane.On(l.Lane).In("plan again; if it stays, ", " names the remedy"))
+		unsafe(finding.CursorUnknown, "copied up to an unknown offset: "+l.Err.Error(), model.CmdShowLane.On(l.Lane).In("plan again; if it stays, ", " names the remedy"))
 	case l.Extra && reason == model.ReasonSourceDeleted: // the source topic was recreated with fewer partitions; checkTopics names that
 	case l.deletedUncopied():
-		v.add(draft{kind: finding.SourceDeleted, key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
+		v.Add(finding.Draft{Kind: finding.SourceDeleted.For("uncopied"), Text: "deleted on the source before copying had started: the mirror lacks its records"}, model.OfTopic(l.Topic))
 	case reason == model.ReasonSourceDeleted:
-		v.add(draft{kind: finding.SourceDeleted, noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
+		v.Add(finding.Draft{Kind: finding.SourceDeleted, Text: "deleted on the source: the target keeps its copy"}, model.OfTopic(l.Topic))
 	case l.Seen.State == model.StateStopped && v.Link.Name != "" && !v.selects(l.Topic): // checkTopics names the exclusion
 	case l.Seen.State == model.StateStopped:
-		unsafe(finding.LaneStopped, string(reason), "stopped: "+string(reason)+sinceText(l), l.Advice())
+		unsafe(finding.LaneStopped.For(string(reason)), "stopped: "+string(reason)+sinceText(l), l.Advice())
 		return l.Found && !reason.HidesLag()
 	case v.offsets.padding[l.Lane] && v.selects(l.Topic):
-		unsafe(finding.Padding, "", "being padded up to the source's start offset: no record is copied yet", v.paddingAdvice(l))
+		unsafe(finding.Padding, "being padded up to the source's start offset: no record is copied yet", v.paddingAdvice(l))
 	case !l.Found && (l.Extra || !behind && l.Readable >= 0 && !v.Link.PreservesOffsets() || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
 		// The lane never opened, but has nothing to copy or pad, or is not selected.
 	case !l.Found && recent:
-		v.add(draft{kind: finding.TopicNew.Of("lane"), noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
+		v.Add(finding.Draft{Kind: finding.TopicNew.Of("lane"), Text: "created on the source seconds ago and not copied yet"}, l.subject())
 	case !l.Found:
-		unsafe(finding.NeverCopied, "", "never copied", v.copyAdvice())
+		unsafe(finding.NeverCopied, "never copied", v.copyAdvice())
 	case l.Seen.State == model.StatePaused && behind:
-		e := draft{kind: finding.Paused.At(model.LevelNote), noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing"}
+		e := finding.Draft{Kind: finding.Paused.At(model.LevelNote), Text: "paused by an operator" + sinceText(l) + ": later records are missing"}
 		if pause, ok := v.PauseOf(l.Topic); ok {
-			e.remedy = pause.Advice(v.link)
+			e.Remedy = pause.Advice(v.link)
 			if v.options.Planned {
-				e.kind.Level = model.LevelUnsafe
-				e.text += ", and a planned failover would wait for them with the producers stopped"
+				e.Kind.Level = model.LevelUnsafe
+				e.Text += ", and a planned failover would wait for them with the producers stopped"
 			}
 		}
-		v.add(e, l.name())
+		v.Add(e, l.subject())
 		return true
 	case l.Seen.State == model.StateRetrying && behind && !causesLag(reason):
-		unsafe(finding.LaneBlocked, string(reason), "not copying: "+string(reason)+sinceText(l), l.Advice())
+		unsafe(finding.LaneBlocked.For(string(reason)), "not copying: "+string(reason)+sinceText(l), l.Advice())
 		return true
 	default:
 		v.checkStalled(l)
@@ -100,18 +102,18 @@ func (v *verdict) checkStalled(l *Lane) {
 	if !stalled || s.Reason == model.ReasonPadding || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.linkRunning() || v.Source != nil && s.AtSource {
 		return
 	}
-	e := draft{kind: finding.LaneStalled, key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Advice(),
-		text: strings.TrimSuffix("still "+string(s.State)+sinceText(l)+": "+string(s.Reason), ": ")}
+	e := finding.Draft{Kind: finding.LaneStalled.For(string(s.Reason)), Key: string(s.State), Remedy: l.Advice(),
+		Text: strings.TrimSuffix("still "+string(s.State)+sinceText(l)+": "+string(s.Reason), ": ")}
 	if s.AtSource {
-		e.key += "source"
-		e.text += " on the source"
+		e.Key += "source"
+		e.Text += " on the source"
 	}
 	sourceFails := s.AtSource || v.Source != nil
 	blocked := !causesLag(s.Reason) && s.State == model.StateRetrying // checkState reports lane_blocked if the lane is behind
 	if sourceFails || blocked || s.Reason == model.ReasonThrottled {
-		e.kind.Level = model.LevelWarning
+		e.Kind.Level = model.LevelWarning
 	}
-	v.add(e, l.name())
+	v.Add(e, l.subject())
 }
 
 // causesLag reports whether a lane that retries for this reason is merely late. A failing source causes such retries.
@@ -165,26 +167,25 @@ func (v *verdict) checkLogStart(l *Lane) {
 	if !missing || h.chosen {
 		return // checkGaps names the offsets that an adoption skipped
 	}
-	e := draft{noun: "lane", remedy: model.CmdRebuild.On(l.Lane).In("", " copies the partition again"), needsSource: true}
+	e := finding.Draft{Remedy: model.CmdRebuild.On(l.Lane).In("", " copies the partition again"), NeedsSource: true}
 	switch {
 	case h.asSource:
-		e.kind = finding.RecordsExpired
-		e.key = "as source"
-		e.remedy = nil
-		e.text = "deleted on the target while it was the source, and still on the source"
+		e.Kind = finding.RecordsExpired.For("as_source")
+		e.Remedy = nil
+		e.Text = "deleted on the target while it was the source, and still on the source"
 	case h.deleted && l.Expires:
-		e.kind = finding.RecordsExpired
-		e.remedy = nil
-		e.text = "deleted from a mirror that has a retention of its own, and still on the source"
+		e.Kind = finding.RecordsExpired
+		e.Remedy = nil
+		e.Text = "deleted from a mirror that has a retention of its own, and still on the source"
 	case h.deleted:
-		e.kind = finding.RecordsDeleted
-		e.text = "deleted from the mirror and still on the source"
+		e.Kind = finding.RecordsDeleted
+		e.Text = "deleted from the mirror and still on the source"
 	default:
-		e.kind = finding.StartedLater
-		e.remedy = v.historyRemedy(l)
-		e.text = "on the source and never copied: the lane started at a later offset"
+		e.Kind = finding.StartedLater
+		e.Remedy = v.historyRemedy(l)
+		e.Text = "on the source and never copied: the lane started at a later offset"
 	}
-	v.add(e, rangeText(l, h.from, h.to))
+	v.Add(e, l.subject().Between(h.from, h.to))
 }
 
 // historyRemedy is nil while the source is down, since the mirror may then be the only copy.
@@ -201,8 +202,8 @@ func (v *verdict) checkUnmapped(l *Lane) {
 		return
 	}
 	to, _ := l.State.Map.Start()
-	v.add(draft{kind: finding.AdoptedUnmapped, noun: "lane",
-		text: "adopted, with older records that another program copied and lockstep has not compared"}, rangeText(l, l.Seen.Start, to))
+	v.Add(finding.Draft{Kind: finding.AdoptedUnmapped,
+		Text: "adopted, with older records that another program copied and lockstep has not compared"}, l.subject().Between(l.Seen.Start, to))
 }
 
 // checkMasked reports a mirror that still holds records which were filtered or masked by rules of an earlier configuration.
@@ -213,8 +214,8 @@ func (v *verdict) checkMasked(l *Lane) {
 	}
 	start, _ := m.Start()
 	if rules, from := m.Rules(); rules != 0 || from > start && m.Translate(from).Offset > l.TargetStart {
-		v.add(draft{kind: finding.RecordsChanged, noun: "lane", text: "with records that were filtered, masked or given other schema ids under an earlier configuration",
-			remedy: v.forceAdvice("copy the topics again into empty mirrors; or ")}, l.name())
+		v.Add(finding.Draft{Kind: finding.RecordsChanged, Text: "with records that were filtered, masked or given other schema ids under an earlier configuration",
+			Remedy: v.forceAdvice("copy the topics again into empty mirrors; or ")}, l.subject())
 	}
 }
 
@@ -224,13 +225,6 @@ func unmapped(l *Lane, src int64) bool {
 	return m != nil && m.Unmapped(m.Translate(src)) && m.Unmapped(m.Invert(l.TargetStart))
 }
 
-func rangeText(l *Lane, from, to int64) string {
-	if to <= from {
-		return fmt.Sprintf("%s at offset %d", l.name(), from)
-	}
-	return fmt.Sprintf("%s offsets %d to %d", l.name(), from, to-1)
-}
-
 // checkGaps names the recorded gaps that either cluster's log still reaches back to.
 func (v *verdict) checkGaps(l *Lane) {
 	for _, g := range l.State.CurrentGaps() {
@@ -238,34 +232,36 @@ func (v *verdict) checkGaps(l *Lane) {
 			continue
 		}
 		word, _, _ := strings.Cut(g.Reason, ":")
-		e := draft{kind: finding.Gap, key: word, noun: "lane", remedy: model.GapAdvice(g)}
+		e := finding.Draft{Kind: finding.Gap.For(word), Remedy: model.GapAdvice(g)}
 		switch word {
 		case "skipped", "rebuilt", model.GapAdopted:
-			e.kind.Level = model.LevelNote
-			e.text = "not copied by an operator's choice (" + word + "): consumers on the target do not get these records"
+			e.Kind.Level = model.LevelNote
+			e.Text = "not copied by an operator's choice (" + word + "): consumers on the target do not get these records"
 		case model.GapLeftOut:
-			e.kind.Level = model.LevelNote
-			e.text = "left out by an earlier failover, to keep transactions whole"
+			e.Kind.Level = model.LevelNote
+			e.Text = "left out by an earlier failover, to keep transactions whole"
 		case "recreated":
-			e.kind.Level = model.LevelNote
-			e.text = "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
+			e.Kind.Level = model.LevelNote
+			e.Text = "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
 		case model.NoteMissing:
-			e.text = "missing in the adopted copy, and since deleted on the source"
-			e.remedy = nil
+			e.Text = "missing in the adopted copy, and since deleted on the source"
+			e.Remedy = nil
 		case "retention":
-			e.text = "deleted on the source before lockstep read them (retention)"
+			e.Text = "deleted on the source before lockstep read them (retention)"
 		case string(model.ReasonSourceTruncated):
-			e.text = "lost on the source after they were copied (source_truncated): the mirror still holds these records"
+			e.Text = "lost on the source after they were copied (source_truncated): the mirror still holds these records"
 			if g.Restored {
-				e.key = "restored"
-				e.text = model.GapRestoredText + " (source_truncated): the mirror still holds these records"
+				e.Kind.Reason = finding.Restored
+				e.Text = model.GapRestoredText + " (source_truncated): the mirror still holds these records"
 			}
 		case model.GapTombstones:
-			e.text = "compacted on the source before lockstep read them (" + word + "): keys that were deleted there may still exist on the mirror"
+			e.Text = "compacted on the source before lockstep read them (" + word + "): keys that were deleted there may still exist on the mirror"
 		default:
-			e.text = "not copied (" + g.Reason + ")"
+			e.Text = "not copied (" + g.Reason + ")"
 		}
-		v.add(e, rangeText(l, g.From, g.To))
+		s := l.subject().Between(g.From, g.To)
+		s.Records = g.Records
+		v.Add(e, s)
 	}
 }
 

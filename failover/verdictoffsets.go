@@ -61,25 +61,27 @@ func (v *verdict) checkOffsets() {
 		switch cause := shifts.Cause(t); {
 		case !v.covers(t.Topic):
 		case t.Acknowledged != nil:
-			v.add(draft{kind: finding.OffsetsShifted.At(model.LevelNote), key: string(cause), noun: "topic",
-				text: "because " + shifts.Explain(cause) + ": an operator has acknowledged that"}, t.Topic+" shifted "+shifts.Amount(t))
+			v.Add(finding.Draft{Kind: finding.OffsetsShifted.At(model.LevelNote).For(string(cause)),
+				Text: "because " + shifts.Explain(cause) + ": an operator has acknowledged that"}, shifted(t))
 		case v.offsets.soonAbsorbed(t):
-			v.add(draft{kind: finding.OffsetsShifted.At(model.LevelWarning), key: "absorbed", noun: "topic",
-				text: "until later transactions absorb the shift: older records may have other shifts, so an offset that is stored outside Kafka needs translation"},
-				t.Topic+" shifted "+shifts.Amount(t))
+			v.Add(finding.Draft{Kind: finding.OffsetsShifted.At(model.LevelWarning).For("absorbed"),
+				Text: "until later transactions absorb the shift: older records may have other shifts, so an offset that is stored outside Kafka needs translation"},
+				shifted(t))
 		case t.State == model.OffsetsShifted:
 			open[cause] = append(open[cause], t)
 		case t.State == model.OffsetsEqualFrom:
-			v.add(draft{kind: finding.OffsetsEqualFrom, noun: "topic",
-				text: "with older records shifted: a lower offset that is stored outside Kafka needs translation"}, t.Topic+" equal "+shifts.Amount(t))
+			v.Add(finding.Draft{Kind: finding.OffsetsEqualFrom,
+				Text: "with older records shifted: a lower offset that is stored outside Kafka needs translation"}, model.OfTopic(t.Topic).Saying("equal "+shifts.Amount(t)))
 		}
 	}
 	for _, cause := range slices.Sorted(maps.Keys(open)) {
 		e := v.shiftDraft(cause, xslices.Map(open[cause], func(t model.TopicOffsets) string { return t.Topic }))
-		for _, t := range open[cause] {
-			v.add(e, t.Topic+" shifted "+shifts.Amount(t))
-		}
+		v.Add(e, xslices.Map(open[cause], shifted)...)
 	}
+}
+
+func shifted(t model.TopicOffsets) model.Subject {
+	return model.OfTopic(t.Topic).Saying("shifted " + shifts.Amount(t))
 }
 
 // maxAbsorbedShift is how far the markers of a backlog, and a few seals after them, put a mirror ahead.
@@ -97,25 +99,25 @@ func (f offsetFacts) soonAbsorbed(t model.TopicOffsets) bool {
 	})
 }
 
-func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) draft {
-	e := draft{kind: finding.OffsetsShifted, key: string(cause), noun: "topic", remedy: shifts.AcknowledgeAdvice(v.link, topics),
-		text: "because " + shifts.Explain(cause) + ": offsets that are stored outside Kafka would skip (-) or repeat (+) records"}
+func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) finding.Draft {
+	e := finding.Draft{Kind: finding.OffsetsShifted.For(string(cause)), Remedy: shifts.AcknowledgeAdvice(v.link, topics),
+		Text: "because " + shifts.Explain(cause) + ": offsets that are stored outside Kafka would skip (-) or repeat (+) records"}
 	if v.offsets.restore {
-		e.kind.Level, e.remedy = model.LevelWarning, nil
+		e.Kind.Level, e.Remedy = model.LevelWarning, nil
 		return e
 	}
 	if v.Source != nil || !v.linkRunning() {
-		e.remedy = e.remedy.And(v.forceAdvice("without a running service, "))
+		e.Remedy = e.Remedy.And(v.forceAdvice("without a running service, "))
 	}
 	plain := func(topic string) bool { return !v.offsets.transactional[topic] }
 	switch {
 	case v.Source != nil: // the mirror is the only copy
 	case cause == model.ShiftHoles:
-		e.remedy = e.remedy.And(shifts.MarkersAdvice(v.Link.Target)).And(model.Say("with those, a restart of the service ends a shift of up to 100,000"))
+		e.Remedy = e.Remedy.And(shifts.MarkersAdvice(v.Link.Target)).And(model.Say("with those, a restart of the service ends a shift of up to 100,000"))
 	case cause == model.ShiftTakenAhead, cause == model.ShiftSeal && !slices.ContainsFunc(topics, plain):
-		e.remedy = e.remedy.And(model.Say("the topic's next holes absorb the shift"))
+		e.Remedy = e.Remedy.And(model.Say("the topic's next holes absorb the shift"))
 	case shifts.Curable(cause):
-		e.remedy = e.remedy.And(shifts.RecreateAdvice(v.link, v.Link.Target))
+		e.Remedy = e.Remedy.And(shifts.RecreateAdvice(v.link, v.Link.Target))
 	}
 	return e
 }

@@ -45,10 +45,10 @@ func TestVerdict_Offsets(t *testing.T) {
 		"truncated transactions":    {transactional(model.ShiftTruncated, 1), model.LevelUnsafe, deletion, "needs translation"},
 	} {
 		topics := []model.TopicOffsets{{Topic: "orders", State: model.OffsetsShifted, Partitions: []model.PartitionShift{{Shift: -5, Cause: model.ShiftMapped}}}}
-		v := &verdict{Picture: Picture{Running: true, offsets: offsetFacts{compared: &model.Offsets{Topics: topics}}}, link: "dr", index: map[string]int{}}
+		v := &verdict{Picture: Picture{Running: true, offsets: offsetFacts{compared: &model.Offsets{Topics: topics}}}, link: "dr"}
 		c.change(v, &topics[0])
 		v.checkOffsets()
-		got := append(v.findings(), model.Finding{})[0]
+		got := append(v.Findings(), model.Finding{})[0]
 		if got.Level != c.level || !strings.Contains(got.String(), c.has) || strings.Contains(got.String(), c.lacks) {
 			t.Errorf("%s: %s: %s", name, got.Level, got)
 		}

@@ -20,14 +20,14 @@ func (v *verdict) checkPromotion() {
 		out := v.Promotes[kind]
 		switch {
 		case out.Lasting:
-			v.add(draft{kind: finding.SyncLimited, key: string(kind), text: fmt.Sprintf("%s are not fully synced: %s", kind, out.Why), remedy: model.AdviceOf(out.Remedy, out.Advice)}, "")
+			v.Add(finding.Draft{Kind: finding.SyncLimited.For(cmp.Or(out.Reason, string(kind))), Text: fmt.Sprintf("%s are not fully synced: %s", kind, out.Why), Remedy: model.AdviceOf(out.Remedy, out.Advice)})
 		case out.Blocks():
 			remedy := model.AdviceOf(out.Remedy, out.Advice).And(diff)
-			v.add(draft{kind: finding.PromotionBlocked, key: string(kind), text: fmt.Sprintf("%s cannot all be made ready: %s", kind, out.Why), remedy: remedy}, "")
+			v.Add(finding.Draft{Kind: finding.PromotionBlocked.For(string(kind)), Text: fmt.Sprintf("%s cannot all be made ready: %s", kind, out.Why), Remedy: remedy})
 		case out.Condition == drift.Off && kind == drift.ACL:
-			v.add(draft{kind: finding.ACLsOff, text: "acls.sync is false: no ACL of the source is on the target, so applications need their own there if the target has an authorizer"}, "")
+			v.Add(finding.Draft{Kind: finding.ACLsOff, Text: "acls.sync is false: no ACL of the source is on the target, so applications need their own there if the target has an authorizer"})
 		case out.Condition == drift.NotApplicable && kind == drift.ACL:
-			v.add(draft{kind: finding.ACLsOff, text: "no ACLs are synced: " + out.Why}, "")
+			v.Add(finding.Draft{Kind: finding.ACLsOff, Text: "no ACLs are synced: " + out.Why})
 		}
 		for _, i := range out.Items {
 			switch {
@@ -43,13 +43,13 @@ func (v *verdict) checkPromotion() {
 
 // checkReplicas notes a mirror or state topic with fewer replicas than the source's topics.
 func (v *verdict) checkReplicas(i drift.Item) {
-	e := draft{kind: finding.ReplicasMissing, key: i.Why, noun: "topic", text: "with " + i.Why + " can survive fewer broker failures", remedy: model.AdviceOf(i.Remedy, i.Advice)}
+	e := finding.Draft{Kind: finding.ReplicasMissing, Key: i.Why, Text: "with " + i.Why + " can survive fewer broker failures", Remedy: model.AdviceOf(i.Remedy, i.Advice)}
 	if i.State != drift.Missing {
-		e.kind = finding.ReplicasLimited
-		e.text = "cannot have as many replicas as on the source: " + i.Why
+		e.Kind = finding.ReplicasLimited
+		e.Text = "cannot have as many replicas as on the source: " + i.Why
 	}
 	if i.Effect != "" {
-		v.add(e, cmp.Or(i.Topic, i.DstTopic))
+		v.Add(e, model.OfTopic(cmp.Or(i.Topic, i.DstTopic)))
 	}
 }
 
@@ -81,10 +81,15 @@ func (v *verdict) checkItem(i drift.Item, diff model.Advice) {
 	if i.Effect != "" {
 		text += ": " + i.Effect
 	}
-	key := strings.Join([]string{string(i.State), i.Effect}, "\x00")
-	if i.Kind == drift.Config {
+	key, s := i.Effect, model.Subject{Topic: i.Topic}
+	switch i.Kind {
+	case drift.Config:
 		key += "\x00" + i.Name
+		s.Config = i.Name
+	case drift.User:
+		s.Principal = i.Name
+	default:
+		s.Name = i.Name
 	}
-	v.add(draft{kind: finding.ConfigsDiffer.Of(string(i.Kind)).At(level), key: key, noun: cmp.Or(nouns[i.Kind], string(i.Kind)), text: text, remedy: remedy},
-		strings.TrimSpace(i.Topic+" "+i.Name))
+	v.Add(finding.Draft{Kind: finding.ConfigsDiffer.Of(string(i.Kind)).At(level).For(string(i.State)), Key: key, Noun: cmp.Or(nouns[i.Kind], string(i.Kind)), Text: text, Remedy: remedy}, s)
 }

@@ -54,9 +54,10 @@ func (s *Standby) quotaFindings(ctx context.Context, lanes []Lane, quotas []read
 	if len(names) == 0 {
 		return nil
 	}
-	return []model.Finding{finding.ConsumerQuota.New(fmt.Sprintf("mirrors may hold batches of up to %d bytes that were merged before a quota was known, and a consumer cannot read past one under %s",
+	entities := xslices.Map(slices.Sorted(maps.Keys(named)), func(entity string) model.Subject { return model.Subject{Name: entity} })
+	return []model.Finding{finding.ConsumerQuota.About(fmt.Sprintf("mirrors may hold batches of up to %d bytes that were merged before a quota was known, and a consumer cannot read past one under %s",
 		largest, phrase.ListUpTo(namedItems, names)),
-		model.Say(fmt.Sprintf("if such a consumer stalls on cluster %s, raise its consumer_byte_rate there to at least %.0f with kafka-configs.sh", s.Dst.Name(), needed)), slices.Sorted(maps.Keys(named))...)}
+		model.Say(fmt.Sprintf("if such a consumer stalls on cluster %s, raise its consumer_byte_rate there to at least %.0f with kafka-configs.sh", s.Dst.Name(), needed)), entities...)}
 }
 
 // largestMerged returns the size of the largest merged batch that the lanes' mirrors accept, or 0 if none was written to.

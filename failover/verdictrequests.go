@@ -19,15 +19,15 @@ func (v *verdict) checkRequests() {
 			markersOffered = false
 			if l.NoSeal() || v.Way == term.WayNone {
 				l.Without = kafka.WithoutSeal
-				v.add(draft{kind: finding.NoSeal.At(model.LevelWarning), text: l.String(),
-					remedy: model.Say("before a failover, make sure that no lockstep process of this link is frozen or cut off from the target")}, "")
+				v.Add(finding.Draft{Kind: finding.NoSeal.At(model.LevelWarning), Text: l.String(),
+					Remedy: model.Say("before a failover, make sure that no lockstep process of this link is frozen or cut off from the target")})
 			}
 		case l.Effect == kafka.Weaker:
-			v.add(draft{kind: finding.NotOffered, key: l.String(), text: l.String()}, "")
+			v.Add(finding.Draft{Kind: finding.NotOffered, Key: l.String(), Text: l.String()})
 		}
 	}
 	if v.Way == term.WayNone && markersOffered {
-		v.add(draft{kind: finding.NoSeal, text: "the target allows no seal: a lockstep process that was frozen could still write",
-			remedy: model.CmdValidate.With().In("grant ALTER on the cluster or WRITE on the transactional id; ", " prints the commands")}, "")
+		v.Add(finding.Draft{Kind: finding.NoSeal, Text: "the target allows no seal: a lockstep process that was frozen could still write",
+			Remedy: model.CmdValidate.With().In("grant ALTER on the cluster or WRITE on the transactional id; ", " prints the commands")})
 	}
 }

@@ -13,41 +13,40 @@ import (
 )
 
 // checkSchemas adds findings about the schemas that consumers need to the verdict on whether the link can fail over. It judges
-// the status of the last schema sync; CheckOnly means that schemas were only looked up then, not copied. v.add takes a finding
-// and the item that it names, or "" for the whole link. needsSource marks a remedy that cannot work while the source is down.
+// the status of the last schema sync; CheckOnly means that schemas were only looked up then, not copied.
 func (v *verdict) checkSchemas() {
 	s, syncs := v.Schemas, v.Link.Schemas.Sync
 	if syncs && (s.At.IsZero() || s.CheckOnly) {
-		v.add(draft{kind: finding.SchemasUnknown, needsSource: true, remedy: v.copyAdvice(),
-			text: "schemas were never synced: " + cmp.Or(s.Error, "the first sync has not finished")}, "")
+		v.Add(finding.Draft{Kind: finding.SchemasUnknown, NeedsSource: true, Remedy: v.copyAdvice(),
+			Text: "schemas were never synced: " + cmp.Or(s.Error, "the first sync has not finished")})
 		return
 	}
 	v.checkSchemaComparison()
 	for _, p := range s.Problems {
-		e := draft{kind: finding.SchemaMissing, key: p.Detail, noun: "schema", needsSource: true,
-			text: "missing on the target, so consumers cannot decode its records: " + p.Detail, remedy: model.Say(p.Remedy).Or(v.copyAdvice())}
+		e := finding.Draft{Kind: finding.SchemaMissing, Key: p.Detail, Noun: "schema", NeedsSource: true,
+			Text: "missing on the target, so consumers cannot decode its records: " + p.Detail, Remedy: model.Say(p.Remedy).Or(v.copyAdvice())}
 		switch {
 		case p.Subject == "" && p.Record.Part == "": // names neither a subject nor a record's key or value
-			e.text = "schemas are missing: " + p.Detail
-			v.add(e, "")
+			e.Text = "schemas are missing: " + p.Detail
+			v.Add(e)
 		case p.Topic == "" || v.covers(p.Topic):
-			v.add(e, p.Name())
+			v.Add(e, model.Subject{Topic: p.Topic, Name: p.Name(), Text: p.Name()})
 		}
 	}
 	if len(s.Problems) > 0 && s.Missing > len(s.Problems) {
-		v.add(draft{kind: finding.SchemaMissing.Of("schemas"), needsSource: true, remedy: v.copyAdvice(),
-			text: "the target lacks " + phrase.Count(s.Missing, "schema version") + " in all"}, "")
+		v.Add(finding.Draft{Kind: finding.SchemaMissing.Of("schemas"), NeedsSource: true, Remedy: v.copyAdvice(),
+			Text: "the target lacks " + phrase.Count(s.Missing, "schema version") + " in all"})
 	}
 	if s.Unchecked > 0 {
-		v.add(draft{kind: finding.SchemasUnchecked,
-			text: "the schema ids in the records of " + phrase.Count(s.Unchecked, "topic") + " could not be checked"}, "")
+		v.Add(finding.Draft{Kind: finding.SchemasUnchecked,
+			Text: "the schema ids in the records of " + phrase.Count(s.Unchecked, "topic") + " could not be checked"})
 	}
 	for _, text := range s.Warnings {
-		v.add(draft{kind: finding.SchemasDiffer, key: text, text: text}, "")
+		v.Add(finding.Draft{Kind: finding.SchemasDiffer, Key: text, Text: text})
 	}
 	if n := len(s.Importing); n > 0 {
-		v.add(draft{kind: finding.SchemasImporting,
-			text: phrase.Count(n, "subject") + " of the target may be in IMPORT mode, which the failover ends"}, "")
+		v.Add(finding.Draft{Kind: finding.SchemasImporting,
+			Text: phrase.Count(n, "subject") + " of the target may be in IMPORT mode, which the failover ends"})
 	}
 }
 
@@ -67,10 +66,10 @@ func (v *verdict) checkSchemaComparison() {
 	}
 	switch {
 	case s.Unknown != "", syncs && stale && s.Error != "" && v.Source == nil:
-		v.add(draft{kind: finding.SchemasUnknown.At(model.LevelWarning), text: text,
-			remedy: model.CmdValidate.With().In("check the schema_registry of both clusters with ", "")}, "")
+		v.Add(finding.Draft{Kind: finding.SchemasUnknown.At(model.LevelWarning), Text: text,
+			Remedy: model.CmdValidate.With().In("check the schema_registry of both clusters with ", "")})
 	case s.Error != "", syncs && stale:
-		v.add(draft{kind: finding.SchemasStale, text: text}, "")
+		v.Add(finding.Draft{Kind: finding.SchemasStale, Text: text})
 	}
 }
 

@@ -51,26 +51,26 @@ func (e externalSinks) findings(p *Picture, o model.FailoverOptions) (out []mode
 	differs := differingTopics(p, o)
 	moving := slices.Sorted(maps.Keys(differs))
 	reserved := e.reservedTopics(p, o)
-	v := newVerdict(Picture{}, o)
+	var v finding.List
 	for _, sink := range e.sinks {
 		stored := sink.Stored(moving)
 		uncertain := xslices.Filter(stored, func(topic string) bool { return differs[topic] })
 		switch wrong := xslices.Filter(uncertain, func(topic string) bool { return !reserved[topic] }); {
 		case len(wrong) > 0:
-			v.addExternalSink(sink, "the target's offsets of "+phrase.ListUpTo(namedItems, wrong)+" may differ")
+			addExternalSink(&v, sink, "the target's offsets of "+phrase.ListUpTo(namedItems, wrong)+" may differ")
 		case len(uncertain) > 0:
-			v.add(draft{kind: finding.SinkOffsetsOutside.At(model.LevelNote), key: "reserve", noun: "Connect sink",
-				text: "with offsets stored outside Kafka: they need no translation, unless they lie beyond the reserve"}, sink.Name)
+			v.Add(finding.Draft{Kind: finding.SinkOffsetsOutside.At(model.LevelNote), Key: "reserve", Noun: "Connect sink",
+				Text: "with offsets stored outside Kafka: they need no translation, unless they lie beyond the reserve"}, model.Subject{Name: sink.Name})
 		case len(stored) == 0 && len(sink.Inputs(moving)) > 0:
-			v.addExternalSink(sink, "the control topic was not found among this failover's topics")
+			addExternalSink(&v, sink, "the control topic was not found among this failover's topics")
 		}
 	}
-	return append(out, v.findings()...)
+	return append(out, v.Findings()...)
 }
 
-func (v *verdict) addExternalSink(sink connect.ExternalSink, why string) {
-	v.add(draft{kind: finding.SinkOffsetsOutside, key: why, noun: "Connect sink", text: "with offsets stored outside Kafka can drop or repeat records: " + why,
-		remedy: model.Say("translate the stored offsets before the workers start on the target")}, sink.Name)
+func addExternalSink(v *finding.List, sink connect.ExternalSink, why string) {
+	v.Add(finding.Draft{Kind: finding.SinkOffsetsOutside, Key: why, Noun: "Connect sink", Text: "with offsets stored outside Kafka can drop or repeat records: " + why,
+		Remedy: model.Say("translate the stored offsets before the workers start on the target")}, model.Subject{Name: sink.Name})
 }
 
 // reservedTopics returns the equal topics in which an unplanned failover reserves the offsets of records that were not copied.

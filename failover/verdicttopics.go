@@ -20,9 +20,9 @@ const staleMirror = "no longer selected by the configuration: the mirror lacks e
 // checkTopics accounts for every topic and partition of the source.
 func (v *verdict) checkTopics() {
 	for _, name := range v.Hidden {
-		v.add(draft{kind: finding.MirrorMissing, noun: "topic", needsSource: true,
-			text:   "not shown by the target: the mirror was deleted, or this user may not DESCRIBE it, and it cannot be sealed",
-			remedy: model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("grant DESCRIBE, or copy it again with ", "")}, name)
+		v.Add(finding.Draft{Kind: finding.MirrorMissing, NeedsSource: true,
+			Text:   "not shown by the target: the mirror was deleted, or this user may not DESCRIBE it, and it cannot be sealed",
+			Remedy: model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("grant DESCRIBE, or copy it again with ", "")}, model.OfTopic(name))
 	}
 	onTarget := make(map[string]int)
 	for _, lanes := range byTopic(v.Lanes) {
@@ -33,16 +33,16 @@ func (v *verdict) checkTopics() {
 		t, have := v.Inventory.Topics[name], onTarget[name]
 		switch {
 		case slices.Contains(v.scope.Excluded, name):
-			v.add(draft{kind: finding.TopicExcluded, key: "stale", noun: "topic", text: staleMirror + ", and a failover leaves it as it is"}, name)
+			v.Add(finding.Draft{Kind: finding.TopicExcluded, Key: "stale", Text: staleMirror + ", and a failover leaves it as it is"}, model.OfTopic(name))
 		case !v.covers(name), slices.Contains(v.Hidden, name), slices.Contains(v.FailedOver, name):
 		case !v.selects(name) && t.Problem == "":
 			v.addExcludedTopic(name, have > 0)
 		case have < max(t.Partitions, 1):
 			v.addAbsentTopic(name, t, have, recent(name))
 		case have > t.Partitions && t.Partitions > 0:
-			v.add(draft{kind: finding.MorePartitions, noun: "topic",
-				text: "with more partitions on the target than on the source: after a failover, producers send keys to other partitions"},
-				fmt.Sprintf("%s (%d, not %d)", name, have, t.Partitions))
+			v.Add(finding.Draft{Kind: finding.MorePartitions,
+				Text: "with more partitions on the target than on the source: after a failover, producers send keys to other partitions"},
+				model.OfTopic(name).Saying(fmt.Sprintf("(%d, not %d)", have, t.Partitions)))
 		}
 	}
 }
@@ -54,42 +54,42 @@ func (v *verdict) addExcludedTopic(name string, hasMirror bool) {
 	if !hasMirror && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
 		return
 	}
-	e := draft{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
+	e := finding.Draft{Kind: finding.TopicExcluded, Key: why, Text: "not copied: " + why}
 	switch {
 	case hasMirror && len(v.options.Topics) > 0:
-		e = draft{kind: finding.TopicExcluded.At(model.LevelWarning), noun: "topic", text: staleMirror, remedy: model.Say("select it again, and let the link copy it first")}
+		e = finding.Draft{Kind: finding.TopicExcluded.At(model.LevelWarning), Text: staleMirror, Remedy: model.Say("select it again, and let the link copy it first")}
 		if v.options.Planned && slices.ContainsFunc(v.Lanes, func(l Lane) bool { return l.Topic == name && l.Missing() > 0 }) {
-			e.kind.Level = model.LevelUnsafe // the run would call it drained
+			e.Kind.Level = model.LevelUnsafe // the run would call it drained
 		}
 	case hasMirror:
-		e.key = "claimed"
-		e.text = "no longer selected by this configuration, which no node has applied yet: a failover includes the mirror"
+		e.Key = "claimed"
+		e.Text = "no longer selected by this configuration, which no node has applied yet: a failover includes the mirror"
 		if v.options.Planned {
-			e.kind.Level = model.LevelWarning
-			e.text += ", and does not wait for its records"
-			e.remedy = model.Say("select it again; or, to leave it on the source, first run the link with this configuration")
+			e.Kind.Level = model.LevelWarning
+			e.Text += ", and does not wait for its records"
+			e.Remedy = model.Say("select it again; or, to leave it on the source, first run the link with this configuration")
 		}
 	}
-	v.add(e, name)
+	v.Add(e, model.OfTopic(name))
 }
 
 // addAbsentTopic names a selected topic of which the target has fewer partitions than the source.
 func (v *verdict) addAbsentTopic(name string, t SourceTopic, have int, recent bool) {
-	item := name
+	item := model.OfTopic(name)
 	if have > 0 {
-		item = fmt.Sprintf("%s (partitions %d to %d)", name, have, t.Partitions-1)
+		item = item.Saying(fmt.Sprintf("(partitions %d to %d)", have, t.Partitions-1))
 	}
 	if recent {
-		v.add(draft{kind: finding.TopicNew, noun: "topic", text: "created on the source seconds ago and not on the target yet"}, item)
+		v.Add(finding.Draft{Kind: finding.TopicNew, Text: "created on the source seconds ago and not on the target yet"}, item)
 		return
 	}
-	e := draft{kind: finding.TopicMissing, noun: "topic", text: "missing on the target, with all its records", needsSource: true, remedy: v.copyAdvice()}
+	e := finding.Draft{Kind: finding.TopicMissing, Text: "missing on the target, with all its records", NeedsSource: true, Remedy: v.copyAdvice()}
 	if t.Problem != "" {
-		e.key = strings.ReplaceAll(t.Problem, name, "")
-		e.text += ": " + t.Problem
-		e.remedy = model.TopicAdvice(t.Remedy, v.link, name).Or(model.CmdListTopics.With(v.link).In("", " shows the cause")).And(model.Say("or exclude it with topics.exclude"))
+		e.Key = strings.ReplaceAll(t.Problem, name, "")
+		e.Text += ": " + t.Problem
+		e.Remedy = model.TopicAdvice(t.Remedy, v.link, name).Or(model.CmdListTopics.With(v.link).In("", " shows the cause")).And(model.Say("or exclude it with topics.exclude"))
 	}
-	v.add(e, item)
+	v.Add(e, item)
 }
 
 // copyAdvice is the remedy for missing data that a running link would copy automatically.

@@ -32,31 +32,35 @@ func (v *verdict) checkMismatches() {
 }
 
 func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
-	e := draft{kind: finding.Mismatch, noun: "record range", text: "verified as different on source and target", remedy: m.Advice(v.options.Topics)}
+	e := finding.Draft{Kind: finding.Mismatch, Noun: "record range", Text: "verified as different on source and target", Remedy: m.Advice(v.options.Topics)}
 	switch {
 	case m.Ack != nil:
-		e.kind = finding.MismatchAcknowledged
-		e.key = m.Ack.By + m.Ack.Reason
-		e.remedy = nil
-		e.text += ", acknowledged by " + m.Ack.By + " at " + timeText(m.Ack.At) + ": " + m.Ack.Reason
+		e.Kind = finding.MismatchAcknowledged
+		e.Key = m.Ack.By + m.Ack.Reason
+		e.Remedy = nil
+		e.Text += ", acknowledged by " + m.Ack.By + " at " + timeText(m.Ack.At) + ": " + m.Ack.Reason
 	case m.Foreign && v.Source != nil && m.Source.From >= l.State.Cursor.Src:
 		v.checkForeign(l, model.Foreign{From: m.Target.From, To: m.Target.To, Records: m.Records})
 		return
 	case v.Source != nil:
-		e.remedy = model.Command{Line: verify.AcknowledgeCommand(v.link, v.options.Topics)}.In("", " accepts the difference")
+		e.Remedy = model.Command{Line: verify.AcknowledgeCommand(v.link, v.options.Topics)}.In("", " accepts the difference")
 	}
-	v.add(e, l.name()+" ("+m.Detail()+")")
+	s := l.subject().Between(m.Source.From, m.Source.To)
+	s.Records = m.Records
+	v.Add(e, s.Saying("("+m.Detail()+")"))
 }
 
 // checkForeign names other producers' records at the end of a mirror. While the source is down they must not delay a failover,
 // since they are most likely from applications that have moved already.
 func (v *verdict) checkForeign(l *Lane, f model.Foreign) {
-	e := draft{kind: finding.ForeignRecords.At(model.LevelWarning), noun: "lane", text: "written by another producer: consumers on the target get records that are not from the source"}
+	e := finding.Draft{Kind: finding.ForeignRecords.At(model.LevelWarning), Text: "written by another producer: consumers on the target get records that are not from the source"}
 	if v.Source == nil {
-		e.kind.Level = model.LevelUnsafe
-		e.remedy = model.CmdVerify.With(v.link).In("stop that producer, then ", " names the choices").And(v.forceAdvice("or "))
+		e.Kind.Level = model.LevelUnsafe
+		e.Remedy = model.CmdVerify.With(v.link).In("stop that producer, then ", " names the choices").And(v.forceAdvice("or "))
 	}
-	v.add(e, fmt.Sprintf("%s (%s from target offset %d on)", l.name(), phrase.GroupedCount(f.Records, "record"), f.From))
+	s := l.subject()
+	s.Records = f.Records
+	v.Add(e, s.Saying(fmt.Sprintf("(%s from target offset %d on)", phrase.GroupedCount(s.Records, "record"), f.From)))
 }
 
 // inHoles counts the records from a source offset on that the source has and the adopted copy lacks.

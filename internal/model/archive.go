@@ -44,9 +44,3 @@ type ArchiveStatus struct {
 
 	Transactions *ArchiveCut `json:"transactions,omitempty"` // nil unless the newest commit has transactions: whole
 }
-
-// WhyNotTrimmed is what a link reports if it lacks DELETE on a mirror.
-const WhyNotTrimmed = "lockstep may not delete the records that the source deleted"
-
-// WhyNotOpened is what a link reports if the target's policy forbids a standby's unlimited retention. A restore does not need that.
-const WhyNotOpened = "mirrors delete records by the source's retention configs, instead of keeping them until the source has deleted them"

@@ -17,7 +17,11 @@ const (
 type Finding struct {
 	Level Level  `json:"level"`
 	Kind  string `json:"kind"` // a fixed word, such as group_skips
-	// Items are all topics, lanes, groups, configs or ACLs that it is about. Detail names only the first ones.
+	// Reason is a fixed word that refines the kind, such as the reason of a gap or of a stopped lane.
+	Reason string `json:"reason,omitempty"`
+	// Subjects are all topics, lanes, groups, configs or ACLs that it is about. Detail names only the first ones.
+	Subjects []Subject `json:"subjects,omitempty"`
+	// Items, if there are any, are the subjects as text.
 	Items  []string `json:"items,omitempty"`
 	Detail string   `json:"detail"`
 	// Remedy is the command or the configuration key that clears it, for the first item. Every unsafe finding has one.

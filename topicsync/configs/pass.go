@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
@@ -154,13 +155,15 @@ func (r *pass) outcome() drift.Outcome {
 	case r.err == nil && len(r.deleteDenied) > 0:
 		o.Condition = drift.Partly
 		o.Remedy, o.Advice = grants.Advice("Delete", "--topic "+r.deleteDenied[0]).Fields()
-		o.Why = fmt.Sprintf("the source's retention applies to %s, since %s", phrase.Count(len(r.deleteDenied), "mirror"), model.WhyNotTrimmed)
+		o.Why = fmt.Sprintf("the source's retention applies to %s, since lockstep may not delete the records that the source deleted", phrase.Count(len(r.deleteDenied), "mirror"))
+		o.Reason = finding.NotTrimmed
 		return o
 	case r.err == nil && r.retentionLimited != nil:
 		o.Condition = drift.Partly
 		o.Lasting = true
 		o.Remedy = "to accept it, set configs.retention: source"
-		o.Why = fmt.Sprintf("%s: %v", model.WhyNotOpened, r.retentionLimited)
+		o.Why = fmt.Sprintf("mirrors delete records by the source's retention configs, instead of keeping them until the source has deleted them: %v", r.retentionLimited)
+		o.Reason = finding.RetentionLimited
 	case r.err == nil:
 		return o
 	case drift.Unsupported(r.err):

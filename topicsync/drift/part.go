@@ -93,6 +93,7 @@ func (s Scope) Promotes() bool { return s.Order != nil && s.Order.Promote }
 type Outcome struct {
 	Condition Condition
 	Why       string // the reason; "" for OK
+	Reason    string // a fixed word for Why, where a reader has to tell it from others
 	Remedy    string
 	Advice    *model.Advice // Remedy with its commands in structured form
 	Items     []Item        // the differences at the start of the pass, by topic and name

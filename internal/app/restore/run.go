@@ -11,6 +11,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/app/service"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
@@ -223,7 +224,7 @@ func (res *Result) addFindings(findings []model.Finding, restoresACLs bool) {
 		switch f.Kind {
 		case "configs_differ", "replicas_missing", "replicas_limited":
 		case "acls_differ", "quotas_differ", "sync_limited", "promotion_blocked":
-			if strings.Contains(f.Detail, model.WhyNotOpened) { // only a standby needs unlimited retention; checkRetention checks the final value
+			if f.Reason == finding.RetentionLimited { // only a standby needs unlimited retention; checkRetention checks the final value
 				continue
 			}
 			problem = f.Level != model.LevelNote

@@ -20,7 +20,7 @@ func TestAddFindings_ProblemWarningOrIgnored(t *testing.T) {
 		{finding: model.Finding{Kind: "acls_differ", Level: model.LevelWarning}, problems: 1},
 		{finding: model.Finding{Kind: "quotas_differ", Level: model.LevelNote}, warnings: 1},
 		{finding: model.Finding{Kind: "sync_limited", Level: model.LevelWarning}, problems: 1},
-		{finding: model.Finding{Kind: "sync_limited", Level: model.LevelWarning, Detail: model.WhyNotOpened}},
+		{finding: model.Finding{Kind: "sync_limited", Level: model.LevelWarning, Reason: "retention_limited"}},
 		{finding: model.Finding{Kind: "acls_off", Level: model.LevelNote}, restoresACLs: true, problems: 1},
 		{finding: model.Finding{Kind: "acls_off", Level: model.LevelUnsafe}},
 		{finding: model.Finding{Kind: "group_skips", Level: model.LevelUnsafe}},

@@ -41,14 +41,11 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 	target.Problems = append(target.Problems, l.addressWatch.findings.Load()...)
 	picture := target.FromNode(known)
 	found := failover.Judge(picture, model.FailoverOptions{})
-	out := api.Safety{Answer: "yes", Because: model.Texts(found, model.LevelUnsafe), Warnings: model.Texts(found, model.LevelWarning), Notes: model.Texts(found, model.LevelNote)}
-	out.Transactions = picture.Cut()
+	v := finding.VerdictOf(found)
+	out := api.Safety{Answer: v.Safe, Because: v.Because, Warnings: v.Warnings, Notes: v.Notes, Transactions: picture.Cut()}
 	if known.Source != nil {
 		records, asOf := picture.Missing()
 		out.SourceDown = &api.SourceDown{LastSeen: asOf.UTC(), Records: records}
-	}
-	if len(out.Because) > 0 {
-		out.Answer = "no"
 	}
 	return out, found
 }

@@ -1,5 +1,15 @@
 package finding
 
+import "lockstep/internal/model"
+
+// The reasons that a reader of findings decides by.
+const (
+	Restored         = "source_restored"   // a gap's records were discarded when the source was restored
+	NotTrimmed       = "not_trimmed"       // Lockstep lacks DELETE on a mirror
+	RetentionLimited = "retention_limited" // the target's policy forbids a standby's unlimited retention
+	LinkState        = "link_state"        // the state of the whole link rules the command out, whatever else is found
+)
+
 // The findings of a failover's plan.
 var (
 	// The link, and the failover itself.
@@ -289,7 +299,7 @@ var (
 	StreamsRepeats = Failover.add(Kind{Name: "streams_repeats", Level: note,
 		Meaning: "A Kafka Streams application would process some input again, also with `exactly_once_v2`.",
 		Action:  "Use `--planned`, or expect [counts that are too high](runbooks/jobs.md#kafka-streams)."})
-	RestartConsumers = Failover.add(Kind{Name: "restart_consumers", Level: warning, Runbook: "failover#clients",
+	RestartConsumers = Failover.add(Kind{Name: "restart_consumers", Level: warning, subject: model.OfGroup, Runbook: "failover#clients",
 		Meaning: "A group uses `group.protocol=consumer`, and cannot get that protocol on the target. Its [running members](failover.md#clients) would fail there.",
 		Action:  "Restart them. On a target before Kafka 4.0 they need `group.protocol=classic`."})
 	RestartProducers = Failover.add(Kind{Name: "restart_producers", Level: warning, Runbook: "failover#clients",

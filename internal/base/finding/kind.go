@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -19,7 +20,10 @@ type Kind struct {
 	Runbook         string // a page of the manual, with an optional section; by default that of its Section
 	Caution         string // precedes a remedy that would make an accident permanent
 	Minor           bool   // as a note, it changes nothing about what an operator does, and is no cause
-	section         Section
+	Reason          string // refines the kind; see For
+	// subject makes a subject of a name that New gets. By default that is a topic's.
+	subject func(name string) model.Subject
+	section Section
 }
 
 // Section is a part of the table. Its value is the place in the manual that explains it.
@@ -70,10 +74,28 @@ func (k Kind) At(level model.Level) Kind {
 	return k
 }
 
-// New returns a finding of the kind.
-func (k Kind) New(detail string, advice model.Advice, items ...string) model.Finding {
-	f := model.Finding{Level: k.Level, Kind: k.Name, Items: items, Detail: detail}
+// For returns the kind with a reason, which is a fixed word.
+func (k Kind) For(reason string) Kind {
+	k.Reason = reason
+	return k
+}
+
+// New returns a finding of the kind, about the named topics or groups.
+func (k Kind) New(detail string, advice model.Advice, names ...string) model.Finding {
+	if k.subject == nil {
+		k.subject = model.OfTopic
+	}
+	return k.About(detail, advice, xslices.Map(names, k.subject)...)
+}
+
+// About returns a finding of the kind, with an item for each subject.
+func (k Kind) About(detail string, advice model.Advice, subjects ...model.Subject) model.Finding {
+	f := model.Finding{Level: k.Level, Kind: k.Name, Reason: k.Reason, Detail: detail}
 	f.Remedy, f.Advice = advice.Fields()
+	if len(subjects) > 0 {
+		f.Subjects = subjects
+		f.Items = xslices.Map(subjects, model.Subject.String)
+	}
 	return f
 }
 
