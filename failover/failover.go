@@ -77,11 +77,11 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	case r == nil:
 		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.checkHangingTransactions(ctx), j.reserveFindings())
 	case r.Unfinished:
-		p.Problems = append(p.Problems, finding.RunOpen.New(r.Cause, r.Next))
+		p.Problems = append(p.Problems, r.Finding(finding.RunOpen))
 	case state.Phase == linkstate.Idle:
-		p.Problems = append(p.Problems, finding.NoTopics.New(r.Cause, r.Next))
+		p.Problems = append(p.Problems, r.Finding(finding.NoTopics))
 	default:
-		p.Problems = append(p.Problems, finding.FailedOver.New(r.Cause, r.Next, r.Topics...))
+		p.Problems = append(p.Problems, r.Finding(finding.FailedOver))
 	}
 	plan := buildPlan(p, o, j.actions(nil))
 	if state.Whole == nil { // otherwise the run has them

@@ -1,17 +1,16 @@
 package failback
 
 import (
-	"fmt"
-
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 )
 
-// deletedTopics returns findings for the old source's topics whose mirrors were deleted or recreated.
-func (j *job) deletedTopics() (out []model.Finding) {
+// checkDeletedTopics warns of the old source's topics whose mirrors were deleted or recreated.
+func (j *job) checkDeletedTopics(f *checks) {
 	var deleted, unmirrored, recreated []string
 	for _, l := range j.observed.lanes {
 		switch {
@@ -26,66 +25,39 @@ func (j *job) deletedTopics() (out []model.Finding) {
 		}
 	}
 	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
-	if len(deleted) > 0 {
-		remedy := "to retire a topic, delete it on " + oldSource + " too"
-		if len(unmirrored) > 0 {
-			remedy = "keep " + phrase.List(unmirrored) + " on " + oldSource + ", which may have the only copy: the failover found no mirror, and the export omits what had been copied"
-		}
-		out = append(out, finding.TopicsDeleted.New(fmt.Sprintf("%s deleted on %s will stay on %s, and be copied to %[2]s again after the failback of link %[4]s",
-			phrase.Count(len(deleted), "topic"), newSource, oldSource, j.Back.Name),
-			model.Say(remedy), deleted...))
+	remedy := "to retire a topic, delete it on " + oldSource + " too"
+	if len(unmirrored) > 0 {
+		remedy = "keep " + phrase.List(unmirrored) + " on " + oldSource + ", which may have the only copy: the failover found no mirror, and the export omits what had been copied"
 	}
-	if len(recreated) > 0 {
-		f := finding.TopicsRecreated.New(fmt.Sprintf("%s still has the former version of %s deleted and created again on %s", oldSource, phrase.Count(len(recreated), "topic"), newSource), nil, recreated...)
-		f.Remedy = "if a former topic is not needed, delete it on " + oldSource + ", and the failback copies the new one"
-		out = append(out, f)
-	}
-	return out
+	f.Count(finding.TopicsDeleted, "topic", finding.Topics(deleted),
+		"{count} deleted on "+newSource+" will stay on "+oldSource+", and be copied to "+newSource+" again after the failback of link "+j.Back.Name, model.Say(remedy))
+	f.Count(finding.TopicsRecreated, "topic", finding.Topics(recreated), oldSource+" still has the former version of {count} deleted and created again on "+newSource,
+		model.Say("if a former topic is not needed, delete it on "+oldSource+", and the failback copies the new one"))
 }
 
-// deletedRecords returns findings for the partitions in which either cluster has deleted or lost records.
-func (j *job) deletedRecords() (out []model.Finding) {
-	var kept, missed, truncated []string
+// checkDeletedRecords names the partitions in which either cluster has deleted or lost records.
+func (j *job) checkDeletedRecords(f *checks) {
+	var kept, missed, truncated []model.Subject
 	for _, l := range j.reversedLanes() {
-		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
-		if !l.hasState || !l.onOldSource || l.recreated || j.choices.Tail == TailRebuild && !l.truncated() {
-			continue
-		}
 		switch m := l.state.Map; {
+		case !l.hasState, !l.onOldSource, l.recreated:
 		case l.truncated():
-			truncated = append(truncated, name)
+			truncated = append(truncated, l.subject())
+		case j.choices.Tail == TailRebuild:
 		case l.newStart > l.Next:
-			missed = append(missed, name)
+			missed = append(missed, l.subject())
 		case m.Records(m.Translate(l.oldStart).Offset, l.newStart) > 0:
-			kept = append(kept, name)
+			kept = append(kept, l.subject())
 		}
 	}
-	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
-	all := []model.Finding{
-		finding.TailDeleted.New(oldSource+" has lost or deleted offsets that were never copied: their records are not counted or exported", nil, j.deletedTails()...),
-		finding.RecordsTruncated.New(newSource+" has lost copied records from the end of the log: they count as never copied", nil, truncated...),
-		finding.RecordsMissed.New(fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", newSource, j.Back.Name),
-			model.Say("with on_gap: pause, resume those lanes afterwards"), missed...),
-		finding.RecordsKept.New(fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", newSource, oldSource), nil, kept...),
-	}
-	for _, f := range all {
-		if len(f.Items) > 0 {
-			f.Detail = "in " + phrase.Count(len(f.Items), "partition") + ", " + f.Detail
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// deletedTails names the partitions in which the old source no longer has all the offsets that were never copied.
-func (j *job) deletedTails() (names []string) {
-	frozen := j.cursorsAtFailover()
-	for _, l := range j.observed.lanes {
-		if l.tailDeleted(frozen[l.Lane].Readable) {
-			names = append(names, fmt.Sprintf("%s/%d", l.Topic, l.Partition))
-		}
-	}
-	return names
+	oldSource, newSource, frozen := j.Forth.Src.Name(), j.Forth.Dst.Name(), j.cursorsAtFailover()
+	deletedTails := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.tailDeleted(frozen[l.Lane].Readable) })
+	f.Count(finding.TailDeleted, "partition", xslices.Map(deletedTails, (*lane).subject),
+		"in {count}, "+oldSource+" has lost or deleted offsets that were never copied: their records are not counted or exported", nil)
+	f.Count(finding.RecordsTruncated, "partition", truncated, "in {count}, "+newSource+" has lost copied records from the end of the log: they count as never copied", nil)
+	f.Count(finding.RecordsMissed, "partition", missed, "in {count}, "+newSource+" has deleted records that were written since the failover: link "+j.Back.Name+" records a gap",
+		model.Say("with on_gap: pause, resume those lanes afterwards"))
+	f.Count(finding.RecordsKept, "partition", kept, "in {count}, "+newSource+" has deleted records that "+oldSource+" keeps until its own retention deletes them", nil)
 }
 
 // tailDeleted reports whether uncopied offsets are gone from the old source. endAtFailover is its last known readable end

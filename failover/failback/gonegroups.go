@@ -2,7 +2,6 @@ package failback
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/base/finding"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -56,14 +54,10 @@ func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, newGr
 }
 
 // checkGoneOffsets adds a finding that names the groups with gone offsets.
-func (j *job) checkGoneOffsets(f *findings, gone []goneOffset) {
-	if len(gone) == 0 {
-		return
-	}
-	names := xslices.SortedKeys(gone, func(o goneOffset) string { return o.oldGroup })
+func (j *job) checkGoneOffsets(f *checks, gone []goneOffset) {
 	old := j.Forth.Src.Name()
-	f.others = append(f.others, finding.GroupsDeleted.New(fmt.Sprintf("%s with committed offsets that %s no longer has will keep the former ones on %s", phrase.Count(len(names), "group"), j.Forth.Dst.Name(), old),
-		model.Say("if that was intended, delete them on "+old+" too"), names...))
+	f.Count(finding.GroupsDeleted, "group", finding.Groups(xslices.SortedKeys(gone, func(o goneOffset) string { return o.oldGroup })),
+		"{count} with committed offsets that "+j.Forth.Dst.Name()+" no longer has will keep the former ones on "+old, model.Say("if that was intended, delete them on "+old+" too"))
 }
 
 // withOutdatedBases adds rows that delete or replace the bases which the reverse link stored before its own failover.

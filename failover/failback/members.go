@@ -2,7 +2,6 @@ package failback
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"lockstep/checkpoint"
@@ -32,12 +31,9 @@ func (j *job) blockedGroups(filter checkpoint.Filter, newGroups, oldGroups check
 }
 
 // checkMembers warns of groups that the run would leave incomplete.
-func (j *job) checkMembers(f *findings, blocked []string) {
-	if len(blocked) == 0 {
-		return
-	}
-	f.others = append(f.others, finding.GroupBlockedAtFailback.New(fmt.Sprintf("%s with members on %s, where newer offsets cannot be committed: a failback would be incomplete", phrase.Count(len(blocked), "group"), j.Forth.Src.Name()),
-		model.Say(fmt.Sprintf("stop those members; the run waits up to %s for the sessions of killed ones to time out", sessionWait)), blocked...))
+func (j *job) checkMembers(f *checks, blocked []string) {
+	f.Count(finding.GroupBlockedAtFailback, "group", finding.Groups(blocked), "{count} with members on "+j.Forth.Src.Name()+", where newer offsets cannot be committed: a failback would be incomplete",
+		model.Say("stop those members; the run waits up to "+sessionWait.String()+" for the sessions of killed ones to time out"))
 }
 
 // awaitMembers waits until no group is blocked, or the sessions of members that were killed before the run began must have

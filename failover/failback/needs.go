@@ -25,31 +25,39 @@ import (
 // A run cannot be aborted once an irreversible step has started. So the plan checks the ACLs, topics and export file that the
 // steps need, with reads and validate-only requests.
 
-// findings collects the results of a plan's checks. Any blocker makes the plan unsafe; notes only inform.
-type findings struct {
-	blockers, notes []string
-	others          []model.Finding // warnings and notes with kinds of their own
-}
+// checks are the findings of a plan's checks.
+type checks struct{ finding.List }
 
-func (f *findings) fail(err error) {
-	if err != nil {
-		f.blockers = append(f.blockers, err.Error())
+// blocker and remark return the kind that a failback's reasons and notes share, with the word that tells them apart.
+func blocker(reason string) finding.Kind { return finding.OfFailback.For(reason) }
+func remark(reason string) finding.Kind  { return blocker(reason).At(model.LevelNote) }
+
+// judge returns a plan with the verdict. Its sentences name the findings' first items, since a stored run keeps only those.
+func (f *checks) judge(plan model.FailoverPlan) model.FailoverPlan {
+	named := f.Findings()
+	for i, found := range named {
+		if len(found.Items) > 0 && found.Level != model.LevelUnsafe {
+			named[i].Detail += " (" + phrase.List(found.Items) + ")"
+		}
 	}
+	plan = finding.VerdictOf(named).In(plan)
+	plan.Findings = f.Findings()
+	return plan
 }
 
 // failIfKnown records a check's error as a blocker, or as a warning if it is inconclusive.
-func (f *findings) failIfKnown(err error) {
+func (f *checks) failIfKnown(reason string, err error) {
 	if inconclusive(err) {
 		f.unchecked(err)
 	} else {
-		f.fail(err)
+		f.Fail(blocker(reason), err)
 	}
 }
 
 // unchecked warns of a check that could not run.
-func (f *findings) unchecked(err error) {
+func (f *checks) unchecked(err error) {
 	if err != nil {
-		f.others = append(f.others, finding.NeedsUnchecked.New("what the run needs was not checked in full: "+err.Error(),
+		f.Put(finding.NeedsUnchecked.New("what the run needs was not checked in full: "+err.Error(),
 			model.Say("if that lasts, the run stops at the step that needs it, and can be resumed")))
 	}
 }
@@ -75,20 +83,20 @@ const (
 
 // require adds a blocker if Lockstep's user on c is known to lack a needed ACL. Doubt is not enough, since a failback cannot
 // be forced.
-func (f *findings) require(ctx context.Context, c *kafka.Cluster, needed ...grants.Grant) {
-	f.fail(f.checkACLs(ctx, c, needed))
+func (f *checks) require(ctx context.Context, c *kafka.Cluster, needed ...grants.Grant) {
+	f.Fail(blocker(finding.GrantsMissing.Name), f.checkACLs(ctx, c, needed))
 }
 
 // recommend warns of missing ACLs without which a run may still finish. otherwise describes the consequence.
-func (f *findings) recommend(ctx context.Context, c *kafka.Cluster, otherwise string, needed ...grants.Grant) {
+func (f *checks) recommend(ctx context.Context, c *kafka.Cluster, otherwise string, needed ...grants.Grant) {
 	if err := f.checkACLs(ctx, c, needed); err != nil {
-		f.others = append(f.others, finding.GrantsMissing.New(err.Error()+": "+otherwise,
+		f.Put(finding.GrantsMissing.New(err.Error()+": "+otherwise,
 			model.CmdValidate.With().In("", " prints the commands that grant them")))
 	}
 }
 
 // checkACLs returns an error that names the ACLs which Lockstep's user on c is known to lack. If the check fails, it adds a warning.
-func (f *findings) checkACLs(ctx context.Context, c *kafka.Cluster, needed []grants.Grant) error {
+func (f *checks) checkACLs(ctx context.Context, c *kafka.Cluster, needed []grants.Grant) error {
 	if len(needed) == 0 {
 		return nil
 	}
@@ -114,9 +122,9 @@ func grantsOn(r grants.Resource, names []string, step string, ops ...grants.Oper
 }
 
 // checkNeeds checks the prerequisites of a failback's steps, from the export on.
-func (j *job) checkNeeds(ctx context.Context) (f findings) {
+func (j *job) checkNeeds(ctx context.Context, f *checks) {
 	if _, returned := j.laterReverseFailover(); returned || j.state.Whole == nil {
-		return f // there is nothing to reverse
+		return // there is nothing to reverse
 	}
 	onOldSource := grantsOn(grants.Topic, []string{statelog.Topic(j.Back.Name)}, StepTurn, grants.Read, grants.Write)
 	switch j.choices.Tail {
@@ -129,18 +137,17 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	}
 	f.require(ctx, j.Forth.Src, onOldSource...)
 	if j.tailOffsets() > 0 {
-		f.fail(j.exportPlace().Check())
+		f.Fail(blocker("export"), j.exportPlace().Check())
 		f.recommend(ctx, j.Forth.Dst, "the uncopied records cannot be exported", grantsOn(grants.Topic, []string{j.tailTopic()}, StepExport, grants.Write)...)
 	}
-	f.failIfKnown(j.checkStateTopic(ctx))
-	f.failIfKnown(j.checkMissingTopics(ctx))
-	j.checkGroups(ctx, &f)
-	j.checkFence(ctx, &f)
-	j.checkOpenTransactions(ctx, &f)
-	j.checkChanges(ctx, &f)
+	f.failIfKnown(finding.StateTopic.Name, j.checkStateTopic(ctx))
+	f.failIfKnown("create_topic", j.checkMissingTopics(ctx))
+	j.checkGroups(ctx, f)
+	j.checkFence(ctx, f)
+	j.checkOpenTransactions(ctx, f)
+	j.checkChanges(ctx, f)
 	fills := j.Back.PreservesOffsets() && !j.Forth.Src.RefusesMarkers(ctx)
-	f.others = append(f.others, offsetWarnings(j.Forth.Link, j.Back, j.reversedLanes(), j.choices.Tail, fills)...)
-	return f
+	f.checkOffsets(j.Forth.Link, j.Back, j.reversedLanes(), j.choices.Tail, fills)
 }
 
 // checkStateTopic returns why the reverse link's state topic could not be created or used.
@@ -179,21 +186,21 @@ func (j *job) checkMissingTopics(ctx context.Context) error {
 
 // checkFence notes the deny ACLs that the release step deletes, which may be an operator's. It checks that Lockstep may delete
 // them, and may restore throttled quotas.
-func (j *job) checkFence(ctx context.Context, f *findings) {
+func (j *job) checkFence(ctx context.Context, f *checks) {
 	if len(j.throttledQuotas()) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepRelease})
 	}
 	blocked, err := j.writeDeniedTopics(ctx)
-	f.failIfKnown(err)
+	f.failIfKnown("fence", err)
 	if len(blocked) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
-		f.notes = append(f.notes, fmt.Sprintf("step %s deletes the ACL that denies writes to everyone on %s of cluster %s (%s), because it blocks lockstep too: stop the old producers first",
-			StepRelease, phrase.Count(len(blocked), "topic"), j.Forth.Src.Name(), phrase.List(blocked)))
+		f.Count(remark("fence"), "topic", finding.Topics(blocked), "step "+StepRelease+" deletes the ACL that denies writes to everyone on {count} of cluster "+j.Forth.Src.Name()+
+			" ({names}), because it blocks lockstep too: stop the old producers first", nil)
 	}
 }
 
 // checkNeeds checks the prerequisites of a restore's steps after the seal. rows are the offsets that the restore commits.
-func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f findings) {
+func (r *restorer) checkNeeds(ctx context.Context, f *checks, rows []checkpoint.Row) {
 	meta, err := r.Forth.Src.Metadata(ctx, r.choices.Topics...)
 	for _, t := range r.topics {
 		if err == nil && t.mirror.Err == nil { // one cause usually fails all topics
@@ -202,7 +209,7 @@ func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f fin
 			}
 		}
 	}
-	f.failIfKnown(err)
+	f.failIfKnown("create_topic", err)
 	mirrors, recreated := r.existingTopics()
 	groups := xslices.SortedKeys(rows, func(row checkpoint.Row) string { return row.Group })
 	f.require(ctx, r.Forth.Dst, grantsOn(grants.Topic, mirrors, StepMake, grants.AlterConfigs)...)
@@ -210,10 +217,9 @@ func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f fin
 		grantsOn(grants.Group, groups, StepGroups, grants.Read), grantsOn(grants.Topic, r.choices.Topics, StepRelease, grants.AlterConfigs))...)
 	if part, names := r.aclPart(); part != nil && r.Forth.Link.ACLs.Sync {
 		missing, err := part.ToRestore(ctx, r.Forth.Fence, names)
-		f.failIfKnown(err)
+		f.failIfKnown("acls", err)
 		if len(missing) > 0 {
 			f.require(ctx, r.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepPermissions})
 		}
 	}
-	return f
 }

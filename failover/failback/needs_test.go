@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/kafka"
 )
 
@@ -26,9 +27,9 @@ func TestFindings_OnlyCertainFailuresBlock(t *testing.T) {
 		"timeout":           {context.DeadlineExceeded, 0, 1},
 		"connection closed": {io.EOF, 0, 1},
 	} {
-		var f findings
-		f.failIfKnown(c.err)
-		if len(f.blockers) != c.blockers || len(f.others) != c.warnings {
+		var f checks
+		f.failIfKnown("test", c.err)
+		if v := finding.VerdictOf(f.Findings()); len(v.Because) != c.blockers || len(v.Warnings) != c.warnings || len(v.Notes) > 0 {
 			t.Errorf("%s: got %+v, want %d blockers and %d warnings", name, f, c.blockers, c.warnings)
 		}
 	}

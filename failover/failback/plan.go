@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
@@ -140,61 +141,63 @@ func (j *job) oldTopics() []string {
 
 // plan says what a run would do now, and whether that is safe.
 func (j *job) plan(ctx context.Context) model.FailoverPlan {
-	unfit, notes := j.checkTailTopic(ctx)
-	needs := j.checkNeeds(ctx)
-	because := append(j.blockers(ctx), slices.Concat(unfit, needs.blockers)...)
-	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.scope().Excluded, At: j.observed.at.UTC(), Because: because,
-		Notes: slices.Concat(j.notes(), j.keptTailNotes(ctx), j.inexactNotes(), notes, needs.notes), Steps: failover.Steps(j.actions(nil)), RPO: j.risks(ctx),
-		Transactions: j.partialTransactions(ctx)}
-	return withFindings(plan, needs.others)
+	var f checks
+	j.checkState(ctx, &f)
+	j.checkTailTopic(ctx, &f)
+	j.notePartitions(&f)
+	j.noteKeptTail(ctx, &f)
+	j.checkNeeds(ctx, &f)
+	return f.judge(model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.scope().Excluded, At: j.observed.at.UTC(),
+		Steps: failover.Steps(j.actions(nil)), RPO: j.risks(ctx), Transactions: j.partialTransactions(ctx)})
 }
 
-// blockers lists why the state of the links and lanes, or the choice of --tail, rules out a failback now.
-func (j *job) blockers(ctx context.Context) []string {
-	link := j.Forth.Link.Name
-	out := []string{}
-	if r := j.state.Check(linkstate.RunFailback); r != nil {
-		return append(out, r.Error())
-	}
-	if run, ok := j.laterReverseFailover(); ok {
-		return append(out, fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s: lockstep failback run %[3]s makes cluster %s its standby",
-			j.Forth.Src.Name(), run, j.Back.Name, j.Forth.Dst.Name()))
-	}
-	if j.reverseIsCopying() {
-		out = append(out, fmt.Sprintf("link %s is still copying: no failover has stopped it", j.Back.Name))
+// checkState finds why the state of the links and lanes, or the choice of --tail, rules out a failback now.
+func (j *job) checkState(ctx context.Context, f *checks) {
+	link, oldSource, newSource := j.Forth.Link.Name, j.Forth.Src.Name(), j.Forth.Dst.Name()
+	refusal := j.state.Check(linkstate.RunFailback)
+	switch run, returned := j.laterReverseFailover(); {
+	case refusal != nil:
+		f.Put(refusal.Finding(finding.OfFailback))
+		return
+	case returned:
+		f.Put(blocker(finding.LinkState).New(fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s", oldSource, run, j.Back.Name),
+			model.CmdFailback.With(j.Back.Name).In("", " makes cluster "+newSource+" its standby")))
+		return
+	case j.reverseIsCopying() && j.state.Phase == linkstate.Reversed && j.state.Open == nil:
+		f.Put(blocker(finding.LinkState).New(fmt.Sprintf("the failback of link %s is done already: link %s is still copying from %s to %s", link, j.Back.Name, newSource, oldSource), nil))
+		return
+	case j.reverseIsCopying():
+		f.Put(blocker("reverse_copies").New("link "+j.Back.Name+" is still copying: no failover has stopped it", nil))
 	}
 	if l, ok := j.misnamedLane(); ok {
-		out = append(out, fmt.Sprintf("link %s copied topic %s to %s, but the configuration now names it %s: restore the former %s",
-			link, l.Topic, l.newPart.Topic, j.Forth.Link.TargetTopic(l.Topic), j.Forth.Link.RenameKey()))
+		f.Count(blocker("renamed"), "", finding.Topics([]string{l.Topic}), fmt.Sprintf("link %s copied topic {names} to %s, but the configuration now names it %s: restore the former %s",
+			link, l.newPart.Topic, j.Forth.Link.TargetTopic(l.Topic), j.Forth.Link.RenameKey()), nil)
 	} else if l, ok := j.misdirectedLane(); ok {
-		out = append(out, fmt.Sprintf("link %s copied topic %s to %s, but link %s would copy that back to %s, which gets the same name: "+
-			"put {match: '%s', to: '%[3]s'} first in topics.renames of link %[1]s", link, l.Topic, l.newPart.Topic, j.Back.Name, j.Back.TargetTopic(l.newPart.Topic), regexp.QuoteMeta(l.Topic)))
+		f.Count(blocker("renamed"), "", finding.Topics([]string{l.Topic}), fmt.Sprintf("link %s copied topic {names} to %s, but link %s would copy that back to %s, which gets the same name: "+
+			"put {match: '%s', to: '%[2]s'} first in topics.renames of link %[1]s", link, l.newPart.Topic, j.Back.Name, j.Back.TargetTopic(l.newPart.Topic), regexp.QuoteMeta(l.Topic)), nil)
 	}
 	unsettled, recreated := j.observed.blockingLanes(j.choices.Tail)
-	if len(unsettled) > 0 {
-		out = append(out, fmt.Sprintf("the last copied offset of %s is not known (%s): lockstep failover resume %s determines it", phrase.Count(len(unsettled), "lane"), phrase.List(unsettled), link))
-	}
-	if len(recreated) > 0 {
-		out = append(out, fmt.Sprintf("what %s holds in %s is not what was copied (%s): the topics were recreated; --tail rebuild empties them and copies them from %s",
-			j.Forth.Src.Name(), phrase.Count(len(recreated), "partition"), phrase.List(recreated), j.Forth.Dst.Name()))
-	}
-	if topics := j.neverFailedBack(); len(topics) > 0 {
-		out = append(out, fmt.Sprintf("link %s would write to %s again (%s), which were never failed back: exclude them from that link", j.Back.Name, phrase.Count(len(topics), "topic"), phrase.List(topics)))
-	}
-	return append(out, j.tailBlockers(ctx)...)
+	f.Count(blocker(finding.CursorUnknown.Name), "lane", unsettled, "the last copied offset of {count} is not known ({names})",
+		model.CmdResumeRun.With(string(model.KindFailover), link).In("", " determines it"))
+	f.Count(blocker("recreated"), "partition", recreated,
+		"what "+oldSource+" holds in {count} is not what was copied ({names}): the topics were recreated; --tail rebuild empties them and copies them from "+newSource, nil)
+	f.Count(blocker("never_failed_back"), "topic", finding.Topics(j.neverFailedBack()),
+		"link "+j.Back.Name+" would write to {count} again ({names}), which were never failed back: exclude them from that link", nil)
+	j.checkTail(ctx, f)
 }
 
-// blockingLanes names the lanes that rule out a failback with the given --tail: those whose last copied offset the failover has
+func (l *lane) subject() model.Subject { return model.OfPartition(l.Topic, l.Partition) }
+
+// blockingLanes returns the lanes that rule out a failback with the given --tail: those whose last copied offset the failover has
 // not determined, and those in which the old source holds records of another topic than the one that was copied.
-func (s *observedState) blockingLanes(tail string) (unsettled, recreated []string) {
+func (s *observedState) blockingLanes(tail string) (unsettled, recreated []model.Subject) {
 	for _, l := range s.lanes {
-		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
 		unrelatedLogs := l.onOldSource && l.onNewSource && (l.recreated || s.oldSourceReplaced)
 		switch {
 		case l.onNewSource && (l.hasState && !replicator.Ended(l.state) || l.state.Fault != nil):
-			unsettled = append(unsettled, name)
+			unsettled = append(unsettled, l.subject())
 		case unrelatedLogs && l.End > l.oldStart && tail != TailRebuild:
-			recreated = append(recreated, name)
+			recreated = append(recreated, l.subject())
 		}
 	}
 	return unsettled, recreated
@@ -250,35 +253,27 @@ func laterFailover(forward, reverse []offsetsync.Stop) (run string, ok bool) {
 	return newest.ID, !slices.ContainsFunc(ours, func(f linkstate.Failover) bool { return !f.At.Before(newest.At) })
 }
 
-// notes returns the plan's remarks on partitions that are missing, have lost records or are not copied back. None blocks the run.
-func (j *job) notes() (out []string) {
-	var gone, lost, unselected []string
+// notePartitions notes the partitions that are missing, have lost records or are not copied back.
+func (j *job) notePartitions(f *checks) {
+	var gone, lost, unselected []model.Subject
 	for _, l := range j.observed.lanes {
-		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
 		switch {
 		case l.onNewSource && !j.copiesBack(l):
-			unselected = append(unselected, name)
+			unselected = append(unselected, l.subject())
 		case l.onNewSource && !l.onOldSource:
-			gone = append(gone, name)
+			gone = append(gone, l.subject())
 		case l.Lost && !l.truncated():
-			lost = append(lost, name)
+			lost = append(lost, l.subject())
 		}
 	}
-	old := j.Forth.Src.Name()
-	if len(gone) > 0 {
-		out = append(out, fmt.Sprintf("cluster %s does not have %s any more (%s): they are recreated and copied from the start", old, phrase.Count(len(gone), "partition"), phrase.List(gone)))
-	}
-	if len(lost) > 0 {
-		out = append(out, fmt.Sprintf("cluster %s came back without records that had been copied, in %s (%s): they are copied back", old, phrase.Count(len(lost), "partition"), phrase.List(lost)))
-	}
-	if len(unselected) > 0 {
-		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(unselected), "partition"), phrase.List(unselected)))
-	}
+	old := "cluster " + j.Forth.Src.Name()
+	f.Count(remark("partitions_gone"), "partition", gone, old+" does not have {count} any more ({names}): they are recreated and copied from the start", nil)
+	f.Count(remark("copied_back"), "partition", lost, old+" came back without records that had been copied, in {count} ({names}): they are copied back", nil)
+	f.Count(remark("not_selected"), "partition", unselected, "link "+j.Back.Name+" does not select {count} ({names}): they stay as they are", nil)
 	if names := j.observed.unprefixedTopics; len(names) > 0 {
-		out = append(out, fmt.Sprintf("link %s does not copy %s of cluster %s (%s): it copies only names such as %s", j.Back.Name,
-			phrase.Count(len(names), "topic"), j.Forth.Dst.Name(), phrase.List(names), j.Forth.Link.TargetTopic(names[0])))
+		f.Count(remark("unprefixed"), "topic", finding.Topics(names),
+			"link "+j.Back.Name+" does not copy {count} of cluster "+j.Forth.Dst.Name()+" ({names}): it copies only names such as "+j.Forth.Link.TargetTopic(names[0]), nil)
 	}
-	return out
 }
 
 // risks counts the tail's records by topic. AtLeast marks the topics for which the count may be too low, because records are gone.

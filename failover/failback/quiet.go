@@ -2,7 +2,6 @@ package failback
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -29,8 +28,10 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 	if err := j.measureLanes(ctx, j.observed.lanes); err != nil {
 		return failover.Result{}, err
 	}
-	if why := j.tailBlockers(ctx); len(why) > 0 { // the tail may have grown since the plan
-		return failover.Result{}, errors.New(why[0])
+	var f checks
+	j.checkTail(ctx, &f) // the tail may have grown since the plan
+	if err := f.Err(); err != nil {
+		return failover.Result{}, err
 	}
 	divergences := xslices.Map(j.observed.lanes, func(l *lane) divergence { return l.divergence })
 	run.Plan.RPO = j.risks(ctx)
@@ -41,12 +42,12 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 }
 
 // checkOpenTransactions warns of the transactions for which the quiet step would wait.
-func (j *job) checkOpenTransactions(ctx context.Context, f *findings) {
+func (j *job) checkOpenTransactions(ctx context.Context, f *checks) {
 	ctx, done := waiting.Optional(ctx, noteTimeout)
 	defer done()
 	if stable := j.pollOldSource(ctx).Open; len(stable) > 0 { // that step reports an error
 		open := opentxn.Describe(ctx, j.Forth.Src, stable)
-		f.others = append(f.others, finding.TransactionOpenAtFailback.New(open.Detail, open.Advice))
+		f.Put(finding.TransactionOpenAtFailback.New(open.Detail, open.Advice))
 	}
 }
 

@@ -58,10 +58,10 @@ func (j *job) findSinks(ctx context.Context) {
 }
 
 // checkSinks warns of the groups that a failed search for sinks leaves excluded.
-func (j *job) checkSinks(f *findings) {
+func (j *job) checkSinks(f *checks) {
 	if u := j.unsearched; u != nil {
-		f.others = append(f.others, finding.SinksUnchecked.New(fmt.Sprintf("%s may stay excluded from link %s: %v", phrase.Count(len(u.Groups), "group"), j.Back.Name, u.Err),
-			model.Say("if one is a sink's that must resume on "+j.Forth.Src.Name()+", make its config topic readable before the failback"), u.Groups...))
+		f.Put(finding.SinksUnchecked.About(fmt.Sprintf("%s may stay excluded from link %s: %v", phrase.Count(len(u.Groups), "group"), j.Back.Name, u.Err),
+			model.Say("if one is a sink's that must resume on "+j.Forth.Src.Name()+", make its config topic readable before the failback"), finding.Groups(u.Groups)...))
 	}
 }
 
@@ -98,12 +98,13 @@ func (j *job) readGroups(ctx context.Context) (newGroups, oldGroups checkpoint.P
 
 // checkGroups adds the plan's findings about groups. A denied group blocks the run only if the forward link has synced it:
 // skipping that one would leave stale offsets on the old source, whereas the others may be unrelated to the link.
-func (j *job) checkGroups(ctx context.Context, f *findings) {
+func (j *job) checkGroups(ctx context.Context, f *checks) {
 	if !j.Back.Groups.Sync {
 		return
 	}
 	if run := j.state.Open; run != nil && run.Plan.Kind == model.KindFailover && run.Step(failover.StepGroups).State == model.RunPartly {
-		f.notes = append(f.notes, fmt.Sprintf("failover %s has offsets left to commit, and cannot be resumed after a failback: lockstep failover resume %s commits them", run.ID, j.Forth.Link.Name))
+		f.Put(remark(finding.RunOpen.Name).New("failover "+run.ID+" has offsets left to commit, and cannot be resumed after a failback",
+			model.CmdResumeRun.With(string(model.KindFailover), j.Forth.Link.Name).In("", " commits them")))
 	}
 	j.checkSinks(f)
 	filter, filterErr := j.Back.Groups.Filter()
@@ -118,7 +119,8 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 		j.checkLaterCommits(ctx, f)
 	}
 	synced := j.Forth.Bases.All() // what the forward link has committed, by group name on the old source
-	var committed, deniedSynced, deniedOthers []string
+	var committed []string
+	var deniedSynced, deniedOthers []model.Subject
 	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
 		if oldName := filter.Target(name); len(synced[oldName]) > 0 {
 			committed = append(committed, oldName)
@@ -127,22 +129,18 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	f.recommend(ctx, j.Forth.Src, "link "+j.Back.Name+" cannot commit their offsets", grantsOn(grants.Group, committed, StepGroups, grants.Read)...)
 	for _, g := range denied {
 		if len(synced[j.oldName(g, filter)]) > 0 {
-			deniedSynced = append(deniedSynced, g.name+" on "+g.cluster)
+			deniedSynced = append(deniedSynced, model.OfGroup(g.name).Saying("on "+g.cluster))
 		} else {
-			deniedOthers = append(deniedOthers, g.name+" on "+g.cluster)
+			deniedOthers = append(deniedOthers, model.OfGroup(g.name).Saying("on "+g.cluster))
 		}
 	}
 	remedy := "grant DESCRIBE, or add to groups.exclude of link " + j.Back.Name
-	if len(deniedSynced) > 0 {
-		f.fail(fmt.Errorf("%s that link %s synced may not be described, and would be skipped (%s): %s", phrase.Count(len(deniedSynced), "group"), j.Forth.Link.Name, phrase.List(deniedSynced), remedy))
-	}
-	if len(deniedOthers) > 0 {
-		f.notes = append(f.notes, fmt.Sprintf("%s may not be described, and will be skipped (%s): %s", phrase.Count(len(deniedOthers), "group"), phrase.List(deniedOthers), remedy))
-	}
+	f.Count(blocker("groups_denied"), "group", deniedSynced, "{count} that link "+j.Forth.Link.Name+" synced may not be described, and would be skipped ({names}): "+remedy, nil)
+	f.Count(remark("groups_denied"), "group", deniedOthers, "{count} may not be described, and will be skipped ({names}): "+remedy, nil)
 }
 
 // checkLaterCommits warns of the offsets that only the old source has, since the reverse link will overwrite them.
-func (j *job) checkLaterCommits(ctx context.Context, f *findings) {
+func (j *job) checkLaterCommits(ctx context.Context, f *checks) {
 	ctx, done := waiting.Optional(ctx, noteTimeout)
 	defer done()
 	rows, _ := latecommit.Find(ctx, j.Forth) // the result is only a warning, so an error is ignored
@@ -150,7 +148,7 @@ func (j *job) checkLaterCommits(ctx context.Context, f *findings) {
 		f.unchecked(fmt.Errorf("look for commits on cluster %s since the failover: %w", j.Forth.Src.Name(), context.Cause(ctx)))
 	}
 	for _, late := range latecommit.Findings(j.Forth.Link, rows) {
-		f.others = append(f.others, finding.LaterCommitsAtFailback.New(late.Detail, model.AdviceOf(late.Remedy, late.Advice).Prefixed("before the failback, "), late.Items...))
+		f.Put(finding.LaterCommitsAtFailback.About(late.Detail, model.AdviceOf(late.Remedy, late.Advice).Prefixed("before the failback, "), late.Subjects...))
 	}
 }
 

@@ -21,7 +21,6 @@ import (
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/replicator/batch"
-	"lockstep/topicsync"
 )
 
 // The steps that only a restore has: create the topics, restore their ACLs, copy the records, and store the offset maps.
@@ -237,66 +236,6 @@ func (r *restorer) actions(h *failover.Hold) []failover.Action {
 		failover.Action{Name: StepJoin, Lanes: parts, Do: r.orCopyAgain(r.storeOffsetMaps), Does: fmt.Sprintf("tells link %s where every record stands on both clusters", link)},
 		failover.Action{Name: StepGroups, Do: r.orCopyAgain(r.restoreOffsets), Does: "puts groups on " + src + " where they stood in these topics"},
 		failover.Action{Name: StepRelease, Do: r.release, Does: fmt.Sprintf("lets link %s go on with the topics", link)})
-}
-
-func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
-	f, err := r.check(ctx)
-	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.choices, At: time.Now().UTC(), Because: f.blockers,
-		Steps: failover.Steps(r.actions(nil))}
-	var nonEmpty, empty []string
-	for _, t := range r.topics {
-		if t.hasRecords {
-			nonEmpty = append(nonEmpty, t.name)
-		} else if t.recreated {
-			empty = append(empty, t.name)
-		}
-	}
-	if len(empty) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("another client has recreated %s, empty (%s): if it also reverts topic configs, pause it on both clusters until the restore is complete",
-			phrase.Count(len(empty), "topic"), phrase.List(empty)))
-	}
-	if len(nonEmpty) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("another client has recreated %s since (%s): the new records stay, and the old records are appended after them; groups read again what comes after the first new record",
-			phrase.Count(len(nonEmpty), "topic"), phrase.List(nonEmpty)))
-	}
-	return withFindings(p, f.others), err
-}
-
-// check returns the blockers and warnings of the restore's plan.
-func (r *restorer) check(ctx context.Context) (findings, error) {
-	out := r.blockers(r.Forth.State())
-	out = append(out, r.compactionBlockers(ctx)...)
-	rows, active, err := r.syncedOffsets(ctx)
-	if len(active) > 0 {
-		out = append(out, activeText(r.Forth.Src.Name(), active))
-	}
-	f := r.checkNeeds(ctx, rows)
-	f.blockers = append(out, f.blockers...)
-	f.others = append(f.others, r.undeletedRecords(ctx, r.mirrors(), true)...)
-	return f, err
-}
-
-// compactionBlockers returns a blocker for each compacted topic that has new records on the source, since the restored values
-// would overwrite them. A check that fails is a blocker too.
-func (r *restorer) compactionBlockers(ctx context.Context) (out []string) {
-	if err := r.markNonEmpty(ctx); err != nil {
-		return []string{err.Error()}
-	}
-	for _, t := range r.topics {
-		if !t.hasRecords || t.mirror.Err != nil {
-			continue
-		}
-		limits, errs := topicsync.ReadLimits(ctx, r.Forth.Dst, []string{t.mirror.Name})
-		if why := t.compactionBlocker(r.Forth.Dst.Name(), limits[t.mirror.Name], errs[t.mirror.Name]); why != "" {
-			out = append(out, why)
-		}
-	}
-	return out
-}
-
-func activeText(cluster string, groups []string) string {
-	return fmt.Sprintf("%s with committed offsets in these topics have members on cluster %s (%s): stop those applications, or auto.offset.reset decides where they start in the new topics",
-		phrase.Count(len(groups), "group"), cluster, phrase.List(groups))
 }
 
 // listRanges returns the current offset range of each of the mirrors' partitions, in the order of the source partitions to append to.

@@ -30,8 +30,10 @@ import (
 // makeTopics creates the topics to restore on the source. One that another client has recreated gets at least its mirror's
 // partition count, and the configs with which it would have been created.
 func (r *restorer) makeTopics(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if because := r.compactionBlockers(ctx); len(because) > 0 { // a producer may have written to an empty topic since the plan
-		return failover.Result{}, errors.New(because[0] + "; then resume")
+	var f checks
+	r.checkCompaction(ctx, &f) // a producer may have written to an empty topic since the plan
+	if err := f.Err(); err != nil {
+		return failover.Result{}, fmt.Errorf("%w; then resume", err)
 	}
 	if err := r.suspendRetention(ctx, run); err != nil {
 		return failover.Result{}, err
@@ -344,7 +346,9 @@ func (r *restorer) restoreOffsets(ctx context.Context, run *model.FailoverRun) (
 		return failover.Result{}, err
 	}
 	if len(active) > 0 {
-		return failover.Result{}, errors.New(activeText(r.Forth.Src.Name(), active) + "; then resume")
+		var f checks
+		r.checkActive(active, &f)
+		return failover.Result{}, fmt.Errorf("%w; then resume", f.Err())
 	}
 	if err := r.Forth.Bases.Save(ctx, rows); err != nil {
 		return failover.Result{}, err

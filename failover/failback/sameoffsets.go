@@ -6,43 +6,37 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/base/finding"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
 
-// offsetWarnings says where the reverse link will not keep the offsets of the lanes that it copies, if either link preserves offsets.
+// checkOffsets says where the reverse link will not keep the offsets of the lanes that it copies, if either link preserves offsets.
 // fills says that it may write markers.
-func offsetWarnings(forth, back config.Link, lanes []*lane, tail string, fills bool) (out []model.Finding) {
+func (f *checks) checkOffsets(forth, back config.Link, lanes []*lane, tail string, fills bool) {
 	if !forth.PreservesOffsets() && !back.PreservesOffsets() {
-		return nil
+		return
 	}
 	if !back.PreservesOffsets() {
-		out = append(out, finding.ReverseMapsOffsets.New(
+		f.Put(finding.ReverseMapsOffsets.New(
 			fmt.Sprintf("link %s preserves offsets and link %s does not, so new records can get other offsets on %s", forth.Name, back.Name, back.Target),
 			model.Say("set offsets: preserve in link "+back.Name+" before the failback")))
 	}
 	shifted := xslices.Filter(lanes, func(l *lane) bool { return l.startsShifted(tail, fills) })
-	if topics := slices.Compact(xslices.Map(shifted, func(l *lane) string { return l.Topic })); len(topics) > 0 {
-		advice := "before the applications return, translate the offsets that they store outside Kafka"
-		if back.PreservesOffsets() {
-			advice += "; a shifted topic blocks that failover until you acknowledge it or copy it again"
-		}
-		remedy := model.Say(advice)
-		if back.PreservesOffsets() && slices.ContainsFunc(shifted, func(l *lane) bool { return !l.startsShifted(tail, true) }) {
-			remedy = shifts.MarkersAdvice(back.Target).And(remedy)
-		}
-		out = append(out, finding.OffsetsWillDiffer.New(
-			fmt.Sprintf("offsets will differ in %s (%s): the logs on %s do not end where the copy from %s starts",
-				phrase.Count(len(topics), "topic"), phrase.List(topics), back.Target, back.Source),
-			remedy))
+	advice := "before the applications return, translate the offsets that they store outside Kafka"
+	if back.PreservesOffsets() {
+		advice += "; a shifted topic blocks that failover until you acknowledge it or copy it again"
 	}
+	remedy := model.Say(advice)
+	if back.PreservesOffsets() && slices.ContainsFunc(shifted, func(l *lane) bool { return !l.startsShifted(tail, true) }) {
+		remedy = shifts.MarkersAdvice(back.Target).And(remedy)
+	}
+	f.Count(finding.OffsetsWillDiffer, "topic", finding.Topics(slices.Compact(xslices.Map(shifted, func(l *lane) string { return l.Topic }))),
+		"offsets will differ in {count} ({names}): the logs on "+back.Target+" do not end where the copy from "+back.Source+" starts", remedy)
 	if tail == TailForward && slices.ContainsFunc(lanes, func(l *lane) bool { return l.onOldSource && l.tailOffsets() > 0 }) {
-		out = append(out, finding.OffsetsWillDiffer.New("the forwarded records get new offsets on "+back.Source+", so their topics can be equal only behind them",
+		f.Put(finding.OffsetsWillDiffer.New("the forwarded records get new offsets on "+back.Source+", so their topics can be equal only behind them",
 			model.Say("let the jobs that store offsets outside Kafka read past those records before they return")))
 	}
-	return out
 }
 
 // startsShifted reports whether the old source's log ends above the first offset that the reverse link copies, or too far below it.

@@ -28,7 +28,9 @@ func TestOffsetWarnings_ReverseLinkAndTail(t *testing.T) {
 	} {
 		l := &lane{onOldSource: true, newStart: 100, divergence: divergence{From: 120, End: c.end, Next: c.next}}
 		var kinds []string
-		for _, f := range offsetWarnings(config.Link{Offsets: c.forth}, config.Link{Offsets: c.back}, []*lane{l}, c.tail, false) {
+		var found checks
+		found.checkOffsets(config.Link{Offsets: c.forth}, config.Link{Offsets: c.back}, []*lane{l}, c.tail, false)
+		for _, f := range found.Findings() {
 			kinds = append(kinds, f.Kind)
 			if f.Level != model.LevelWarning {
 				t.Errorf("%s: %s has the level %s", name, f.Kind, f.Level)

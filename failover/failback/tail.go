@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"lockstep/failover"
-	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -42,34 +42,23 @@ func (j *job) lanesToForward() (lanes []*lane, topics []string) {
 	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.newPart.Topic }))
 }
 
-// keptTailNotes names the compacted topics in which a kept tail gives keys other values on the old source than on the new one.
-// It advises no rebuild: the export of a compacted topic can be incomplete if the old source was restored from a backup.
-func (j *job) keptTailNotes(ctx context.Context) []string {
-	_, topics := j.lanesToForward()
-	if j.choices.Tail != TailKeep || len(topics) == 0 {
-		return nil
+// noteKeptTail notes what differs between the clusters if the tail is not deleted: the values of keys in compacted topics, and
+// transactions that a cut left out and applications have computed again. For the keys it advises no rebuild: the export of a
+// compacted topic can be incomplete if the old source was restored from a backup.
+func (j *job) noteKeptTail(ctx context.Context, f *checks) {
+	if _, topics := j.lanesToForward(); j.choices.Tail == TailKeep && len(topics) > 0 {
+		ctx, done := waiting.Optional(ctx, noteTimeout)
+		defer done()
+		limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, topics) // a topic whose configs cannot be read gets no note
+		f.Count(remark("compacted"), "compacted topic", finding.Topics(xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })),
+			"in {count} ({names}), the keys of uncopied records may have other values on "+j.Forth.Src.Name()+" than on "+j.Forth.Dst.Name()+" until they are written again", nil)
 	}
-	ctx, done := waiting.Optional(ctx, noteTimeout)
-	defer done()
-	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, topics) // a topic whose configs cannot be read gets no note
-	compacted := xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })
-	if len(compacted) == 0 {
-		return nil
+	if run := j.failover().Run; run.Step(failover.StepComplete) != nil && j.choices.Tail != TailRebuild {
+		transactional := j.Forth.Seen.TransactionalTopics()
+		f.Count(remark("inexact"), "topic", finding.Topics(xslices.Filter(j.tailTopics(), func(topic string) bool { return transactional[topic] })),
+			"exactly-once applications stay exact on "+j.Forth.Src.Name()+" only with --tail rebuild: --tail "+j.choices.Tail+
+				" leaves transactions in {names} that they have computed again since the failover", nil)
 	}
-	return []string{fmt.Sprintf("in %s (%s), the keys of uncopied records may have other values on %s than on %s until they are written again",
-		phrase.Count(len(compacted), "compacted topic"), phrase.List(compacted), j.Forth.Src.Name(), j.Forth.Dst.Name())}
-}
-
-// inexactNotes warns if transactions stay that a cut left out, since applications have computed them again.
-func (j *job) inexactNotes() []string {
-	run := j.failover().Run
-	transactional := j.Forth.Seen.TransactionalTopics()
-	topics := xslices.Filter(j.tailTopics(), func(topic string) bool { return transactional[topic] })
-	if run.Step(failover.StepComplete) == nil || j.choices.Tail == TailRebuild || len(topics) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("exactly-once applications stay exact on %s only with --tail rebuild: --tail %s leaves transactions in %s that they have computed again since the failover",
-		j.Forth.Src.Name(), j.choices.Tail, phrase.List(topics))}
 }
 
 // keptTransactions returns the topics with transactions whose exported records stay only on the old source.
@@ -82,34 +71,28 @@ func (j *job) keptTransactions(run *model.FailoverRun) map[string]bool {
 	return kept
 }
 
-// tailBlockers lists why the choice of --tail cannot be carried out.
-func (j *job) tailBlockers(ctx context.Context) (out []string) {
+// checkTail finds why the choice of --tail cannot be carried out.
+func (j *job) checkTail(ctx context.Context, f *checks) {
 	if j.choices.Tail == TailRebuild {
 		if err := j.emptier().Check(ctx); err != nil {
-			return []string{fmt.Sprintf("--tail rebuild cannot empty the topics: %v; delete them on cluster %s, or use --tail keep", err, j.Forth.Src.Name())}
+			f.Fail(blocker("cannot_empty"), fmt.Errorf("--tail rebuild cannot empty the topics: %w; delete them on cluster %s, or use --tail keep", err, j.Forth.Src.Name()))
 		}
 	}
 	if j.choices.Tail != TailForward {
-		return nil
+		return
 	}
 	_, topics := j.lanesToForward()
 	limits, errs := topicsync.ReadLimits(ctx, j.Forth.Dst, topics)
-	var compacted []string
 	for _, t := range topics {
 		if errs[t] != nil {
-			return []string{fmt.Sprintf("the configs of topic %s on cluster %s are not known: %v", t, j.Forth.Dst.Name(), errs[t])}
-		}
-		if limits[t].Compacted() {
-			compacted = append(compacted, t)
+			f.Fail(blocker("configs_unread"), fmt.Errorf("the configs of topic %s on cluster %s are not known: %w", t, j.Forth.Dst.Name(), errs[t]))
+			return
 		}
 	}
-	if len(compacted) > 0 {
-		out = append(out, fmt.Sprintf("--tail forward would put old values over newer ones in %s (%s): they are compacted; with --tail keep, write by hand what is needed of the export",
-			phrase.Count(len(compacted), "topic"), phrase.List(compacted)))
-	}
+	f.Count(blocker("compacted"), "topic", finding.Topics(xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })),
+		"--tail forward would put old values over newer ones in {count} ({names}): they are compacted; with --tail keep, write by hand what is needed of the export", nil)
 	// A tail that cannot be read yet, as after an open transaction, is checked by the export step, before anything changes.
 	if tooLarge, ok := errors.AsType[*tooLargeError](j.checkTailFits(ctx)); ok {
-		out = append(out, tooLarge.Error())
+		f.Fail(blocker("too_large"), tooLarge)
 	}
-	return out
 }

@@ -95,26 +95,26 @@ func (j *job) growTailTopic(ctx context.Context, size int) {
 	}
 }
 
-// checkTailTopic returns why the tail topic cannot be created, or else notes if it will keep less than the file.
-func (j *job) checkTailTopic(ctx context.Context) (because, notes []string) {
+// checkTailTopic finds why the tail topic cannot be created, or else notes if it will keep less than the file.
+func (j *job) checkTailTopic(ctx context.Context, f *checks) {
 	if j.tailOffsets() == 0 {
-		return nil, nil
+		return
 	}
-	f, err := j.Forth.Dst.CreateFitted(ctx, true, j.tailTopicSpec(j.tailTopicBytes(ctx)))
+	fitted, err := j.Forth.Dst.CreateFitted(ctx, true, j.tailTopicSpec(j.tailTopicBytes(ctx)))
 	if errors.Is(err, kerr.TopicAuthorizationFailed) { // without the ACL to create it, an existing topic gives this error too
 		if meta, _ := j.Forth.Dst.Metadata(ctx, j.tailTopic()); len(meta.Topics[j.tailTopic()].Parts) > 0 {
-			return nil, nil
+			return
 		}
 	}
 	if kafka.Rejects(err) || errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return []string{fmt.Sprintf("topic %s cannot be created on cluster %s for the export: %v", j.tailTopic(), j.Forth.Dst.Name(), err)}, nil
+		f.Fail(blocker("tail_topic"), fmt.Errorf("topic %s cannot be created on cluster %s for the export: %w", j.tailTopic(), j.Forth.Dst.Name(), err))
+		return
 	}
-	for _, r := range f.Rejected {
+	for _, r := range fitted.Rejected {
 		if r.Key == keyMaxMessage || strings.HasPrefix(r.Key, "retention.") {
-			notes = append(notes, fmt.Sprintf("cluster %s rejects %s for topic %s, so large or old records may be only in the exported file", j.Forth.Dst.Name(), r, j.tailTopic()))
+			f.Put(remark("tail_topic").New(fmt.Sprintf("cluster %s rejects %s for topic %s, so large or old records may be only in the exported file", j.Forth.Dst.Name(), r, j.tailTopic()), nil))
 		}
 	}
-	return nil, notes
 }
 
 // findExported fills w.lastExported from the records that earlier attempts of this run wrote. The first attempt only stores

@@ -1,21 +1,21 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"lockstep/internal/base/finding"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 )
 
-// undeletedRecords warns of the records that a rebuild or a discard had deleted from the given mirrors, and that a crashed broker
+// checkUndeleted warns of the records that a rebuild or a discard had deleted from the given mirrors, and that a crashed broker
 // serves again. No lane deletes them any more, and after the run nothing tells them from the applications' records. copied says
 // that the run copies those mirrors from their start.
-func (o Options) undeletedRecords(ctx context.Context, mirrors map[model.Lane]kafka.Part, copied bool) []model.Finding {
+func (o Options) checkUndeleted(ctx context.Context, f *checks, mirrors map[model.Lane]kafka.Part, copied bool) {
 	var parts []kafka.Part
 	var emptied []int64
 	for id, mirror := range mirrors {
@@ -29,29 +29,25 @@ func (o Options) undeletedRecords(ctx context.Context, mirrors map[model.Lane]ka
 	for i := range spans {
 		spans[i].End = min(spans[i].End, emptied[i])
 	}
-	var items []string
+	var found []model.Subject
 	for i, holds := range logscan.HoldRecords(ctx, o.Forth.Dst, spans) {
-		if holds {
-			items = append(items, fmt.Sprintf("%s (below offset %d)", spans[i].Part, spans[i].End))
+		if s := spans[i]; holds {
+			found = append(found, model.OfPartition(s.Topic, s.Partition).Saying(fmt.Sprintf("(below offset %d)", s.End)))
 		}
 	}
-	if len(items) == 0 {
-		return nil
-	}
-	slices.Sort(items)
+	slices.SortFunc(found, func(a, b model.Subject) int { return cmp.Compare(a.Text, b.Text) })
 	fate := "they stay only there"
 	if copied {
 		fate = "this run copies them to " + o.Forth.Src.Name()
 	}
-	detail := fmt.Sprintf("in %s, %s has records again that a rebuild or a discard had deleted: %s, and they then count as the applications' records",
-		phrase.Count(len(items), "partition"), o.Forth.Dst.Name(), fate)
 	remedy := model.Say("unless applications need them, first delete them on " + o.Forth.Dst.Name() +
 		" with kafka-delete-records.sh; only for that time, give a compacted topic unlimited retention and cleanup.policy=compact,delete")
-	return []model.Finding{finding.RecordsUndeleted.New(detail, remedy, items...)}
+	f.Count(finding.RecordsUndeleted, "partition", found,
+		"in {count}, "+o.Forth.Dst.Name()+" has records again that a rebuild or a discard had deleted: "+fate+", and they then count as the applications' records", remedy)
 }
 
-// undeletedOnNewSource is undeletedRecords for the partitions that the reverse link will read.
-func (j *job) undeletedOnNewSource(ctx context.Context) []model.Finding {
+// checkUndeletedOnNewSource is checkUndeleted for the partitions that the reverse link will read.
+func (j *job) checkUndeletedOnNewSource(ctx context.Context, f *checks) {
 	copied, resumed := make(map[model.Lane]kafka.Part), make(map[model.Lane]kafka.Part)
 	for _, l := range j.reversedLanes() {
 		switch {
@@ -62,7 +58,8 @@ func (j *job) undeletedOnNewSource(ctx context.Context) []model.Finding {
 			resumed[l.Lane] = l.newPart
 		}
 	}
-	return append(j.undeletedRecords(ctx, copied, true), j.undeletedRecords(ctx, resumed, false)...)
+	j.checkUndeleted(ctx, f, copied, true)
+	j.checkUndeleted(ctx, f, resumed, false)
 }
 
 // mirrors returns the partitions that the restore reads.

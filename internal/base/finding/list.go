@@ -2,10 +2,13 @@ package finding
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -47,6 +50,33 @@ type placed struct {
 // Put adds findings that have their sentences.
 func (l *List) Put(found ...model.Finding) { l.found = append(l.found, found...) }
 
+// Fail adds a finding with the text of an error, unless that is nil.
+func (l *List) Fail(k Kind, err error) {
+	if err != nil {
+		l.Put(k.New(err.Error(), nil))
+	}
+}
+
+// Count adds a finding about subjects, unless there are none. In text, {count} stands for their number with the noun, and {names}
+// for the first ones. A finding that names them has no items, which would be shown again.
+func (l *List) Count(k Kind, noun string, subjects []model.Subject, text string, advice model.Advice) {
+	if len(subjects) == 0 {
+		return
+	}
+	f := k.About(text, advice, subjects...)
+	f.Detail = strings.NewReplacer("{count}", phrase.Count(len(subjects), noun), "{names}", phrase.List(f.Items)).Replace(text)
+	if strings.Contains(text, "{names}") {
+		f.Items = nil
+	}
+	l.Put(f)
+}
+
+// Topics returns topics as subjects.
+func Topics(names []string) []model.Subject { return xslices.Map(names, model.OfTopic) }
+
+// Groups returns groups as subjects.
+func Groups(names []string) []model.Subject { return xslices.Map(names, model.OfGroup) }
+
 // Add adds subjects to a draft. Without any, the draft is about the link as a whole.
 func (l *List) Add(d Draft, subjects ...model.Subject) {
 	key := draftKey{d.Kind.Level, d.Kind.Name, d.Kind.Reason, d.Key}
@@ -80,6 +110,14 @@ func (l *List) Findings() []model.Finding {
 		return cmp.Compare(slices.Index(levels, a.Level), slices.Index(levels, b.Level))
 	})
 	return out
+}
+
+// Err returns the first unsafe finding as an error, or nil.
+func (l *List) Err() error {
+	if because := model.Texts(l.Findings(), unsafe); len(because) > 0 {
+		return errors.New(because[0])
+	}
+	return nil
 }
 
 func (d Draft) sentence(f model.Finding) string {

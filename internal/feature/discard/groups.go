@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -92,7 +93,7 @@ func (j *job) movedFirst(group string) bool {
 	})
 }
 
-func (j *job) judgeGroups(ctx context.Context, f *findings) error {
+func (j *job) judgeGroups(ctx context.Context, f *finding.List) error {
 	groups, err := j.targetGroups(ctx)
 	bases, mirrors := j.Bases.All(), j.byMirror()
 	var active, rewound, rereading, onlyHere, deleting []string
@@ -118,10 +119,10 @@ func (j *job) judgeGroups(ctx context.Context, f *findings) error {
 		}
 	}
 	src, dst := j.Src.Name(), j.Dst.Name()
-	f.add(model.LevelUnsafe, "group", active, "with members on "+dst+": stop them first. One that was killed stays a member for about 45 seconds")
-	f.add(model.LevelNote, "group", rewound, "will get the offsets of "+src+" again, over what was committed on "+dst)
-	f.add(model.LevelNote, "group", rereading, "with offsets of their own on "+dst+" will read the emptied partitions again")
-	f.add(model.LevelNote, "group", onlyHere, "that only "+dst+" has will stay: delete those of the test, or a group of the same name on "+src+" is not synced")
+	f.Count(blocker(finding.GroupActive.Name), "group", finding.Groups(active), "{count} with members on "+dst+": stop them first. One that was killed stays a member for about 45 seconds", nil)
+	f.Count(note("rewound"), "group", finding.Groups(rewound), "{count} will get the offsets of "+src+" again, over what was committed on "+dst, nil)
+	f.Count(note("rereading"), "group", finding.Groups(rereading), "{count} with offsets of their own on "+dst+" will read the emptied partitions again", nil)
+	f.Count(note("only_on_target"), "group", finding.Groups(onlyHere), "{count} that only "+dst+" has will stay: delete those of the test, or a group of the same name on "+src+" is not synced", nil)
 	j.needsDelete(ctx, f, grants.Group, deleting, stepGroups)
 	return err
 }

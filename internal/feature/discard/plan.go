@@ -8,7 +8,6 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
@@ -16,76 +15,61 @@ import (
 // planWatch is how long a plan watches for writes. The run watches for the whole quiet period.
 const planWatch = 2 * time.Second
 
-// findings are the reasons against a discard, and what its operator should know.
-type findings []model.Finding
-
-func (f *findings) refuse(format string, args ...any) {
-	*f = append(*f, finding.OfDiscard.New(fmt.Sprintf(format, args...), nil))
-}
-
-// add adds a finding about some items, unless there are none.
-func (f *findings) add(level model.Level, noun string, items []string, text string) {
-	if len(items) > 0 {
-		*f = append(*f, finding.OfDiscard.At(level).New(phrase.Count(len(items), noun)+" "+text, nil, items...))
-	}
-}
+// The findings of a discard share one kind, and the reason tells them apart.
+func blocker(reason string) finding.Kind { return finding.OfDiscard.For(reason) }
+func warning(reason string) finding.Kind { return blocker(reason).At(model.LevelWarning) }
+func note(reason string) finding.Kind    { return blocker(reason).At(model.LevelNote) }
 
 func (j *job) plan(ctx context.Context) (model.FailoverPlan, error) {
-	found, err := j.judge(ctx, min(planWatch, failover.QuietFor(j.chosen)))
-	plan := model.FailoverPlan{Link: j.Link.Name, Kind: model.KindDiscard, Options: j.chosen, Excluded: j.failover.Plan.Excluded, At: time.Now().UTC(), Safe: "yes", Findings: found,
-		Because: model.Texts(found, model.LevelUnsafe), Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...),
-		Steps: failover.Steps(j.actions(nil)), RPO: []model.TopicRisk{}}
-	if len(plan.Because) > 0 {
-		plan.Safe = "no"
-	}
-	return plan, err
+	var f finding.List
+	err := j.judge(ctx, &f, min(planWatch, failover.QuietFor(j.chosen)))
+	return finding.VerdictOf(f.Findings()).In(model.FailoverPlan{Link: j.Link.Name, Kind: model.KindDiscard, Options: j.chosen, Excluded: j.failover.Plan.Excluded,
+		At: time.Now().UTC(), Steps: failover.Steps(j.actions(nil)), RPO: []model.TopicRisk{}}), err
 }
 
 // judge measures the partitions, and watches them for a time.
-func (j *job) judge(ctx context.Context, watch time.Duration) (f findings, _ error) {
-	src, dst := j.Src.Name(), j.Dst.Name()
+func (j *job) judge(ctx context.Context, f *finding.List, watch time.Duration) error {
 	if err := j.promoted.Picture.Source; err != nil {
-		f.refuse("the source, %s, cannot be read (%v), so %s may have the only copy of its records", src, err, dst)
-		return f, nil
+		f.Fail(blocker(finding.SourceDown.Name), fmt.Errorf("the source, %s, cannot be read (%w), so %s may have the only copy of its records", j.Src.Name(), err, j.Dst.Name()))
+		return nil
 	}
 	if err := j.measure(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	if err := j.stillWritten(ctx, watch); model.IsRefused(err) {
-		f.refuse("%v", err)
+		f.Fail(blocker("still_written"), err)
 	} else if err != nil {
-		return nil, err
+		return err
 	}
-	j.judgePartitions(&f)
-	j.judgeNeeds(ctx, &f)
-	return f, j.judgeGroups(ctx, &f)
+	j.judgePartitions(f)
+	j.judgeNeeds(ctx, f)
+	return j.judgeGroups(ctx, f)
 }
 
-func (j *job) named(match func(partition) bool) []string {
-	return xslices.Map(xslices.Filter(j.parts, match), partition.String)
+func (j *job) named(match func(partition) bool) []model.Subject {
+	return xslices.Map(xslices.Filter(j.parts, match), func(p partition) model.Subject { return model.OfPartition(p.Topic, p.Partition) })
 }
 
-func (j *job) judgePartitions(f *findings) {
-	src, dst, link := j.Src.Name(), j.Dst.Name(), j.Link.Name
-	f.add(model.LevelUnsafe, "lane", j.named(func(p partition) bool { return p.open }),
-		"without a known last copied offset: lockstep failover resume "+link+" determines it")
-	f.add(model.LevelUnsafe, "partition", j.named(func(p partition) bool { return p.lost }),
-		fmt.Sprintf("with records that %s has lost and only %s still has: fail back instead", src, dst))
-	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.Empty && p.Written < p.End }),
-		fmt.Sprintf("written to on %s: what clients wrote there is exported and deleted, and never reaches %s", dst, src))
-	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.older > 0 }),
-		fmt.Sprintf("with older records that %s may no longer have: those are deleted without an export", src))
-	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.SrcStart < 0 && !p.Empty && !p.Missing }),
-		fmt.Sprintf("that the link will not copy to, since their source is deleted, recreated or not selected: they keep what clients wrote on %s, "+
-			"and the failover's topic configs", dst))
-	f.add(model.LevelWarning, "topic", j.strangers,
-		fmt.Sprintf("that clients created on %s, and that %s has too: delete those of the test, or the link stops at their records", dst, src))
-	f.add(model.LevelWarning, "partition", j.named(j.losesEqualOffsets),
-		"will have shifted offsets, which a failback avoids: to make them equal again, delete their topics on "+dst+" before the discard")
-	f.add(model.LevelNote, "partition", j.named(func(p partition) bool { return p.Empty && p.SrcStart >= 0 }),
-		fmt.Sprintf("of %d will be copied again from the start, and have no standby until that is done", len(j.parts)))
+func (j *job) judgePartitions(f *finding.List) {
+	src, dst := j.Src.Name(), j.Dst.Name()
+	f.Count(blocker(finding.CursorUnknown.Name), "lane", j.named(func(p partition) bool { return p.open }),
+		"{count} without a known last copied offset", model.CmdResumeRun.With(string(model.KindFailover), j.Link.Name).In("", " determines it"))
+	f.Count(blocker("only_copy"), "partition", j.named(func(p partition) bool { return p.lost }),
+		"{count} with records that "+src+" has lost and only "+dst+" still has: fail back instead", nil)
+	f.Count(warning("written"), "partition", j.named(func(p partition) bool { return p.Empty && p.Written < p.End }),
+		"{count} written to on "+dst+": what clients wrote there is exported and deleted, and never reaches "+src, nil)
+	f.Count(warning("older_records"), "partition", j.named(func(p partition) bool { return p.older > 0 }),
+		"{count} with older records that "+src+" may no longer have: those are deleted without an export", nil)
+	f.Count(warning("not_copied"), "partition", j.named(func(p partition) bool { return p.SrcStart < 0 && !p.Empty && !p.Missing }),
+		"{count} that the link will not copy to, since their source is deleted, recreated or not selected: they keep what clients wrote on "+dst+", and the failover's topic configs", nil)
+	f.Count(warning("created_on_target"), "topic", finding.Topics(j.strangers),
+		"{count} that clients created on "+dst+", and that "+src+" has too: delete those of the test, or the link stops at their records", nil)
+	f.Count(warning(finding.OffsetsShifted.Name), "partition", j.named(j.losesEqualOffsets),
+		"{count} will have shifted offsets, which a failback avoids: to make them equal again, delete their topics on "+dst+" before the discard", nil)
+	f.Count(note("copied_again"), "partition", j.named(func(p partition) bool { return p.Empty && p.SrcStart >= 0 }),
+		fmt.Sprintf("{count} of %d will be copied again from the start, and have no standby until that is done", len(j.parts)), nil)
 	if len(j.chosen.Topics) == 0 {
-		f.add(model.LevelNote, "topic", j.WaveTopics(), "of earlier waves will stay on "+dst)
+		f.Count(note("earlier_waves"), "topic", finding.Topics(j.WaveTopics()), "{count} of earlier waves will stay on "+dst, nil)
 	}
 }
 
@@ -104,26 +88,25 @@ func (j *job) losesEqualOffsets(p partition) bool {
 }
 
 // judgeNeeds checks what the steps need that cannot be undone.
-func (j *job) judgeNeeds(ctx context.Context, f *findings) {
+func (j *job) judgeNeeds(ctx context.Context, f *finding.List) {
 	emptier := j.emptier()
 	if err := emptier.Check(ctx); err != nil {
-		f.refuse("the partitions cannot be emptied: %v; delete their topics on %s, and the discard creates them again", err, j.Dst.Name())
+		f.Fail(blocker("cannot_empty"), fmt.Errorf("the partitions cannot be emptied: %w; delete their topics on %s, and the discard creates them again", err, j.Dst.Name()))
 	}
 	if err := j.o.Export.Check(); err != nil && j.written() > 0 {
-		f.refuse("%v", err)
+		f.Fail(blocker("export"), err)
 	}
 	j.needsDelete(ctx, f, grants.Topic, emptier.Topics, stepEmpty)
 }
 
 // needsDelete refuses if Lockstep's user lacks DELETE on one of the target's topics or groups.
-func (j *job) needsDelete(ctx context.Context, f *findings, kind grants.Resource, names []string, step string) {
+func (j *job) needsDelete(ctx context.Context, f *finding.List, kind grants.Resource, names []string, step string) {
 	if len(names) == 0 {
 		return
 	}
 	report, _ := grants.Look(ctx, j.Dst, xslices.Map(names, func(name string) grants.Grant {
 		return grants.Grant{Resource: kind, Name: grants.Name{Text: name}, Operation: grants.Delete, For: step}
 	}), nil) // a check that cannot run fails nothing
-	if len(report.Missing) > 0 {
-		f.refuse("the user of cluster %s lacks %s", j.Dst.Name(), phrase.List(xslices.Map(report.Missing, grants.Grant.String)))
-	}
+	missing := xslices.Map(report.Missing, func(g grants.Grant) model.Subject { return model.Subject{Name: g.String()} })
+	f.Count(blocker(finding.GrantsMissing.Name), "ACL", missing, "the user of cluster "+j.Dst.Name()+" lacks {names}", nil)
 }

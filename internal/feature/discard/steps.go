@@ -3,7 +3,6 @@ package discard
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/recordjson"
 	"lockstep/internal/base/waiting"
@@ -29,12 +29,12 @@ import (
 func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
 	period := failover.QuietFor(j.chosen)
 	defer waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", period, j.Dst.Name())).End(ctx)
-	found, err := j.judge(ctx, period)
-	if err != nil {
+	var f finding.List
+	if err := j.judge(ctx, &f, period); err != nil {
 		return failover.Result{}, err
 	}
-	if because := model.Texts(found, model.LevelUnsafe); len(because) > 0 {
-		return failover.Result{}, model.Refused(errors.New(because[0]))
+	if err := f.Err(); err != nil {
+		return failover.Result{}, model.Refused(err)
 	}
 	return failover.Result{Detail: "no writes for " + period.String()}, failover.KeepAll(ctx, j.hold, keptPartitions, j.parts)
 }

@@ -169,14 +169,16 @@ func Outcomes(rows []checkpoint.Row) (out []model.GroupOutcome) {
 
 // Findings returns the warning about rows of Find, if there are any.
 func Findings(link config.Link, rows []checkpoint.Row) []model.Finding {
-	if len(rows) == 0 {
+	var groups []model.Subject
+	var again int64
+	for _, o := range Outcomes(rows) {
+		groups = append(groups, model.Subject{Group: o.Group, Records: o.Again})
+		again += o.Again
+	}
+	if len(groups) == 0 {
 		return nil
 	}
-	f, again := finding.LaterCommits.New("", model.CarryAdvice(link.Name)), 0
-	for _, o := range Outcomes(rows) {
-		f.Items, again = append(f.Items, o.Group), again+int(o.Again)
-	}
-	f.Detail = fmt.Sprintf("%s (%s) committed on %s after the failover, and would read %s again on %s", phrase.Count(len(f.Items), "group"), phrase.List(f.Items),
-		link.Source, phrase.GroupedCount(again, "record"), link.Target)
-	return []model.Finding{f}
+	detail := fmt.Sprintf("%s (%s) committed on %s after the failover, and would read %s again on %s", phrase.Count(len(groups), "group"),
+		phrase.List(xslices.Map(groups, model.Subject.String)), link.Source, phrase.GroupedCount(again, "record"), link.Target)
+	return []model.Finding{finding.LaterCommits.About(detail, model.CarryAdvice(link.Name), groups...)}
 }

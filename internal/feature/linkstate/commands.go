@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -116,6 +117,19 @@ func (r *Refusal) Error() string {
 		return r.Cause
 	}
 	return r.Cause + ": " + r.Next.String()
+}
+
+// Finding returns the refusal as a finding of a plan.
+func (r *Refusal) Finding(k finding.Kind) model.Finding {
+	switch {
+	case r.Unfinished:
+		k.Reason = finding.RunOpen.Name
+	case len(r.Topics) > 0:
+		k.Reason = "topic_state"
+	default:
+		k.Reason = finding.LinkState
+	}
+	return k.New(r.Cause, r.Next, r.Topics...)
 }
 
 // Unfinished returns the refusal because of an unfinished run.
