@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"slices"
-	"strings"
 
 	"lockstep/internal/model"
 )
@@ -57,7 +56,7 @@ func (s Summary) Remedy(state State, link string) string { return s.Advice(state
 func (s Summary) Advice(state State, link string) model.Advice {
 	remedy := adviceFor(state, link, s.Group)
 	switch {
-	case state == StateExcluded && strings.Contains(s.Detail, "groups.connect_sinks"):
+	case state == StateExcluded && slices.ContainsFunc(s.Rows, func(r Row) bool { return r.NeedsSinks }):
 		return model.Say("if its Connect cluster fails over, set groups.connect_sinks: true; if the target has its own, none is needed")
 	case !state.CommittedOnTarget():
 	case slices.ContainsFunc(s.Rows, func(r Row) bool { return r.AheadBy(Member) }):

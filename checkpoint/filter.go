@@ -35,5 +35,7 @@ func (s *groupSelection) want(group string) bool {
 
 // excludedRow returns the single row that represents an excluded group.
 func (s *groupSelection) excludedRow(group string) Row {
-	return Row{Group: group, DstGroup: s.filter.Target(group), Source: -1, Translated: -1, Target: -1, State: StateExcluded, Detail: s.excluded[group]}
+	sinks, ok := s.filter.(interface{ NeedsConnectSinks(group string) bool })
+	return Row{Group: group, DstGroup: s.filter.Target(group), Source: -1, Translated: -1, Target: -1, State: StateExcluded, Detail: s.excluded[group],
+		NeedsSinks: ok && sinks.NeedsConnectSinks(group)}
 }

@@ -75,6 +75,7 @@ func (pp *partitionPlan) carryMetadata() {
 	}
 	if !pp.lane.keepsMetadata(r.Metadata, r.Source, r.Translated) {
 		r.Metadata = ""
+		r.DropsMetadata = true
 		if r.Detail != "" {
 			r.Detail += "; "
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/offsetsync"
 )
 
@@ -22,6 +23,10 @@ type Row struct {
 	Unmapped   bool   // Source is below an adopted topic's offset map, so the group reads records again
 	Target     int64  // committed on the target, -1 none
 	Metadata   string // to commit with Translated
+	// DropsMetadata says that the commit on the target lacks the metadata; see MetadataDropped.
+	DropsMetadata bool
+	// NeedsSinks says that the group is excluded until groups.connect_sinks is true.
+	NeedsSinks bool
 	// TargetUnknown says that the target could not be read: Target is -1 then, whatever the group has committed there.
 	TargetUnknown bool
 
@@ -51,18 +56,7 @@ type Row struct {
 
 // eachGroup yields the rows of each group. rows must be sorted by group.
 func eachGroup(rows []Row) iter.Seq[[]Row] {
-	return func(yield func([]Row) bool) {
-		for len(rows) > 0 {
-			n := 1
-			for n < len(rows) && rows[n].Group == rows[0].Group {
-				n++
-			}
-			if !yield(rows[:n:n]) {
-				return
-			}
-			rows = rows[n:]
-		}
-	}
+	return xslices.Runs(rows, func(r *Row) string { return r.Group })
 }
 
 // Base records lockstep's last commit for one group and partition, and is stored before that commit is sent. Like the base of

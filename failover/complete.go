@@ -93,7 +93,7 @@ func (j *job) complete(ctx context.Context, run *model.FailoverRun) (Result, err
 		res.Detail = run.Warn("not all pending records are appended: " + err.Error())
 	default:
 		f.fault = "the step complete is not done"
-		res.Left = "not all pending records are appended, so resume before applications start: " + phrase.Clauses(err.Error(), grantAdvice(err.Error()).String())
+		res.Left = "not all pending records are appended, so resume before applications start: " + phrase.Clauses(err.Error(), model.DenialAdvice(err.Error()).String())
 	}
 	settled := j.observeAfterSettle(ctx, run)
 	run.Plan.RPO = f.countLeftOut(risks(settled))

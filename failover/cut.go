@@ -116,7 +116,7 @@ func (p *Picture) keptTail() string {
 // splitsTransactions reports whether a gap may hold part of a transaction that is still needed. Kafka Streams deletes only the
 // records of a repartition topic that it has processed, and a later cut includes that.
 func (l *Lane) splitsTransactions(g model.Gap) bool {
-	processed := strings.HasPrefix(g.Reason, model.GapRetention) && strings.HasSuffix(l.Topic, "-repartition")
+	processed := g.Word() == model.GapRetention && strings.HasSuffix(l.Topic, "-repartition")
 	return g.Reason != model.GapLeftOut && !processed && gapMatters(l, g)
 }
 

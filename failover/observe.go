@@ -318,17 +318,12 @@ func (s *Standby) buildLanes(parts map[model.Lane]kafka.Part, meta kafka.Meta) [
 	seen, moved := s.Seen.All(s.Link.Name), s.HandedOver()
 	lanes := make([]Lane, 0, len(parts))
 	for id, part := range parts {
-		l := Lane{Lane: id, Part: part, Readable: -1, Lag: -1, Moved: moved[id.Topic]}
+		l := s.storedLane(id, part, moved)
+		if x, ok := seen[id]; ok {
+			l.see(x)
+		}
 		if m, ok := meta.Topics[part.Topic].Part(part.Partition); ok {
 			l.Led = m.Leader >= 0
-		}
-		l.State, l.Found = s.View.Lane(id)
-		l.Expires = s.Expires != nil && s.Expires(id.Topic)
-		if x, ok := seen[id]; ok {
-			l.Seen = x
-			l.Readable = x.End
-			l.AsOf = x.At
-			l.Lag = x.lagAt(x.At)
 		}
 		if l.Found && l.State.Opening.Identity.Dst.Differs(part.ID) {
 			l.markStopped(model.ReasonTargetLost)
@@ -337,6 +332,21 @@ func (s *Standby) buildLanes(parts map[model.Lane]kafka.Part, meta kafka.Meta) [
 	}
 	slices.SortFunc(lanes, func(a, b Lane) int { return a.Lane.Compare(b.Lane) })
 	return lanes
+}
+
+// storedLane returns what the state topic says of a lane, apart from the nodes' reports.
+func (s *Standby) storedLane(id model.Lane, part kafka.Part, moved map[string]bool) Lane {
+	l := Lane{Lane: id, Part: part, Readable: -1, Lag: -1, Moved: moved[id.Topic], Expires: s.Expires != nil && s.Expires(id.Topic)}
+	l.State, l.Found = s.View.Lane(id)
+	return l
+}
+
+// see applies a node's report to the lane.
+func (l *Lane) see(x Sighting) {
+	l.Seen = x
+	l.Readable = x.End
+	l.AsOf = x.At
+	l.Lag = x.lagAt(x.At)
 }
 
 // markStopped marks the lane as stopped for reason r, as a node would. A stopped lane keeps its reason, unless that is a

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/model"
 )
@@ -110,14 +111,8 @@ func (p *Picture) Missing() (records *int64, asOf time.Time) {
 }
 
 // byTopic splits sorted lanes into one subslice per topic.
-func byTopic(lanes []Lane) (out [][]Lane) {
-	for from, i := 0, 1; i <= len(lanes); i++ {
-		if i == len(lanes) || lanes[i].Topic != lanes[from].Topic {
-			out = append(out, lanes[from:i])
-			from = i
-		}
-	}
-	return out
+func byTopic(lanes []Lane) [][]Lane {
+	return slices.Collect(xslices.Runs(lanes, func(l *Lane) string { return l.Topic }))
 }
 
 // meanSize returns the mean record size in bytes that nodes reported for the lanes, or 0 if none did.

@@ -50,14 +50,12 @@ func (s *Standby) FromNode(k Known) Picture {
 		if !p.scope.Has(st.Topic) || st.State == model.StateClosed && st.Reason != model.ReasonSourceDeleted {
 			continue // the topic is no longer selected, or was failed over
 		}
-		old := seen[st.Lane]
-		l := Lane{Lane: st.Lane, Part: kafka.Part{Topic: st.DstTopic, Partition: st.Partition}, Led: true, Seen: sightingOf(&st, old, k.Source == nil, p.At),
-			TargetStart: k.TargetStarts[st.Lane], Expires: s.Expires != nil && s.Expires(st.Topic), Moved: moved[st.Topic]}
-		l.Seen.At = cmp.Or(l.Seen.Told, p.At)
-		l.Readable = l.Seen.End
-		l.Lag = l.Seen.lagAt(l.Seen.At)
-		l.AsOf = l.Seen.At
-		l.State, l.Found = s.View.Lane(st.Lane)
+		x := sightingOf(&st, seen[st.Lane], k.Source == nil, p.At)
+		x.At = cmp.Or(x.Told, p.At)
+		l := s.storedLane(st.Lane, kafka.Part{Topic: st.DstTopic, Partition: st.Partition}, moved)
+		l.see(x)
+		l.Led = true
+		l.TargetStart = k.TargetStarts[st.Lane]
 		if l.Found {
 			l.State.Cursor.Src = max(l.State.Cursor.Src, st.Cursor.Src) // the stored cursor is up to a second old
 			l.Err = l.State.Fault

@@ -92,29 +92,26 @@ func (v *verdict) covers(topic string) bool {
 
 // checkLink adds the link-wide findings, including how old the information about the source is.
 func (v *verdict) checkLink() {
-	add := func(kind finding.Kind, text string, remedy model.Advice) {
-		v.Add(finding.Draft{Kind: kind, Text: text, Remedy: remedy})
-	}
 	if v.Link.StopAt != "" {
-		add(finding.StopAt, "the link has stop_at "+v.Link.StopAt+": later records are not copied", v.forceAdvice("remove stop_at from the link; or "))
+		v.Put(finding.StopAt.New("the link has stop_at "+v.Link.StopAt+": later records are not copied", v.forceAdvice("remove stop_at from the link; or ")))
 	}
 	if len(v.Lanes) == 0 && len(v.Hidden) == 0 {
-		add(finding.NoTopics, "the target has no topic that this link selects", model.CmdValidate.With().In("", " shows what the link selects"))
+		v.Put(finding.NoTopics.New("the target has no topic that this link selects", model.CmdValidate.With().In("", " shows what the link selects")))
 	}
 	if v.options.Planned && v.Source != nil {
-		add(finding.SourceNeeded, "a planned failover needs the source: "+v.Source.Error(), v.command(model.CmdFailover).In("", " works without the source"))
+		v.Put(finding.SourceNeeded.New("a planned failover needs the source: "+v.Source.Error(), v.command(model.CmdFailover).In("", " works without the source")))
 	}
 	switch oldest, _ := v.asOf(); {
 	case v.Source == nil && !v.options.Planned && !v.Running:
-		add(finding.SourceAlive, "the source is reachable: stop its producers first, or what they write from now on is not copied; --planned waits for that", nil)
+		v.Put(finding.SourceAlive.New("the source is reachable: stop its producers first, or what they write from now on is not copied; --planned waits for that", nil))
 	case v.Source != nil && !oldest.IsZero():
-		add(finding.SourceDown, fmt.Sprintf("the source does not answer; its ends were seen last at %s, and what was written to it later is not counted", timeText(oldest)), nil)
+		v.Put(finding.SourceDown.New(fmt.Sprintf("the source does not answer; its ends were seen last at %s, and what was written to it later is not counted", timeText(oldest)), nil))
 	}
 	if v.Source == nil && !v.Reported.IsZero() && !v.linkRunning() {
 		v.Add(finding.Draft{Kind: finding.NotRunning, Text: "no lockstep node has reported on this link since " + timeText(v.Reported), Remedy: model.CmdRun.With().In("", " resumes copying")})
 	}
 	if v.Inventory.Topics == nil {
-		add(finding.NotListed, "no list of the source's topics and groups is stored, so this plan cannot name those that never reached the target", nil)
+		v.Put(finding.NotListed.New("no list of the source's topics and groups is stored, so this plan cannot name those that never reached the target", nil))
 	}
 	if v.Unlisted != nil {
 		v.Add(finding.Draft{Kind: finding.ListingFailed, Remedy: v.command(model.CmdFailoverPlan).In("", " lists them again"),

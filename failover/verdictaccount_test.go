@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/topicsync/drift"
@@ -47,6 +48,9 @@ func checkAccounts(t *testing.T, cases map[string]accountCase) {
 			for _, f := range Judge(p, model.FailoverOptions{}) {
 				if f.Kind != "source_down" {
 					got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s", f.Level, f.Kind, strings.Join(f.Items, ", "))))
+				}
+				if !slices.Equal(f.Items, xslices.Map(f.Subjects, model.Subject.String)) {
+					t.Errorf("%s has the items %q, and the subjects %+v", f.Kind, f.Items, f.Subjects)
 				}
 				if f.Level == model.LevelUnsafe && !strings.Contains(f.Remedy, "lockstep ") {
 					t.Errorf("no command clears %q", f)

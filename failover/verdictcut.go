@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"lockstep/config"
@@ -104,7 +103,7 @@ func (v *verdict) checkWhole(c *model.LinkCut) {
 	if c.Whole || v.options.Transactions == config.TransactionsAll {
 		return
 	}
-	e := finding.Draft{Kind: finding.NotWhole, Text: "an unplanned failover may leave transactions in part: " + c.NotWhole, Remedy: grantAdvice(c.NotWhole + c.HeldBy)}
+	e := finding.Draft{Kind: finding.NotWhole, Text: "an unplanned failover may leave transactions in part: " + c.NotWhole, Remedy: model.DenialAdvice(c.NotWhole + c.HeldBy)}
 	if c.NotWhole == v.keptTail() {
 		e = v.keptTailDraft()
 	}
@@ -113,14 +112,6 @@ func (v *verdict) checkWhole(c *model.LinkCut) {
 		e.Remedy = model.Say("omit --transactions whole to accept that")
 	}
 	v.Add(e)
-}
-
-// grantAdvice is for a denial. It takes text, since that is how the leader stores its errors.
-func grantAdvice(cause string) model.Advice {
-	if !strings.Contains(cause, "_AUTHORIZATION_FAILED") {
-		return nil
-	}
-	return model.CmdValidate.With().In("grant the missing ACLs; ", " prints the commands")
 }
 
 func (v *verdict) keptTailDraft() finding.Draft {

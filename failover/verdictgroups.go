@@ -57,12 +57,12 @@ func (v *verdict) checkGroups() {
 		}
 	}
 	if v.Link.Name == "" || v.Link.Groups.Sync {
-		for offsets := range eachGroupOf(v.groupOffsets(lanes)) {
+		for offsets := range xslices.Runs(v.groupOffsets(lanes), func(o *groupOffset) string { return o.group }) {
 			v.checkGroup(offsets, lanes)
 		}
 	}
 	for _, r := range v.Groups {
-		if strings.Contains(r.Detail, checkpoint.MetadataDropped) {
+		if r.DropsMetadata {
 			v.Add(finding.Draft{Kind: finding.MetadataDropped, Text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, model.OfGroup(r.Group))
 		}
 	}
@@ -204,21 +204,6 @@ func (v *verdict) unplannedOffset(group string, s SourceOffset) groupOffset {
 		o.state = checkpoint.StatePending
 	}
 	return o
-}
-
-// eachGroupOf yields the offsets of one group at a time. all must be sorted by group.
-func eachGroupOf(all []groupOffset) func(func([]groupOffset) bool) {
-	return func(yield func([]groupOffset) bool) {
-		for from, i := 0, 1; i <= len(all); i++ {
-			if i < len(all) && all[i].group == all[from].group {
-				continue
-			}
-			if !yield(all[from:i]) {
-				return
-			}
-			from = i
-		}
-	}
 }
 
 // checkGroup judges the committed offsets of one group, and sums what it would miss by cause: its offset on the target is
@@ -372,12 +357,7 @@ func (v *verdict) rewindCommand(o *groupOffset, l *Lane, alone bool) model.Advic
 // checkTransactions names what relies on exactly-once processing. Partitions are copied independently of each other, so an
 // unplanned failover can cut through a transaction.
 func (v *verdict) checkTransactions() {
-	var topics, apps []string
-	for _, lanes := range byTopic(v.Lanes) {
-		if slices.ContainsFunc(lanes, func(l Lane) bool { return l.Seen.Transactional }) {
-			topics = append(topics, lanes[0].Topic)
-		}
-	}
+	topics := xslices.SortedKeys(xslices.Filter(v.Lanes, func(l Lane) bool { return l.Seen.Transactional }), func(l Lane) string { return l.Topic })
 	if v.options.Planned || len(topics) == 0 || v.cut != nil && v.cut.fault == "" {
 		return
 	}
@@ -385,19 +365,13 @@ func (v *verdict) checkTransactions() {
 	if v.Source == nil {
 		planned = model.Say("a planned failover (--planned) avoids that")
 	}
-	for _, topic := range topics {
-		v.Add(finding.Draft{Kind: finding.TransactionalTopics, Remedy: planned,
-			Text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, model.OfTopic(topic))
-	}
-	for name, g := range v.Inventory.Groups {
-		if g.Streams {
-			apps = append(apps, name)
+	v.Add(finding.Draft{Kind: finding.TransactionalTopics, Remedy: planned,
+		Text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, finding.Topics(topics)...)
+	for _, name := range slices.Sorted(maps.Keys(v.Inventory.Groups)) {
+		if v.Inventory.Groups[name].Streams {
+			v.Add(finding.Draft{Kind: finding.StreamsRepeats, Noun: "Kafka Streams application",
+				Text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, model.OfGroup(name))
 		}
-	}
-	slices.Sort(apps)
-	for _, name := range apps {
-		v.Add(finding.Draft{Kind: finding.StreamsRepeats, Noun: "Kafka Streams application",
-			Text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, model.OfGroup(name))
 	}
 }
 

@@ -231,7 +231,7 @@ func (v *verdict) checkGaps(l *Lane) {
 		if !gapMatters(l, g) || g.Reason == model.GapMissing && g.To > l.Seen.Start { // checkMismatches names that hole
 			continue
 		}
-		word, _, _ := strings.Cut(g.Reason, ":")
+		word := g.Word()
 		e := finding.Draft{Kind: finding.Gap.For(word), Remedy: model.GapAdvice(g)}
 		switch word {
 		case "skipped", "rebuilt", model.GapAdopted:
@@ -246,13 +246,13 @@ func (v *verdict) checkGaps(l *Lane) {
 		case model.NoteMissing:
 			e.Text = "missing in the adopted copy, and since deleted on the source"
 			e.Remedy = nil
-		case "retention":
+		case model.GapRetention:
 			e.Text = "deleted on the source before lockstep read them (retention)"
 		case string(model.ReasonSourceTruncated):
 			e.Text = "lost on the source after they were copied (source_truncated): the mirror still holds these records"
 			if g.Restored {
 				e.Kind.Reason = finding.Restored
-				e.Text = model.GapRestoredText + " (source_truncated): the mirror still holds these records"
+				e.Text = "discarded when the source was restored (source_truncated): the mirror still holds these records"
 			}
 		case model.GapTombstones:
 			e.Text = "compacted on the source before lockstep read them (" + word + "): keys that were deleted there may still exist on the mirror"

@@ -85,7 +85,7 @@ func (v *verdict) addAbsentTopic(name string, t SourceTopic, have int, recent bo
 	}
 	e := finding.Draft{Kind: finding.TopicMissing, Text: "missing on the target, with all its records", NeedsSource: true, Remedy: v.copyAdvice()}
 	if t.Problem != "" {
-		e.Key = strings.ReplaceAll(t.Problem, name, "")
+		e.Key = model.ProblemKey(t.Problem, name)
 		e.Text += ": " + t.Problem
 		e.Remedy = model.TopicAdvice(t.Remedy, v.link, name).Or(model.CmdListTopics.With(v.link).In("", " shows the cause")).And(model.Say("or exclude it with topics.exclude"))
 	}

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,6 +103,14 @@ type AdvisedError interface {
 
 // Wrap returns an AdvisedError.
 func (a Advice) Wrap(err error) error { return &advisedError{fmt.Errorf("%w; %s", err, a), a} }
+
+// Unwrapped is the reverse of Wrap: it returns text, which contains err's, without the remedy of err, and that remedy.
+func Unwrapped(text string, err error) (string, Advice) {
+	if e, ok := errors.AsType[AdvisedError](err); ok {
+		return strings.Replace(text, "; "+e.Advice().String(), "", 1), e.Advice()
+	}
+	return text, nil
+}
 
 type advisedError struct {
 	error

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file reads the remedies that exist only as sentences: those of older nodes, and those in format 1 of the state topic.
+// This file reads what exists only as sentences: those of older nodes, and those in format 1 of the state topic.
 
 // LaneAdviceOf is AdviceOf for a lane, whose node may be of a release that sends only the sentence.
 func LaneAdviceOf(sentence string, a *Advice, r Reason, l Lane) Advice {
@@ -55,3 +55,23 @@ func TopicAdvice(sentence, link, topic string) Advice {
 	}
 	return StoredAdvice(sentence)
 }
+
+// ProblemKey returns the same text for topics whose stored problems differ only in the topic's name.
+func ProblemKey(problem, topic string) string { return strings.ReplaceAll(problem, topic, "") }
+
+// DenialAdvice returns the remedy for a stored error in which a broker has denied a request, and nil for any other.
+func DenialAdvice(stored string) Advice {
+	if !strings.Contains(stored, "_AUTHORIZATION_FAILED") {
+		return nil
+	}
+	return CmdValidate.With().In("grant the missing ACLs; ", " prints the commands")
+}
+
+// Word returns the fixed word with which a gap's stored reason starts.
+func (g Gap) Word() string {
+	word, _, _ := strings.Cut(g.Reason, ":")
+	return word
+}
+
+// AsksForRewrite reports whether a problem's stored remedy is to rewrite schema ids.
+func (p SchemaProblem) AsksForRewrite() bool { return strings.Contains(p.Remedy, "schemas.rewrite_") }

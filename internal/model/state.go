@@ -133,9 +133,6 @@ type Gap struct {
 	Restored bool `json:"restored,omitempty"`
 }
 
-// GapRestoredText is how a finding describes the records of a restored gap.
-const GapRestoredText = "discarded when the source was restored"
-
 // GapMissing is the reason of a hole: records that the source had when a lane was adopted, and that the other program had not copied.
 const GapMissing = "missing: the adopted copy lacks records of this range"
 

@@ -257,6 +257,9 @@ func CountSubjects(ctx context.Context, cluster config.Cluster) (int, error) {
 	return len(names), err
 }
 
+// RewriteError says that the target cannot take a schema under its id, and that rewriting the ids would help.
+type RewriteError struct{ error }
+
 // Err returns nil if the target has all schemas, and a refusal if an operator has to act.
 func Err(s model.SchemaStatus) error {
 	switch {
@@ -270,8 +273,12 @@ func Err(s model.SchemaStatus) error {
 	if first.Remedy != "" {
 		text += "; " + first.Remedy
 	}
-	if s.Refused > 0 {
-		return model.Refused(errors.New(text))
+	err := errors.New(text)
+	if first.AsksForRewrite() {
+		err = RewriteError{err}
 	}
-	return errors.New(text)
+	if s.Refused > 0 {
+		return model.Refused(err)
+	}
+	return err
 }

@@ -180,6 +180,9 @@ func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
 		t.Error(plan)
 	}
 	lockstep(t).For(p).Want(ui.ExitOK, append([]string{"failback", "run", "--yes"}, args...)...)
+	if told := lockstep(t).For(p).Want(ui.ExitRefused, append([]string{"failback", "run", "--yes"}, args...)...).Text(); !strings.Contains(told, "is done already") {
+		t.Errorf("a second failback is refused with: %s", told)
+	}
 	holds(t, p.Src, "orders", all(src...)...)
 	holds(t, p.Dst, mirror, all(dst...)...)
 	begins := map[string]int64{"rebuild": 24}[tail] // emptied, a log goes on behind where it ended, and behind the marker of a new term

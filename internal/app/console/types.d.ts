@@ -102,7 +102,11 @@ type RunKind = 'failover' | 'failback';
 interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: string; transactions?: string; fence?: string; tail?: string; reverse?: string; discards?: string }
 /** adjust changes a default that does not fit a plan, and reports whether it did. offerFor shows the fields that only some plans need. */
 interface OptionsForm { form: HTMLFormElement; read(): FailoverOptions; adjust?(plan: Plan): boolean; offerFor?(plan: Plan): void }
-interface Finding extends Advice { level: string; kind: string; items?: string[] }
+interface Finding extends Advice { level: string; kind: string; reason?: string; items?: string[]; subjects?: FindingSubject[] }
+interface FindingSubject {
+  topic?: string; partition?: number; group?: string; principal?: string; config?: string; name?: string; records?: number; offsets?: number;
+  range?: { from: number; to: number }; brokers?: { id: number; address?: string; state: string }[];
+}
 interface FailoverStep { name: string; does: string; can_undo: boolean; state?: string; detail?: string; began?: string; ended?: string }
 interface Risk { at_least?: boolean; topic: string; records: number | null; bytes: number | null; seconds: number | null; seconds_at_least?: number; as_of?: string }
 interface SourceRange { topic: string; partition: number; from: number; to: number }

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
+	"lockstep/internal/schemas"
 	"lockstep/verify"
 )
 
@@ -129,10 +130,10 @@ func (r *Restore) copyOnce(ctx context.Context) (lanes []model.LaneStatus, probl
 	err = c.Run(ctx)
 	r.setProgress(r.Progress()) // freeze the progress, so that c can be garbage collected
 	lanes = c.Lanes()
-	switch {
+	switch _, rewrite := errors.AsType[schemas.RewriteError](err); {
 	case ctx.Err() != nil:
 		return lanes, "", context.Cause(ctx)
-	case model.IsRefused(err) && strings.Contains(err.Error(), "schemas.rewrite_"): // only an attempt shows that a registry forbids imports
+	case rewrite && model.IsRefused(err): // only an attempt shows that a registry forbids imports
 		return lanes, "", schemaError(err)
 	case model.IsPartial(err):
 		return lanes, strings.NewReplacer("link "+r.Plan.Link+": ", "", r.Plan.Link+":", "").Replace(err.Error()), nil
@@ -220,25 +221,14 @@ func (r *Restore) checkFailoverFindings(ctx context.Context, runner *standby.Run
 // archive has ACLs.
 func (res *Result) addFindings(findings []model.Finding, restoresACLs bool) {
 	for _, f := range findings {
-		problem := f.Level == model.LevelUnsafe
-		switch f.Kind {
-		case "configs_differ", "replicas_missing", "replicas_limited":
-		case "acls_differ", "quotas_differ", "sync_limited", "promotion_blocked":
-			if f.Reason == finding.RetentionLimited { // only a standby needs unlimited retention; checkRetention checks the final value
-				continue
-			}
-			problem = f.Level != model.LevelNote
-		case "acls_off":
-			if !restoresACLs {
-				continue
-			}
-			problem = true
-		default:
-			continue
-		}
-		if problem {
+		switch from := finding.Named(f.Kind).Restore; {
+		case f.Kind == finding.ACLsOff.Name && restoresACLs:
 			res.Problems = append(res.Problems, f.Detail)
-		} else {
+		case from == "":
+		case f.Reason == finding.RetentionLimited: // only a standby needs unlimited retention; checkRetention checks the final value
+		case f.Level == model.LevelUnsafe, f.Level == from:
+			res.Problems = append(res.Problems, f.Detail)
+		default:
 			res.Warnings = append(res.Warnings, f.Detail)
 		}
 	}

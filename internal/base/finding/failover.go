@@ -161,10 +161,10 @@ var (
 	MismatchAcknowledged = Failover.add(Kind{Name: "mismatch_acknowledged", Level: note,
 		Meaning: "Records differ, and an operator has accepted that.",
 		Action:  "Nothing; the finding names who did, and why."})
-	ReplicasMissing = Failover.add(Kind{Name: "replicas_missing", Level: note,
+	ReplicasMissing = Failover.add(Kind{Name: "replicas_missing", Level: note, Restore: unsafe,
 		Meaning: "A mirror or the state topic has too few replicas, so it survives fewer broker failures than the source's topics.",
 		Action:  "`lockstep topics repair` [adds them](topics.md#replicas)."})
-	ReplicasLimited = Failover.add(Kind{Name: "replicas_limited", Level: note, Minor: true,
+	ReplicasLimited = Failover.add(Kind{Name: "replicas_limited", Level: note, Restore: unsafe, Minor: true,
 		Meaning: "The target cannot give a topic as many replicas as the source has, as with fewer brokers.",
 		Action:  "Add brokers if the standby must survive as many failures."})
 
@@ -228,22 +228,22 @@ var (
 		Action:  "Expect its consumers to repeat finished work."})
 
 	// Configs, ACLs, quotas and schemas.
-	PromotionBlocked = Failover.add(Kind{Name: "promotion_blocked", Level: unsafe,
+	PromotionBlocked = Failover.add(Kind{Name: "promotion_blocked", Level: unsafe, Restore: warning,
 		Meaning: "The topic configs, ACLs or quotas of the target cannot be read or written.",
 		Action:  "`lockstep topics diff` lists them, and `lockstep validate` prints missing ACLs."})
-	ConfigsDiffer = Failover.add(Kind{Name: "configs_differ", Level: unsafe, Runbook: "topics#differences-between-the-clusters",
+	ConfigsDiffer = Failover.add(Kind{Name: "configs_differ", Level: unsafe, Restore: unsafe, Runbook: "topics#differences-between-the-clusters",
 		Meaning: "A mirror's config would differ from the source's after a failover. It is unsafe only if it would delete records that the source keeps.",
 		Action:  "`lockstep topics diff` has [its state and remedy](topics.md#differences-between-the-clusters)."})
-	ACLsDiffer = Failover.add(Kind{Name: "acls_differ", Level: warning, Runbook: "topics#acls",
+	ACLsDiffer = Failover.add(Kind{Name: "acls_differ", Level: warning, Restore: warning, Runbook: "topics#acls",
 		Meaning: "An ACL on the target would differ from the source's after a failover.",
 		Action:  "`lockstep topics diff` has [its state and remedy](topics.md#differences-between-the-clusters)."})
-	QuotasDiffer = Failover.add(Kind{Name: "quotas_differ", Level: warning, Runbook: "topics#quotas",
+	QuotasDiffer = Failover.add(Kind{Name: "quotas_differ", Level: warning, Restore: warning, Runbook: "topics#quotas",
 		Meaning: "A quota on the target would differ from the source's after a failover.",
 		Action:  "`lockstep topics diff` has [its state and remedy](topics.md#differences-between-the-clusters)."})
 	UsersDiffer = Failover.add(Kind{Name: "users_differ", Level: warning, Runbook: "topics#differences-between-the-clusters",
 		Meaning: "The target lacks a SCRAM user of the source. Passwords cannot be read, so Lockstep cannot create it.",
 		Action:  "Create the user on the target."})
-	SyncLimited = Failover.add(Kind{Name: "sync_limited", Level: warning,
+	SyncLimited = Failover.add(Kind{Name: "sync_limited", Level: warning, Restore: warning,
 		Meaning: "A cluster does not offer or allow all that is needed to sync topic configs, ACLs or quotas.",
 		Action:  "Set the rest on the target with [the platform's tools](platforms.md)."})
 	ACLsOff = Failover.add(Kind{Name: "acls_off", Level: note,
@@ -272,13 +272,13 @@ var (
 		Action:  "Nothing; the failover ends that mode."})
 
 	// Applications.
-	ConnectOffsetsAhead = Failover.add(Kind{Name: "connect_offsets_ahead", Level: warning, Runbook: "connect",
+	ConnectOffsetsAhead = Failover.add(Kind{Name: "connect_offsets_ahead", Level: warning, AtFailover: true, Runbook: "connect",
 		Meaning: "A source connector's stored offset may cover records that the target lacks: after an unplanned failover, or if `--topics` separates Connect's offsets topic from other topics. Only the plan checks this.",
 		Action:  "Use `--planned` and move those topics together, or [rewind the connector](runbooks/connect.md#rewind-a-source-connector) afterwards."})
 	SinkRenamed = Failover.add(Kind{Name: "sink_renamed", Level: warning,
 		Meaning: "The link once synced the group of a Connect sink. It renames the sink's config topic, so by default it does not.",
 		Action:  "Set [`groups.connect_sinks`](groups.md#kafka-connect) to `true` if that Connect cluster fails over, and otherwise to `false`."})
-	SinkOffsetsOutside = Failover.add(Kind{Name: "sink_offsets_outside", Level: warning, Runbook: "connect",
+	SinkOffsetsOutside = Failover.add(Kind{Name: "sink_offsets_outside", Level: warning, AtFailover: true, Runbook: "connect",
 		Meaning: "A Connect sink, such as Iceberg's, stores Kafka offsets in its destination, and they may mean other records on the target. Only the plan checks this.",
 		Action:  "[Translate them](runbooks/connect.md#sinks-that-store-offsets-outside-kafka) before the workers start on the target."})
 	ConnectUnchecked = Failover.add(Kind{Name: "connect_unchecked", Level: note,
@@ -302,7 +302,7 @@ var (
 	RestartConsumers = Failover.add(Kind{Name: "restart_consumers", Level: warning, subject: model.OfGroup, Runbook: "failover#clients",
 		Meaning: "A group uses `group.protocol=consumer`, and cannot get that protocol on the target. Its [running members](failover.md#clients) would fail there.",
 		Action:  "Restart them. On a target before Kafka 4.0 they need `group.protocol=classic`."})
-	RestartProducers = Failover.add(Kind{Name: "restart_producers", Level: warning, Runbook: "failover#clients",
+	RestartProducers = Failover.add(Kind{Name: "restart_producers", Level: warning, AtFailover: true, Runbook: "failover#clients",
 		Meaning: "A [running producer](failover.md#clients) could share its id with another on the target, and lose records without an error.",
 		Action:  "Restart the idempotent producers when they move."})
 

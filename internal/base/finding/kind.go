@@ -20,7 +20,10 @@ type Kind struct {
 	Runbook         string // a page of the manual, with an optional section; by default that of its Section
 	Caution         string // precedes a remedy that would make an accident permanent
 	Minor           bool   // as a note, it changes nothing about what an operator does, and is no cause
-	Reason          string // refines the kind; see For
+	AtFailover      bool   // it applies to a healthy link too, and needs action only at a failover, so validate omits it
+	// Restore is the level from which it makes an archive's restore incomplete. Below that it is a warning, and without one ignored.
+	Restore model.Level
+	Reason  string // refines the kind; see For
 	// subject makes a subject of a name that New gets. By default that is a topic's.
 	subject func(name string) model.Subject
 	section Section

@@ -45,3 +45,18 @@ func Group[T any, K comparable](items []T, key func(T) K) map[K][]T {
 	}
 	return groups
 }
+
+// Runs yields the parts of items in which neighbours have the same key.
+func Runs[T any, K comparable](items []T, key func(*T) K) iter.Seq[[]T] {
+	return func(yield func([]T) bool) {
+		for from, i := 0, 1; i <= len(items); i++ {
+			if i < len(items) && key(&items[i]) == key(&items[from]) {
+				continue
+			}
+			if !yield(items[from:i:i]) {
+				return
+			}
+			from = i
+		}
+	}
+}

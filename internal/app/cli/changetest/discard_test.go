@@ -43,6 +43,8 @@ func (w *world) exercise(flags ...string) {
 	w.says(status, "lockstep failover discard dr")
 
 	w.says(w.must(w.discardFailover("--dry-run")...), "safe: yes", "1 partition written to on b", "t.orders/0", "reads-t.orders", "lockstep failover discard dr")
+	w.says(strings.Join(strings.Fields(w.must(w.discardFailover("--dry-run", "-o", "json")...)), ""),
+		`"kind":"discard","reason":"written","subjects":[{"topic":"t.orders","partition":0}],"items":["t.orders/0"]`)
 	w.must(w.discardFailover()...)
 	if got := w.exported(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `"value":"test-order"`) {
 		w.t.Errorf("exported: %s", got)

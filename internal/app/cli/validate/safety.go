@@ -22,7 +22,7 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 		return []finding{{What: what, Result: resultWarning, Detail: "not judged: " + err.Error()}}
 	}
 	var out []finding
-	if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == "failed_over" }) {
+	if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == kinds.FailedOver.Name || f.Reason == kinds.LinkState }) {
 		return nil // the link has nothing left to fail over
 	}
 	if plan.Safe == "yes" {
@@ -33,18 +33,14 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 		out = append(out, finding{What: "link " + link + " cut", Result: resultOK, Detail: t.Cut.Summary, main: true})
 	}
 	for _, f := range plan.Findings {
-		if f.Kind == kinds.ConnectOffsetsAhead.Name || f.Kind == kinds.SinkOffsetsOutside.Name || f.Kind == kinds.RestartProducers.Name {
-			continue // it applies to a healthy link too, and needs action only at a failover
-		}
-		switch f.Level {
-		case model.LevelUnsafe:
+		switch {
+		case kinds.Named(f.Kind).AtFailover:
+		case f.Level == model.LevelUnsafe:
 			out = append(out, finding{What: what, Result: resultWarning, Detail: "safe: no: " + f.Detail, Remedy: f.Remedy})
-		case model.LevelWarning:
+		case f.Level == model.LevelWarning:
 			out = append(out, finding{What: what, Result: resultWarning, Detail: f.Detail, Remedy: f.Remedy})
-		case model.LevelNote:
-			if f.Kind == "replicas_missing" {
-				out = append(out, finding{What: "link " + link + " replicas", Result: resultWarning, Detail: f.Detail, Remedy: f.Remedy})
-			}
+		case f.Kind == kinds.ReplicasMissing.Name:
+			out = append(out, finding{What: "link " + link + " replicas", Result: resultWarning, Detail: f.Detail, Remedy: f.Remedy})
 		}
 	}
 	return out

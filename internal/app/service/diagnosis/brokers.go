@@ -1,27 +1,24 @@
 package diagnosis
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"lockstep/api"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
 // unwritable are the kinds of findings about target partitions that accept no writes.
 var unwritable = []string{finding.NoLeader.Name, finding.BelowMinISR.Name}
 
-// brokerState matches what those findings say of one broker.
-var brokerState = regexp.MustCompile(`broker \d+ (at \S+ )?(is down|does not respond|is out of sync)`)
-
 // targetBrokers adds one cause for all those partitions, and for the lanes that wait for them. One failed broker affects mirrors,
 // the state topic and coordinators alike.
 func (d *diagnosis) targetBrokers() {
 	var c *model.Cause
-	var details []string
+	var details, brokers []string
 	named := make(map[string]bool)
 	for _, f := range d.Findings {
 		if d.Target != nil || !slices.Contains(unwritable, f.Kind) {
@@ -30,9 +27,11 @@ func (d *diagnosis) targetBrokers() {
 		if c == nil {
 			c = d.add(finding.Named(f.Kind), model.Cause{Cost: "a failover could not finish", Next: model.AdviceOf(f.Remedy, f.Advice).Steps()})
 		}
-		details, c.Items = append(details, f.Detail), append(c.Items, f.Items...)
-		for _, name := range f.Items {
-			named[name] = true
+		details = append(details, f.Detail)
+		c.Items = append(c.Items, f.Items...)
+		for _, s := range f.Subjects {
+			named[s.Label()] = true
+			brokers = append(brokers, xslices.Map(s.Brokers, model.BrokerFault.String)...)
 		}
 	}
 	if c == nil {
@@ -52,7 +51,7 @@ func (d *diagnosis) targetBrokers() {
 		}
 	}
 	c.Detail = strings.Join(details, "; ")
-	if brokers := brokerState.FindAllString(c.Detail, -1); brokers != nil {
+	if len(brokers) > 0 {
 		slices.Sort(brokers)
 		c.Summary += " (" + phrase.List(slices.Compact(brokers)) + ")"
 	}

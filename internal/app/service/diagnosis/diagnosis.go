@@ -40,6 +40,8 @@ type diagnosis struct {
 	causes []*model.Cause
 	// ofLane and ofGroup are the causes that name a lane (as topic/partition) or a group.
 	ofLane, ofGroup map[string]*model.Cause
+	// ofConfig is the cause of the lanes that the config in a finding has stopped.
+	ofConfig map[*model.Finding]*model.Cause
 }
 
 // listedItems is how many items a cause lists.
@@ -47,7 +49,7 @@ const listedItems = 10
 
 // Diagnose returns the causes, the worst first. Every unsafe finding is part of one with Unsafe set. The result is not nil.
 func Diagnose(f Facts) []model.Cause {
-	d := &diagnosis{Facts: f, ofLane: map[string]*model.Cause{}, ofGroup: map[string]*model.Cause{}}
+	d := &diagnosis{Facts: f, ofLane: map[string]*model.Cause{}, ofGroup: map[string]*model.Cause{}, ofConfig: map[*model.Finding]*model.Cause{}}
 	switch {
 	case f.Link.Idle():
 		d.unfinishedRun()

@@ -14,6 +14,8 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint"
+	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -31,8 +33,8 @@ func groupIn(name string, s checkpoint.State) api.Group {
 	return api.Group{Group: name, State: string(s), Remedy: remedy, Advice: advice}
 }
 
-func unsafe(kind string, items ...string) model.Finding {
-	return model.Finding{Level: model.LevelUnsafe, Kind: kind, Items: items, Detail: "detail of " + kind, Remedy: "lockstep failover run dr --force accepts it"}
+func unsafe(kind string, subjects ...model.Subject) model.Finding {
+	return finding.Kind{Name: kind, Level: model.LevelUnsafe}.About("detail of "+kind, model.Say("lockstep failover run dr --force accepts it"), subjects...)
 }
 
 func TestDiagnose_EachCauseOnce(t *testing.T) {
@@ -47,18 +49,18 @@ func TestDiagnose_EachCauseOnce(t *testing.T) {
 		"an idle link":           {Facts{Link: api.Link{Reason: "other_direction"}, Source: down, Lanes: stopped}, nil},
 		"source down": {Facts{Source: down, Lanes: retrying, Groups: []api.Group{groupIn("g", checkpoint.StateSourceUnreadable)},
 			Link: api.Link{GroupsUnread: "EOF", Kept: []api.Kept{{Kind: "configs", Condition: "unavailable"}}}}, []string{"source_down"}},
-		"an outage hides no stopped lane": {Facts{Source: down, Lanes: slices.Concat(retrying, stopped), Findings: []model.Finding{unsafe("lane_stopped", "b/0", "b/1")}},
+		"an outage hides no stopped lane": {Facts{Source: down, Lanes: slices.Concat(retrying, stopped), Findings: []model.Finding{unsafe("lane_stopped", model.OfPartition("b", 0), model.OfPartition("b", 1))}},
 			[]string{"source_down", "target_lost!"}},
 		"a wrong password is no outage": {Facts{Source: &Outage{Err: &kafka.ConnectError{Remedy: "fix it", Err: errors.New("denied")}}, Lanes: retrying}, []string{"source_login"}},
 		"a proxy without its broker is": {Facts{Source: &Outage{Err: &kafka.ConnectError{Remedy: "add tls", Err: io.EOF}}}, []string{"source_down"}},
-		"both down": {Facts{Source: down, Target: down, Lanes: retrying, Findings: []model.Finding{unsafe("target_down"), unsafe("inputs_old"), unsafe("group_unknown", "g")}},
+		"both down": {Facts{Source: down, Target: down, Lanes: retrying, Findings: []model.Finding{unsafe("target_down"), unsafe("inputs_old"), unsafe("group_unknown", model.OfGroup("g"))}},
 			[]string{"source_down", "target_down!"}},
 		"a deleted mirror": {Facts{Lanes: stopped, Link: api.Link{Problems: []api.TopicProblem{{Topic: "b", State: "target_lost"}}},
-			Groups: []api.Group{groupIn("g", checkpoint.StateLaneHeld)}, Findings: []model.Finding{unsafe("mirror_missing", "b")}}, []string{"target_lost!"}},
-		"a target broker": {Facts{Lanes: retrying[:1], Findings: []model.Finding{unsafe("below_min_isr", "a/0"), unsafe("no_leader", "__consumer_offsets/3"), unsafe("lane_blocked", "a/0")}}, []string{"below_min_isr!"}},
-		"a moved group": {Facts{Groups: []api.Group{groupIn("x skips y", checkpoint.StateMovedOnTarget)}, Findings: []model.Finding{unsafe("group_skips", "x skips y skips 4 records")}},
+			Groups: []api.Group{groupIn("g", checkpoint.StateLaneHeld)}, Findings: []model.Finding{unsafe("mirror_missing", model.OfTopic("b"))}}, []string{"target_lost!"}},
+		"a target broker": {Facts{Lanes: retrying[:1], Findings: []model.Finding{unsafe("below_min_isr", model.OfPartition("a", 0)), unsafe("no_leader", model.OfPartition("__consumer_offsets", 3)), unsafe("lane_blocked", model.OfPartition("a", 0))}}, []string{"below_min_isr!"}},
+		"a moved group": {Facts{Groups: []api.Group{groupIn("x skips y", checkpoint.StateMovedOnTarget)}, Findings: []model.Finding{unsafe("group_skips", model.OfGroup("x skips y").Saying("skips 4 records"))}},
 			[]string{"moved_on_target!"}},
-		"a finding about another lane stays": {Facts{Lanes: stopped, Findings: []model.Finding{unsafe("lane_stopped", "b/0", "c/0")}}, []string{"target_lost", "lane_stopped!"}},
+		"a finding about another lane stays": {Facts{Lanes: stopped, Findings: []model.Finding{unsafe("lane_stopped", model.OfPartition("b", 0), model.OfPartition("c", 0))}}, []string{"target_lost", "lane_stopped!"}},
 		"the worst first":                    {Facts{Lanes: slices.Concat(lanesOf("a", 2, model.StatePaused, model.ReasonPaused), stopped)}, []string{"target_lost", "paused"}},
 		"a lost state topic": {Facts{Lanes: lanesOf("a", 2, model.StateStopped, model.ReasonStateLost), Findings: []model.Finding{unsafe("state_topic")},
 			Link: api.Link{Problems: []api.TopicProblem{{Topic: "lockstep.dr.state", State: api.TopicNotInSync}}}}, []string{"state_lost!"}},
@@ -104,7 +106,7 @@ func TestDiagnose_HidesNothing(t *testing.T) {
 		stopped := r.Int32N(30)
 		f.Lanes = slices.Concat(lanesOf("a", stopped, model.StateStopped, reasons[r.IntN(len(reasons))]), lanesOf("b", 2, model.StateRetrying, model.ReasonNetwork))
 		for range r.IntN(3) {
-			f.Findings = append(f.Findings, unsafe(kinds[r.IntN(len(kinds))], []string{"a/0", "b/1", "a", "g", "g skips 1 record"}[r.IntN(5)]))
+			f.Findings = append(f.Findings, unsafe(kinds[r.IntN(len(kinds))], []model.Subject{model.OfPartition("a", 0), model.OfPartition("b", 1), model.OfTopic("a"), model.OfGroup("g"), model.OfGroup("g").Saying("skips 1 record")}[r.IntN(5)]))
 		}
 		causes := Diagnose(f)
 		if slices.ContainsFunc(causes, func(c model.Cause) bool { return c.Unsafe }) != (len(f.Findings) > 0) {
@@ -168,7 +170,9 @@ func TestSteps_NoCommandFromASubjectOrASentence(t *testing.T) {
 
 func TestTargetBrokers_SummaryNamesEachBrokerOnce(t *testing.T) {
 	t.Parallel()
-	f := model.Finding{Level: model.LevelUnsafe, Kind: "no_leader", Items: []string{"a/0"}, Detail: "without a leader: broker 2 at b:1 does not respond, broker 3 is down"}
+	lane := model.OfPartition("a", 0)
+	lane.Brokers = []model.BrokerFault{{ID: 2, Address: "b:1", State: model.BrokerSilent}, {ID: 3, State: model.BrokerDown}}
+	f := unsafe("no_leader", lane)
 	got := Diagnose(Facts{Link: api.Link{Target: "backup"}, Findings: []model.Finding{f, f}})[0].Summary
 	if want := "backup rejects writes to 2 partitions: no_leader (broker 2 at b:1 does not respond, broker 3 is down)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -181,5 +185,18 @@ func TestGroupsUnread_DoesNotBlameTheSourceForTheTarget(t *testing.T) {
 	got := Diagnose(Facts{Link: api.Link{Name: "dr", GroupsUnread: why}})
 	if len(got) != 1 || got[0].Detail != why || strings.Contains(got[0].Summary, "source") {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestPlans_ARefusalByTheLinksStateIsTheOnlyCause(t *testing.T) {
+	t.Parallel()
+	found := []model.Finding{finding.NoTopics.For(finding.LinkState).New("link back is idle", nil), unsafe("no_topics"), unsafe("topic_missing", model.OfTopic("a"))}
+	for name, got := range map[string][]model.Cause{
+		"failover": OfFailover(Facts{Link: api.Link{Name: "back"}, Findings: found}, &failover.Picture{Source: io.EOF}),
+		"failback": OfSentences(model.FailoverPlan{Link: "back", Findings: found}),
+	} {
+		if len(got) != 1 || got[0].Summary != "link back is idle" || !got[0].Unsafe {
+			t.Errorf("%s: causes %+v, want only the idle link", name, got)
+		}
 	}
 }

@@ -3,10 +3,10 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/finding"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -34,9 +34,9 @@ func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
 	c := d.add(finding.Kind{Name: f.Kind, Level: f.Level, Runbook: string(finding.Failover)},
 		model.Cause{Summary: f.Detail, Items: f.Items, Next: steps(f.Kind, model.AdviceOf(f.Remedy, f.Advice))})
 	switch {
-	case f.Kind == finding.Gap.Name && strings.Contains(f.Detail, model.GapRestoredText):
+	case f.Kind == finding.Gap.Name && f.Reason == finding.Restored:
 		c.Kind, c.Runbook = finding.SourceRestored.Name, finding.SourceRestored.Runbook
-	case f.Kind == finding.Gap.Name && strings.Contains(f.Detail, "("+finding.SourceTruncated.Name+")"):
+	case f.Kind == finding.Gap.Name && f.Reason == finding.SourceTruncated.Name:
 		c.Kind, c.Runbook = finding.SourceTruncated.Name, finding.SourceTruncated.Runbook
 	case f.Level == model.LevelNote:
 		c.Runbook = ""
@@ -60,9 +60,9 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 		if f.Kind == finding.LaneStalled.Name && d.outage() != nil {
 			return d.outage()
 		}
-		return shared(f.Items, func(lane string) *model.Cause { return d.ofLane[lane] })
+		return shared(f.Subjects, func(lane model.Subject) *model.Cause { return d.ofLane[lane.Label()] })
 	case finding.SourceDeleted.Name, finding.MirrorMissing.Name, finding.TopicMissing.Name:
-		return shared(f.Items, d.ofTopic)
+		return shared(f.Subjects, d.ofTopic)
 	case finding.GroupUnknown.Name, finding.GroupSuspect.Name, finding.GroupUnreadable.Name, finding.GroupNotSynced.Name, finding.GroupSkips.Name:
 		if f.Kind == finding.GroupUnknown.Name && target != nil {
 			return target
@@ -85,22 +85,21 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 	return nil
 }
 
-// shared returns the cause of the first item if every item has one.
-func shared(items []string, causeOf func(string) *model.Cause) *model.Cause {
-	if len(items) == 0 || slices.ContainsFunc(items, func(item string) bool { return causeOf(item) == nil }) {
+// shared returns the cause of the first subject if every subject has one.
+func shared(subjects []model.Subject, causeOf func(model.Subject) *model.Cause) *model.Cause {
+	if len(subjects) == 0 || slices.ContainsFunc(subjects, func(s model.Subject) bool { return causeOf(s) == nil }) {
 		return nil
 	}
-	return causeOf(items[0])
+	return causeOf(subjects[0])
 }
 
 // ofTopic returns the cause for which a topic is missing on one of the clusters.
-func (d *diagnosis) ofTopic(item string) *model.Cause {
-	topic, _, _ := strings.Cut(item, " ")
-	if c := d.ofLane[topic+"/0"]; c != nil && (c.Kind == string(model.ReasonSourceDeleted) || c.Kind == string(model.ReasonTargetLost)) {
+func (d *diagnosis) ofTopic(s model.Subject) *model.Cause {
+	if c := d.ofLane[s.Topic+"/0"]; c != nil && (c.Kind == string(model.ReasonSourceDeleted) || c.Kind == string(model.ReasonTargetLost)) {
 		return c
 	}
 	for _, c := range d.causes {
-		if c.Kind == finding.TopicNotCopied.Name && slices.Contains(c.Items, topic) {
+		if c.Kind == finding.TopicNotCopied.Name && slices.Contains(c.Items, s.Topic) {
 			return c
 		}
 	}
@@ -109,8 +108,7 @@ func (d *diagnosis) ofTopic(item string) *model.Cause {
 
 // explainingGroups returns the cause of a finding's groups, and makes the finding its cost.
 func (d *diagnosis) explainingGroups(f *model.Finding) *model.Cause {
-	after := map[string]string{finding.GroupSkips.Name: " skips ", finding.GroupNotSynced.Name: " in "}[f.Kind] // what follows the name in an item
-	c := shared(f.Items, func(item string) *model.Cause { return d.ofGroup[item[:max(0, strings.LastIndex(item, after))]] })
+	c := shared(f.Subjects, func(s model.Subject) *model.Cause { return d.ofGroup[s.Group] })
 	switch {
 	case c == nil, c.Unsafe: // it has the cost of another finding
 		return nil
@@ -124,21 +122,18 @@ func (d *diagnosis) explainingGroups(f *model.Finding) *model.Cause {
 
 // stoppedBy returns the cause of the lanes that a changed config has stopped, if the finding says no more than that.
 func (d *diagnosis) stoppedBy(f *model.Finding) *model.Cause {
-	if len(f.Items) > 1 || f.Level == model.LevelUnsafe {
+	if len(f.Subjects) != 1 || f.Level == model.LevelUnsafe {
 		return nil
 	}
-	for _, c := range d.causes {
-		if len(c.Items) > 0 && d.rejectingConfig(c.Kind, c.Items[0]) == f {
-			return c
-		}
-	}
-	return nil
+	return d.ofConfig[f]
 }
 
-// FromTexts returns findings for the sentences of a failback's plan, or of the verdict of an older service.
-func FromTexts(kind string, level model.Level, texts []string) (findings []model.Finding) {
-	for _, text := range texts {
-		findings = append(findings, model.Finding{Level: level, Kind: kind, Detail: text})
-	}
-	return findings
+// refusal returns the finding that the link's state rules a command out, if there is one. No other finding is a cause then.
+func refusal(found []model.Finding) []model.Finding {
+	return xslices.Filter(found, func(f model.Finding) bool { return f.Reason == finding.LinkState })
+}
+
+// FromTexts returns findings for the sentences of an older service's plan or verdict.
+func FromTexts(kind string, level model.Level, texts []string) []model.Finding {
+	return xslices.Map(texts, func(text string) model.Finding { return model.Finding{Level: level, Kind: kind, Detail: text} })
 }

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,15 +76,17 @@ func (d *diagnosis) addLanes(same []*api.Lane) {
 		c.Detail = ""
 		c.Cost = "only the target has those records"
 	}
-	c.Next = steps(c.Kind, d.laneAdvice(same))
+	config := d.rejectingConfig(first)
+	d.ofConfig[config] = cmp.Or(d.ofConfig[config], c)
+	c.Next = steps(c.Kind, d.laneAdvice(same, config))
 }
 
 func (d *diagnosis) adviceOf(l *api.Lane) model.Advice {
 	return model.LaneAdviceOf(l.Remedy, l.Advice, model.Reason(l.Reason), model.Lane{Link: d.Link.Name, Topic: l.Topic, Partition: l.Partition})
 }
 
-// laneAdvice extends the first lane's remedy to the others, or says how to list theirs.
-func (d *diagnosis) laneAdvice(same []*api.Lane) model.Advice {
+// laneAdvice extends the first lane's remedy to the others, or says how to list theirs. config is nil unless one has stopped them.
+func (d *diagnosis) laneAdvice(same []*api.Lane, config *model.Finding) model.Advice {
 	first, link := same[0], model.Lane{Link: d.Link.Name}
 	advice, last := slices.Clone(d.adviceOf(first)), d.adviceOf(same[len(same)-1])
 	othersStopped := slices.ContainsFunc(d.Lanes, func(l api.Lane) bool { return l.State == string(model.StateStopped) && l.Reason != first.Reason })
@@ -100,13 +103,13 @@ func (d *diagnosis) laneAdvice(same []*api.Lane) model.Advice {
 			covered = false
 		}
 	}
-	if f := d.rejectingConfig(first.Reason, laneName(first)); f != nil && len(advice) > 0 && advice[0].Orders(model.OrderRetry) {
-		fix := model.AdviceOf(f.Remedy, f.Advice)
-		if strings.Contains(f.Detail, "("+string(drift.Kept)) { // a plan names the command that needs no service, but the retry needs one anyway
+	if config != nil && len(advice) > 0 && advice[0].Orders(model.OrderRetry) {
+		fix := model.AdviceOf(config.Remedy, config.Advice)
+		if config.Reason == string(drift.Kept) { // a plan names the command that needs no service, but the retry needs one anyway
 			fix = model.CmdSyncTopic.On(model.Lane{Link: link.Link, Topic: first.Topic}).In("", "")
 		}
 		advice[0].Before = "then "
-		advice = fix.Prefixed("the mirror's " + strings.TrimPrefix(f.Items[0], first.Topic+" ") + " differs from the source's: ").And(advice)
+		advice = fix.Prefixed("the mirror's " + config.Subjects[0].Config + " differs from the source's: ").And(advice)
 	}
 	if first.Reason == string(model.ReasonNotEmpty) {
 		advice = model.Say("if applications use that topic on " + d.Link.Target + ", neither adopt nor delete it: add it to topics.exclude of link " + link.Link).And(advice)
@@ -124,11 +127,10 @@ var rejectingConfigs = map[model.Reason]string{
 }
 
 // rejectingConfig returns the finding about a changed config of the mirror that has stopped the lane, or nil.
-func (d *diagnosis) rejectingConfig(reason, lane string) *model.Finding {
-	config, ok := rejectingConfigs[model.Reason(reason)]
-	topic, _, _ := strings.Cut(lane, "/")
+func (d *diagnosis) rejectingConfig(l *api.Lane) *model.Finding {
+	config, ok := rejectingConfigs[model.Reason(l.Reason)]
 	for i, f := range d.Findings {
-		if ok && f.Kind == finding.ConfigsDiffer.Name && f.Remedy != "" && strings.HasPrefix(f.Items[0], topic+" "+config) {
+		if ok && f.Kind == finding.ConfigsDiffer.Name && f.Remedy != "" && f.Subjects[0].Topic == l.Topic && strings.HasPrefix(f.Subjects[0].Config, config) {
 			return &d.Findings[i]
 		}
 	}

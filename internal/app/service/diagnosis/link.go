@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -18,11 +17,7 @@ func (d *diagnosis) wholeLink() {
 	if l.Reason == "" && l.Detail == "" {
 		return
 	}
-	detail, repair := l.Detail, model.Advice(nil)
-	if e, ok := errors.AsType[model.AdvisedError](d.Err); ok {
-		repair = e.Advice()
-		detail = strings.Replace(detail, "; "+repair.String(), "", 1)
-	}
+	detail, repair := model.Unwrapped(l.Detail, d.Err)
 	if l.Reason == "" {
 		if d.outage() == nil {
 			d.add(finding.NotStarted, model.Cause{Summary: detail, Cost: "nothing is copied",

@@ -8,11 +8,14 @@ import (
 	"lockstep/internal/model"
 )
 
-// OfSentences returns the causes of a plan that needs no other facts, such as a failback's. If the plan has no findings, they
-// are made from its Because and Notes.
+// OfSentences returns the causes of a plan that needs no other facts, such as a failback's. If the plan has no findings, as
+// from an older service, they are made from its Because and Notes.
 func OfSentences(plan model.FailoverPlan) []model.Cause {
 	if kind := string(plan.Kind); plan.Findings == nil {
 		plan.Findings = append(FromTexts(kind, model.LevelUnsafe, plan.Because), FromTexts(kind, model.LevelNote, plan.Notes)...)
+	}
+	if refused := refusal(plan.Findings); refused != nil {
+		plan.Findings = refused
 	}
 	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true, Findings: plan.Findings})
 }
@@ -20,6 +23,12 @@ func OfSentences(plan model.FailoverPlan) []model.Cause {
 // OfFailover returns the causes of a failover's plan. f has the findings, and the facts that the observed state p lacks: the
 // link's brokers and pauses, an unfinished run, and the state of a link that has failed over.
 func OfFailover(f Facts, p *failover.Picture) []model.Cause {
+	if refused := refusal(f.Findings); refused != nil {
+		f.Findings = refused
+		if f.Link.State != api.LinkStateFailedOver {
+			return OfSentences(model.FailoverPlan{Link: f.Link.Name, Findings: refused})
+		}
+	}
 	f.plan = true
 	if p.Target.Err != nil {
 		f.Target = &Outage{Err: p.Target.Err}

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
+	"lockstep/topicsync/drift"
 )
 
 // topics adds one cause for all topics with the same problem, unless their lanes or an outage explain it.
@@ -23,7 +24,7 @@ func (d *diagnosis) topics() {
 			lane.Next = model.TopicAdvice(p.Remedy, d.Link.Name, p.Topic).Steps() // it names the other link, which the lane's remedy does not
 		case d.outage() != nil && (p.State == "waiting" || p.State == api.TopicNotInSync) && p.Topic != statelog.Topic(d.Link.Name):
 		default:
-			return p.State + strings.ReplaceAll(p.Detail, p.Topic, "")
+			return p.State + model.ProblemKey(p.Detail, p.Topic)
 		}
 		return ""
 	}) {
@@ -76,9 +77,10 @@ func (d *diagnosis) differences() {
 		}
 		named := slices.ContainsFunc(d.Findings, func(f model.Finding) bool {
 			if k.Unkept() {
-				return f.Level != model.LevelNote && strings.Contains(f.Detail, k.Why)
+				ofRetention := k.Kind == string(drift.Config) && (f.Reason == finding.NotTrimmed || f.Reason == finding.RetentionLimited)
+				return (f.Kind == finding.SyncLimited.Name || f.Kind == finding.PromotionBlocked.Name) && (f.Reason == k.Kind || ofRetention)
 			}
-			return f.Level != model.LevelNote && (f.Kind == k.Kind+"_differ" || f.Kind == "more_"+k.Kind)
+			return f.Level != model.LevelNote && (f.Kind == finding.ConfigsDiffer.Of(k.Kind).Name || f.Kind == finding.MorePartitions.Name && k.Kind == string(drift.Partitions))
 		})
 		switch kind := finding.ConfigsDiffer.Of(k.Kind).At(model.LevelWarning); {
 		case named:
