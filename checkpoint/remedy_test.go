@@ -5,15 +5,18 @@ import (
 	"testing"
 )
 
+// withoutSinks says that groups.connect_sinks would select connect-lake.
+type withoutSinks struct{ prefixed }
+
+func (withoutSinks) NeedsConnectSinks(group string) bool { return group == "connect-lake" }
+
 //lockstep:race
 func TestSummary_RemedyOfAnExcludedGroup(t *testing.T) {
 	t.Parallel()
-	for detail, want := range map[string]string{
-		"no pattern of groups.include matches":                                          "groups.include",
-		`groups.exclude "connect-.*" matches; only groups.connect_sinks: true syncs it`: "set groups.connect_sinks: true",
-	} {
-		if got := (Summary{Group: "connect-lake", State: StateExcluded, Detail: detail}).Remedy(StateExcluded, "dr"); !strings.Contains(got, want) {
-			t.Errorf("%s: %q, want %q", detail, got, want)
+	for group, want := range map[string]string{"billing": "groups.include", "connect-lake": "set groups.connect_sinks: true"} {
+		s := Summary{Group: group, State: StateExcluded, Rows: []Row{newGroupSelection(withoutSinks{}).excludedRow(group)}}
+		if got := s.Remedy(StateExcluded, "dr"); !strings.Contains(got, want) {
+			t.Errorf("%s: %q, want %q", group, got, want)
 		}
 	}
 }

@@ -74,4 +74,4 @@ func (g Gap) Word() string {
 }
 
 // AsksForRewrite reports whether a problem's stored remedy is to rewrite schema ids.
-func (p SchemaProblem) AsksForRewrite() bool { return strings.Contains(p.Remedy, "schemas.rewrite_") }
+func AsksForRewrite(p SchemaProblem) bool { return strings.Contains(p.Remedy, "schemas.rewrite_") }

@@ -274,7 +274,7 @@ func Err(s model.SchemaStatus) error {
 		text += "; " + first.Remedy
 	}
 	err := errors.New(text)
-	if first.AsksForRewrite() {
+	if model.AsksForRewrite(first) {
 		err = RewriteError{err}
 	}
 	if s.Refused > 0 {
