@@ -82,14 +82,12 @@ func TestLink_RestartsAfterItsStateTopicWasTruncated(t *testing.T) {
 }
 
 // loseStateRecords removes records from the first partition of dr's state topic, and then tells its reader of a truncation.
-// kfake cannot remove the end of a log, so tombstones are written while the reader is refused.
+// kfake cannot remove the end of a log, so tombstones are written while the reader is refused. Only one reader is told, so the
+// node must have no other link, which would read the topic too.
 func loseStateRecords(t *testing.T, p *servicetest.Node, keys ...string) {
 	t.Helper()
 	var refused, removed, told atomic.Bool
-	onStateFetchAt(p, func(offset int64, part *kmsg.FetchResponseTopicPartition) bool {
-		if offset == 0 { // another reader, which has read nothing that could be lost
-			return false
-		}
+	onStateFetch(p, func(part *kmsg.FetchResponseTopicPartition) bool {
 		if !removed.Load() {
 			refused.Store(true)
 			part.ErrorCode = kerr.NotLeaderForPartition.Code
@@ -130,7 +128,10 @@ func orderLink(t *testing.T, p *servicetest.Node, kind model.OrderKind) {
 func TestLink_RestoresALostResume(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
-		p := startTwoLinks(t)
+		p := servicetest.Start(t, servicetest.LinkLine("dr", "orders"))
+		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders"})
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 1))
+		p.Await("dr:orders/0 copying at 5")
 		orderLink(t, p, model.OrderPause)
 		orderLink(t, p, model.OrderResume)
 		loseStateRecords(t, p, stateKeys(t, p, "/lifted$")...)
