@@ -179,6 +179,11 @@ func TestUnhealthy_VerdictFollowsTheTargetsBrokers(t *testing.T) {
 	dst.Kill(t, 3)
 	scenario("TwoOfThreeBrokersAreDown", func(t *testing.T) {
 		s.awaitStatusVerdict("no", stateTopic(s.link()), "min.insync.replicas is 2", "broker 2 at "+dst.Brokers()[1], "broker 3 at "+dst.Brokers()[2])
+		began := time.Now()
+		if j := s.verdict(); j.safe != "no" || !j.names(stateTopic(s.link()), "min.insync.replicas is 2") || time.Since(began) > kafkatest.Deadline(20*time.Second) {
+			t.Errorf("the plan after %s:\n%s", time.Since(began), j)
+		}
+		s.command("failover", "plan", s.link()).show(t).want(t, 0)
 		if safe := s.metric("lockstep_failover_safe"); safe != 0 {
 			t.Errorf("lockstep_failover_safe is %v", safe)
 		}

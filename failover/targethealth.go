@@ -35,6 +35,8 @@ type TargetHealth struct {
 	NoController bool
 
 	brokers map[string][]model.BrokerFault // by the name of a fault's partition
+	// stateNeedsBrokers says that the state topic has a fault that no election or catching up is likely to end, since brokers are down.
+	stateNeedsBrokers bool
 }
 
 // subject returns a fault's partition, with its brokers.
@@ -274,6 +276,9 @@ func (b brokerStates) health(parts []writtenPartition, minISRs map[string]int) T
 		}
 		h.Faults = append(h.Faults, f)
 		h.brokers[f.Name] = brokers
+		if down := len(p.Replicas) - xslices.Count(p.Replicas, b.responds); p.role == RoleState && (below && down > 0 || 2*down > len(p.Replicas)) {
+			h.stateNeedsBrokers = true
+		}
 	}
 	return h
 }

@@ -33,6 +33,14 @@ func (l *Log) Barrier(ctx context.Context) error {
 	return nil
 }
 
+// FindEnd returns why not every leader lists its high watermark within a second.
+func (l *Log) FindEnd(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, err := l.offsets(ctx, kafka.AtEnd)
+	return err
+}
+
 // beginWait starts a wait for the state topic; what is "a read of" or "a write to".
 func (l *Log) beginWait(ctx context.Context, what string) *waiting.Wait {
 	if waiting.From(ctx) == nil {

@@ -18,11 +18,16 @@ import (
 // breakMirror changes what the target's metadata says of topic one.
 func (s *lossScene) breakMirror(change func(*kmsg.MetadataResponseTopic)) (repair func()) {
 	s.Helper()
+	return s.breakTopic("one", change)
+}
+
+func (s *lossScene) breakTopic(name string, change func(*kmsg.MetadataResponseTopic)) (repair func()) {
+	s.Helper()
 	all, err := kmsg.NewPtrMetadataRequest().RequestWith(s.Context(), s.dst.Admin())
 	if err != nil {
 		s.Fatal(err)
 	}
-	change(&all.Topics[slices.IndexFunc(all.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == "one" })])
+	change(&all.Topics[slices.IndexFunc(all.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == name })])
 	var repaired atomic.Bool
 	s.dst.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		s.dst.KeepControl()

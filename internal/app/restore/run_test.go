@@ -23,6 +23,7 @@ func TestAddFindings_ProblemWarningOrIgnored(t *testing.T) {
 		{finding: model.Finding{Kind: "sync_limited", Level: model.LevelWarning, Reason: "retention_limited"}},
 		{finding: model.Finding{Kind: "acls_off", Level: model.LevelNote}, restoresACLs: true, problems: 1},
 		{finding: model.Finding{Kind: "acls_off", Level: model.LevelUnsafe}},
+		{finding: model.Finding{Kind: "inputs_old", Level: model.LevelUnsafe}, problems: 1},
 		{finding: model.Finding{Kind: "group_skips", Level: model.LevelUnsafe}},
 	} {
 		var res Result

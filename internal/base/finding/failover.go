@@ -34,9 +34,9 @@ var (
 	OfDiscard = Failover.add(Kind{Name: "discard", Level: unsafe, Runbook: "exercise",
 		Meaning: "Only in the plan of a [discard](runbooks/exercise.md), whose reasons, warnings and notes share this kind.",
 		Action:  "Apply the remedy in its text. A discard cannot be forced."})
-	InputsOld = Failover.add(Kind{Name: "inputs_old", Level: unsafe,
-		Meaning: "Only in `status` and the metrics: the node cannot read the state topic to its end, or its checks are overdue.",
-		Action:  "Run `lockstep failover plan`, which reads the clusters directly."})
+	InputsOld = Failover.add(Kind{Name: "inputs_old", Level: unsafe, Restore: unsafe,
+		Meaning: "The state topic cannot be read to its end, or the node's checks are overdue.",
+		Action:  "Start the target's brokers if they are down, and run `lockstep failover plan`."})
 	PartialFailover = Failover.add(Kind{Name: "partial_failover", Level: warning, Runbook: "migration#go-back",
 		Meaning: "The topics in `--topics` will have no standby, and cannot fail back alone.",
 		Action:  "Read [migration in waves](migration.md) first."})

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
@@ -354,7 +355,7 @@ func (a *app) previewNew(cmd *cobra.Command, d api.FailoverKeeper, link string, 
 		return nil, a.showFailoverPlan(cmd, plan)
 	}
 	view.writePlan(a.Stderr, a.addressed(plan))
-	if plan.Safe != "yes" && !c.req.Force {
+	if plan.Safe != "yes" && !c.req.Force || hasFinding(plan, finding.InputsOld) { // such a plan has not shown what would be forced
 		return nil, notSafe(plan)
 	}
 	view.writeDecision(a.Stderr)

@@ -32,7 +32,7 @@ func withoutSource(p model.FailoverPlan) bool {
 
 // canStart reports whether a run of the plan can start, if only with --force.
 func canStart(p model.FailoverPlan) bool {
-	return p.Safe == "yes" || p.Kind == model.KindFailover && !hasFinding(p, finding.FailedOver, finding.RunOpen, finding.SourceNeeded, finding.TargetDown, finding.NoTopics)
+	return p.Safe == "yes" || p.Kind == model.KindFailover && !hasFinding(p, finding.FailedOver, finding.RunOpen, finding.SourceNeeded, finding.TargetDown, finding.NoTopics, finding.InputsOld)
 }
 
 // planSummary is the verdict and the loss in one sentence.

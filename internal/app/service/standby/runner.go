@@ -14,6 +14,8 @@ import (
 	"lockstep/failover/failback"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/discard"
 	"lockstep/internal/feature/tail"
@@ -72,13 +74,36 @@ type Runner struct {
 
 var _ api.FailoverKeeper = (*Runner)(nil)
 
-// PlanFailover implements api.FailoverKeeper.
+// PlanFailover implements api.FailoverKeeper. Unlike a run, it does not wait for a state topic whose brokers are down.
 func (r *Runner) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
-	job, err := r.plan(ctx, link, o)
-	if err != nil {
+	planning, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	var unread *failover.Job
+	stop := parallel.Start(waiting.Untracked(ctx), func(ctx context.Context) {
+		if unread = r.awaitUnreadState(ctx, link, o); unread != nil {
+			giveUp()
+		}
+	})
+	job, err := r.plan(planning, link, o)
+	stop()
+	if unread == nil && err != nil {
 		return model.FailoverPlan{}, err
 	}
-	return r.withCauses(ctx, job), nil
+	return r.withCauses(ctx, cmp.Or(unread, job)), nil
+}
+
+func (r *Runner) awaitUnreadState(ctx context.Context, name string, o model.FailoverOptions) *failover.Job {
+	link, known := r.Offline.cfg.Link(name)
+	if !known || cmp.Or(r.Kind, model.KindFailover) != model.KindFailover {
+		return nil
+	}
+	dst, err := r.Offline.clusters.Named(link.Target)
+	if err != nil {
+		return nil // the plan reports it
+	}
+	empty := NewState(dst, name, r.Offline.log)
+	defer empty.StateLog.Close()
+	return empty.Standby(link).AwaitUnreadState(ctx, o, empty.StateLog.FindEnd)
 }
 
 func (r *Runner) plan(ctx context.Context, link string, o model.FailoverOptions) (*failover.Job, error) {
