@@ -25,7 +25,8 @@ type Inventory struct {
 	// GroupsError says why the last attempt to read the groups failed although the source was reachable.
 	GroupsError string
 	// Members has the groups whose members do not use the classic protocol; nil if there is none.
-	Members map[string]MemberKind
+	Members  map[string]MemberKind
+	Evidence Evidence
 }
 
 // SourceTopic is one topic of the source.

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"maps"
@@ -14,7 +15,7 @@ import (
 //	source/topic/NAME    a SourceTopic
 //	source/group/NAME    a SourceGroup
 //	source/members/NAME  a membersRecord
-//	source/listed        which of the two lists exist; written after their records
+//	source/listed        which of the two lists exist, and the Evidence; written after their records
 const (
 	kindSource = "source"
 
@@ -26,9 +27,10 @@ const (
 
 // listedRecord tells an empty list of topics or groups from one that was never read.
 type listedRecord struct {
-	Topics      bool   `json:"topics,omitempty"`
-	Groups      bool   `json:"groups,omitempty"`
-	GroupsError string `json:"groups_error,omitempty"`
+	Topics      bool     `json:"topics,omitempty"`
+	Groups      bool     `json:"groups,omitempty"`
+	GroupsError string   `json:"groups_error,omitempty"`
+	Evidence    Evidence `json:"evidence,omitzero"`
 }
 
 // membersRecord is apart from SourceGroup, where earlier releases would take it for the empty entry of an unreadable group.
@@ -71,7 +73,7 @@ func (l *InventoryLog) Stored() (inv Inventory) {
 		return inv
 	}
 	listed, _ := l.listed.Get(statelog.Only{}) // first, since it is written last
-	inv.GroupsError = listed.GroupsError
+	inv.GroupsError, inv.Evidence = listed.GroupsError, listed.Evidence
 	if listed.Topics {
 		inv.Topics = l.topics.All()
 	}
@@ -100,8 +102,8 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 	}
 	changes := slices.Concat(diffTable(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), diffTable(l.groups, groups, SourceGroup.equal),
 		diffTable(l.members, members, func(a, b membersRecord) bool { return a == b }))
-	listed := listedRecord{inv.Topics != nil, inv.Groups != nil, inv.GroupsError}
-	if was, ok := l.listed.Get(statelog.Only{}); !ok || was != listed {
+	listed := listedRecord{inv.Topics != nil, inv.Groups != nil, inv.GroupsError, inv.Evidence}
+	if was, ok := l.listed.Get(statelog.Only{}); !ok || !bytes.Equal(statelog.Marshal(was), statelog.Marshal(listed)) {
 		changes = append(changes, l.listed.Set(statelog.Only{}, listed))
 	}
 	return statelog.Commit(ctx, l.log, l.view, "the source's topics and groups", changes...)

@@ -161,12 +161,14 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	var srcLacks, dstLacks []kafka.Lack
 	var srcAddresses, dstAddresses []model.Finding
 	var srcQuotas, dstQuotas []readers.Quota
+	evidence := p.Inventory.Evidence
 	src := sourceParts(p.Lanes)
 	source.Go(func() {
 		ends = s.listSourceEnds(ctx, &p, src)
 		if p.Source == nil {
 			wg.Go(func() { srcAddresses = AddressFindings(ctx, s.Src) })
 			wg.Go(func() { srcQuotas = s.smallQuotas(ctx, s.Src) })
+			wg.Go(func() { evidence = s.compareAccess(ctx, scope, evidence) })
 			source.Go(func() { open = s.findOpenTransactions(ctx, ends) })
 			listed = s.listSource(ctx, src)
 			srcLacks = s.unsupportedRequests(ctx, s.Src, kafka.Source)
@@ -214,6 +216,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.TargetGroups = s.readUnplannedGroups(ctx, &p)
 	wg.Wait()
 	p.Promotes = promotes
+	p.Inventory.Evidence = evidence
 	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
 	p.Problems = append(p.Problems, sinks.findings(&p, o)...)

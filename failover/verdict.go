@@ -37,6 +37,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	v.checkGroups()
 	v.checkPromotion()
 	v.checkSchemas()
+	v.checkEvidence()
 	return v.Findings()
 }
 

@@ -24,8 +24,6 @@ func (v *verdict) checkPromotion() {
 		case out.Blocks():
 			remedy := model.AdviceOf(out.Remedy, out.Advice).And(diff)
 			v.Add(finding.Draft{Kind: finding.PromotionBlocked.For(string(kind)), Text: fmt.Sprintf("%s cannot all be made ready: %s", kind, out.Why), Remedy: remedy})
-		case out.Condition == drift.Off && kind == drift.ACL:
-			v.Add(finding.Draft{Kind: finding.ACLsOff, Text: "acls.sync is false: no ACL of the source is on the target, so applications need their own there if the target has an authorizer"})
 		case out.Condition == drift.NotApplicable && kind == drift.ACL:
 			v.Add(finding.Draft{Kind: finding.ACLsOff, Text: "no ACLs are synced: " + out.Why})
 		}

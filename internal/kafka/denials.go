@@ -48,9 +48,9 @@ func (d *describeAccess) set(resource string, denied bool) {
 	d.known[resource] = access{denied, time.Now()}
 }
 
-// mayDescribeCluster reports whether this user is not known to lack DESCRIBE on the cluster. Brokers list no authorized operation
+// MayDescribeCluster reports whether this user is not known to lack DESCRIBE on the cluster. Brokers list no authorized operation
 // to such a user.
-func (c *Cluster) mayDescribeCluster(ctx context.Context) bool {
+func (c *Cluster) MayDescribeCluster(ctx context.Context) bool {
 	if denied, known := c.access.get(clusterResource); known {
 		return !denied
 	}
@@ -73,7 +73,7 @@ func (c *Cluster) mayDescribeCluster(ctx context.Context) bool {
 
 // MayDescribeConfigs reports whether this user is not known to lack DESCRIBE or DESCRIBE_CONFIGS on the cluster.
 func (c *Cluster) MayDescribeConfigs(ctx context.Context) bool {
-	if !c.mayDescribeCluster(ctx) {
+	if !c.MayDescribeCluster(ctx) {
 		return false
 	}
 	denied, _ := c.access.get(configsResource)

@@ -52,7 +52,7 @@ func (c *Cluster) LacksController(ctx context.Context, brokers []int32) bool {
 		return false
 	}
 	probe := c.describeQuorum
-	if !c.mayDescribeCluster(ctx) {
+	if !c.MayDescribeCluster(ctx) {
 		probe = validateNoTopics
 	}
 	errReached := errors.New("a controller responded")

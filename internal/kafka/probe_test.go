@@ -71,7 +71,7 @@ func TestLacksController_WithoutDescribe(t *testing.T) {
 			brokers := kafkatest.Start(t, kafkatest.Options{Version: version, Nodes: 2, OneController: true, Authorizer: true,
 				Security: kafkatest.Security{SASL: "PLAIN", Users: map[string]string{"app": "app"}}})
 			c := dialConfig(t, config.Cluster{Name: "guarded", Brokers: brokers.Brokers(), SASL: &config.SASL{Mechanism: "plain", Username: "app", Password: config.NewSecret("app")}}, Options{})
-			if c.mayDescribeCluster(t.Context()) || c.LacksController(t.Context(), []int32{2}) {
+			if c.MayDescribeCluster(t.Context()) || c.LacksController(t.Context(), []int32{2}) {
 				t.Error("the user may describe the cluster, or a running controller is missed")
 			}
 			if brokers.Kill(t, 1); !c.LacksController(t.Context(), []int32{2}) {

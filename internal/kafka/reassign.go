@@ -83,7 +83,7 @@ func (c *Cluster) OmitLeavingReplicas(ctx context.Context, topics []*TopicMeta) 
 		settled, _ := t.SettledReplicas()
 		return settled > 0 || len(t.Parts) == 0
 	})
-	if len(topics) == 0 || !c.mayDescribeCluster(ctx) {
+	if len(topics) == 0 || !c.MayDescribeCluster(ctx) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, BrokerPatience)

@@ -36,6 +36,7 @@ type sampler struct {
 	codecs   *batch.Codecs
 	passed   map[kafka.Part]sampled
 	rounds   int
+	visit    func(topic string, r batch.Record) // if set, it gets the records instead of uses
 
 	resumeAt     time.Time       // of the next sample, if the last one has used all of its time or bytes
 	unread       map[string]bool // the topics with records of which none was read
@@ -181,7 +182,11 @@ func (s *sampler) scan(sp *span, got kafka.Fetched, committed bool) (next int64,
 	log := logscan.Log{Codecs: s.codecs, Isolation: logscan.IsolationOf(committed)}
 	next, err := log.Decode(got.Partition, 0, func(r batch.Record) { // records below the span count as decoded too
 		s.decodedBytes += len(r.Key) + len(r.Value)
-		if r.Offset >= sp.Offset && r.Offset < sp.end {
+		switch {
+		case r.Offset < sp.Offset || r.Offset >= sp.end:
+		case s.visit != nil:
+			s.visit(sp.Topic, r)
+		default:
 			key, value := rules.SchemaInputs(r)
 			s.note(sp.Part, r.Offset, partKey, key)
 			s.note(sp.Part, r.Offset, partValue, value)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
@@ -48,6 +49,18 @@ func (u *Users) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		return o
 	}
 	return drift.Outcome{Condition: drift.OK, Items: missingCredentials(source, target, named)}
+}
+
+// LackingUsers names the wanted SCRAM users that the target lacks, each with a mechanism. It reports false if a request fails.
+// Without DESCRIBE it names none, and sends no request that a broker would log as denied.
+func LackingUsers(ctx context.Context, src, dst *kafka.Cluster, wanted func(principal string) bool) ([]string, bool) {
+	if !src.MayDescribeCluster(ctx) || !dst.MayDescribeCluster(ctx) {
+		return nil, true
+	}
+	source, srcErr := describeUsers(ctx, src)
+	target, dstErr := describeUsers(ctx, dst)
+	maps.DeleteFunc(source, func(user string, _ mechanisms) bool { return !wanted("User:" + user) })
+	return xslices.Map(missingCredentials(source, target, nil), func(i drift.Item) string { return i.Name }), srcErr == nil && dstErr == nil
 }
 
 // usersWithQuotas returns the users that the source's quotas name. It returns none if quotas are not synced or cannot be read;

@@ -123,6 +123,7 @@ func (l *link) noteOnce(ctx context.Context) {
 		return
 	}
 	newSourceNotes(&l.linkEnv).note(ctx)
+	l.inventoryKeeper.survey(ctx)
 	if err := l.inventoryKeeper.store(ctx, l.groups.Last()); err != nil && ctx.Err() == nil {
 		l.log.Warn("cannot store the source's topics and groups", "error", err)
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/schemas"
 	"lockstep/topicsync"
 )
 
@@ -104,10 +106,18 @@ type inventoryKeeper struct {
 
 	sourceErr    latest[error] // nil while the source is reachable
 	targetStarts latest[map[model.Lane]int64]
+	framed       schemas.Framed
+	evidence     latest[*failover.Evidence] // nil before the first survey
 }
 
 // Run stores the source's topics and groups whenever they change, and reads the mirrors' log start offsets, until ctx ends.
 func (k *inventoryKeeper) Run(ctx context.Context) {
+	defer k.evidence.Store(nil) // this node may lead again much later
+	defer parallel.Start(ctx, func(ctx context.Context) {
+		for wait := 5 * time.Second; pause.For(ctx, wait); wait = time.Minute {
+			k.survey(ctx)
+		}
+	})()
 	var startsDue time.Time
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -125,6 +135,19 @@ func (k *inventoryKeeper) Run(ctx context.Context) {
 	}
 }
 
+// survey collects the evidence that store adds to the inventory.
+func (k *inventoryKeeper) survey(ctx context.Context) {
+	if !k.cfg.Allows().Failover || k.holdsSettings() != "" {
+		return
+	}
+	s, framed := k.Standby(*k.selection.Load()), &k.framed
+	s.Src = k.src
+	if k.clusters[k.cfg.Source].SchemaRegistry != nil && k.clusters[k.cfg.Target].SchemaRegistry != nil {
+		framed = nil
+	}
+	k.evidence.Store(new(s.Survey(ctx, framed)))
+}
+
 // store stores the source's topics and groups as the link saw them last.
 func (k *inventoryKeeper) store(ctx context.Context, groups checkpoint.Pass) error {
 	if !k.cfg.Allows().Failover {
@@ -133,6 +156,7 @@ func (k *inventoryKeeper) store(ctx context.Context, groups checkpoint.Pass) err
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	inv := k.Inventory.Stored().WithTopics(k.topics(), time.Now().UTC().Truncate(time.Second)).WithGroups(groups)
+	inv.Evidence = *cmp.Or(k.evidence.Load(), &inv.Evidence)
 	// Probe the source afterwards: errors caused by a failing source must not replace the stored inventory.
 	err := k.sourceWithin(ctx, 3*time.Second)
 	k.sourceErr.Store(err)

@@ -247,8 +247,8 @@ var (
 		Meaning: "A cluster does not offer or allow all that is needed to sync topic configs, ACLs or quotas.",
 		Action:  "Set the rest on the target with [the platform's tools](platforms.md)."})
 	ACLsOff = Failover.add(Kind{Name: "acls_off", Level: note,
-		Meaning: "No ACLs are synced, because `acls.sync` is false or a cluster has no authorizer.",
-		Action:  "If the target has an authorizer, turn it on or create the applications' ACLs there."})
+		Meaning: "No ACLs are synced: Lockstep cannot compare them, or a cluster has no authorizer despite `acls.sync`. It is a warning if the target lacks some.",
+		Action:  "Turn `acls.sync` on, or create the applications' ACLs on the target."})
 	ConsumerQuota = Failover.add(Kind{Name: "consumer_quota", Level: warning,
 		Meaning: "A consumer's quota is too small for [batches that may have been merged earlier](performance.md#merged-batches). Only the plan checks this.",
 		Action:  "If such a consumer stalls on the target, raise its `consumer_byte_rate` to the printed value."})
@@ -265,8 +265,8 @@ var (
 		Meaning: "The last comparison of the registries is old or failed, so newer schemas are not counted.",
 		Action:  "Check the registries, and register any newer schemas on the target."})
 	SchemasUnchecked = Failover.add(Kind{Name: "schemas_unchecked", Level: warning,
-		Meaning: "The records of some topics could not be [sampled](schemas.md#what-records-need) in time, or a registry does not show their schemas to Lockstep's user.",
-		Action:  "Let the running link finish its sample, and allow its users to read the topics' subjects."})
+		Meaning: "Records have schema ids, but [a cluster has no `schema_registry`](schemas.md#what-records-need). Or they were not sampled in time, or a registry hides their schemas.",
+		Action:  "Configure both registries, let the link finish its sample, and let its users read the subjects."})
 	SchemasImporting = Failover.add(Kind{Name: "schemas_importing", Level: note, Minor: true,
 		Meaning: "Subjects on the target may be in IMPORT mode.",
 		Action:  "Nothing; the failover ends that mode."})
