@@ -313,7 +313,7 @@ func TestOnCall_SourceDown(t *testing.T) {
 	withoutSource := withAddresses(t, i.Node, kafkatest.Address(t), src)
 	kafkatest.Eventually(t, time.Minute, func() (bool, string) { // until the node has stored what it sees of the source
 		out := i.output("failover", "plan", "dr", "-o", "json", "-c", withoutSource)
-		return strings.Count(out, `"records": 0`) == 2 && !strings.Contains(out, "not_listed") && strings.Contains(out, "(billing)"), out
+		return strings.Count(out, `"records": 0`) == 2 && !strings.Contains(out, "not_listed") && !strings.Contains(out, "acls_off") && strings.Contains(out, "(billing)"), out
 	})
 	src.Kill(t, 1)
 	status, plan := i.shows("source-down")
