@@ -16,6 +16,7 @@ type Rule int
 // The rules.
 const (
 	// Every acknowledged record is on the active cluster once and in order, or a command has reported it. An exact count is exact.
+	// A switchover leaves no record on the old cluster alone.
 	RecordsArrive Rule = iota + 1
 	// No consumer skips a record unreported. None repeats one after a planned failover, unreported.
 	ConsumersResume
@@ -122,6 +123,8 @@ type record struct {
 	expired  bool // by retention, on either cluster
 	exported bool
 	reported bool // as missing on the active cluster
+	// leftBehind says that a failback has taken effect while the new source lacked it.
+	leftBehind bool
 }
 
 // Oracle accumulates a history. The zero value is not usable; call New.

@@ -90,9 +90,24 @@ func TestOracle(t *testing.T) {
 			"rule 1: a failover does not report that the target lacks records that were written to the source"},
 		{"a wrong count", func(s *scene) { s.failOver(`{}`, `{"lost": [{"topic": "orders", "from": 3}], "loss": {"records": 2}}`) },
 			"rule 1: the exact count of a loss is wrong"},
-		{"an exported tail", func(s *scene) { s.Exported(4); s.FailedBack([]string{"orders"}, time.Now()) }, ""},
-		{"a forgotten tail", func(s *scene) { s.failOver(`{}`, oneLost); s.FailedBack([]string{"orders"}, time.Now()) },
+		{"an exported tail", func(s *scene) { s.Exported(4); s.FailedBack([]string{"orders"}, time.Now(), false) }, ""},
+		{"a forgotten tail", func(s *scene) { s.failOver(`{}`, oneLost); s.FailedBack([]string{"orders"}, time.Now(), false) },
 			"rule 1: a failback does not export records that stayed on the old source"},
+		{"a tail that a switchover exports", func(s *scene) { s.Exported(4); s.FailedBack([]string{"orders"}, time.Now(), true) },
+			"rule 1: a switchover fails back without records that were written to the source"},
+		{"a tail that an earlier failback has kept", func(s *scene) {
+			s.Exported(4)
+			s.FailedBack([]string{"orders"}, time.Now(), false)
+			s.FailedBack([]string{"orders"}, time.Now(), true)
+		}, ""},
+		{"a switchover to the active cluster", func(s *scene) { s.Report(s.NotSwitchedOver(A, Link{State: "copying"})...) }, ""},
+		{"a switchover that moves nothing", func(s *scene) { s.Report(s.NotSwitchedOver(B, Link{State: "copying"})...) },
+			"rule 4: a switchover exits with 0, and its cluster is not active"},
+		{"a switchover without its failback", func(s *scene) {
+			s.topic.Home = B
+			s.observe()
+			s.Report(s.NotSwitchedOver(B, Link{})...)
+		}, "rule 4: a switchover exits with 0, and its cluster has no standby"},
 		{"a duplicate", func(s *scene) { s.logs[B] = []int{1, 2, 3, 3} }, "rule 1: a log has a record that is duplicate"},
 		{"another order", func(s *scene) { s.logs[B] = []int{1, 3, 2} }, "rule 1: a log has a record that is reordered"},
 		{"a copy of an open transaction", func(s *scene) {

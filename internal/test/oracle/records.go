@@ -143,11 +143,19 @@ func (o *Oracle) FailedOver(f Failover) {
 }
 
 // FailedBack wants a failback to have exported all that the old source had of some topics when it began, and the new one lacks. The moment
-// is from before the link changes its direction.
-func (o *Oracle) FailedBack(topics []string, began time.Time) {
+// is from before the link changes its direction. The failback of a switchover may leave only what an earlier failback has left.
+func (o *Oracle) FailedBack(topics []string, began time.Time, ofSwitchover bool) {
 	o.Checks[RecordsArrive]++
 	left := slices.DeleteFunc(o.lacking(o.now.Source.Other(), topics), func(r *record) bool { return r.exported || r.written.After(began) })
 	o.Report(byOrigin(RecordsArrive, "a failback does not export", "records", left)...)
+	var others []*record
+	for _, r := range o.lacking(o.now.Source.Other(), topics) {
+		if ofSwitchover && r.present[o.now.Source] && !r.leftBehind && !slices.Contains(left, r) {
+			others = append(others, r)
+		}
+		r.leftBehind = true
+	}
+	o.Report(byOrigin(RecordsArrive, "a switchover fails back without", "records", others)...)
 }
 
 // lacking returns the records of some topics that a cluster lacks.

@@ -39,6 +39,22 @@ func (o *Oracle) Planned(p Plan, gaps []Range) {
 	o.checkEqual(p.Offsets)
 }
 
+// NotSwitchedOver returns the violation of a switchover that has exited with 0, unless its cluster is active and has a standby.
+// l is the status of the active link, or empty without a node.
+func (o *Oracle) NotSwitchedOver(to Cluster, l Link) []Violation {
+	o.Checks[ReportsAreTrue]++
+	const kind = "a switchover exits with 0, and "
+	for name, t := range o.now.Topics {
+		if t.Selected && t.Home != to {
+			return []Violation{{ReportsAreTrue, kind + "its cluster is not active", fmt.Sprintf("%s belongs on %s", name, t.Home)}}
+		}
+	}
+	if o.now.Source != to || l.State == "failed_over" || l.Reason == "other_direction" {
+		return []Violation{{ReportsAreTrue, kind + "its cluster has no standby", fmt.Sprintf("the link from %s is %s %s", o.now.Source, l.State, l.Reason)}}
+	}
+	return nil
+}
+
 // checkEqual wants the records of topics that are called equal to have one offset on both clusters.
 func (o *Oracle) checkEqual(s *Shifts) {
 	shifted := o.acknowledged(func(r *record) bool {

@@ -34,7 +34,8 @@ type machine struct {
 type machines struct {
 	node, laptop machine // the operator's commands run on the laptop
 	nodeDead     bool
-	killAt       int64 // the request at which the next run is killed; 0 for none
+	killAt       int64        // the request at which the next run is killed; 0 for none
+	requestsLeft atomic.Int64 // until the running command is killed, if positive
 }
 
 func (s *simulation) startMachines() {
@@ -137,12 +138,11 @@ func (s *simulation) responds(c oracle.Cluster) bool {
 // reports whether that happened.
 func (s *simulation) killable() (ctx context.Context, done func() bool) {
 	ctx, cancel := context.WithCancel(s.t.Context())
-	var left atomic.Int64
-	left.Store(s.killAt)
+	s.requestsLeft.Store(s.killAt)
 	s.killAt = 0
 	for _, r := range s.laptop.relays {
 		r.OnRequest(func() {
-			if left.Add(-1) == 0 {
+			if s.requestsLeft.Add(-1) == 0 {
 				s.laptop.disconnect()
 				cancel()
 			}

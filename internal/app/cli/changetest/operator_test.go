@@ -35,10 +35,14 @@ type operator struct {
 
 func (s *simulation) target() oracle.Cluster { return s.source.Other() }
 
-// execute runs a command line on the laptop.
-func (s *simulation) execute(ctx context.Context, line string) (stdout, stderr string, code int) {
+// runner runs commands on the laptop.
+func (s *simulation) runner(ctx context.Context) clitest.Runner {
 	program := func(e *command.Env, args []string) int { return cli.RunContext(ctx, e, args) }
-	return clitest.New(s.t, program).With("-c", s.laptop.File).Run(strings.Fields(line)...)
+	return clitest.New(s.t, program).With("-c", s.laptop.File)
+}
+
+func (s *simulation) execute(ctx context.Context, line string) (stdout, stderr string, code int) {
+	return s.runner(ctx).Run(strings.Fields(line)...)
 }
 
 // query runs a command that changes nothing while the applications rest, and reports whether it printed JSON.
@@ -88,7 +92,7 @@ func (s *simulation) readExports() {
 
 var (
 	runLine     = regexp.MustCompile(`^(failover|failback) (run|resume|abort|discard) (\w+)`)
-	printedLine = regexp.MustCompile(`lockstep (fail(?:over|back) (?:run|resume|carry) \w+(?: --planned| --tail \w+)?)`)
+	printedLine = regexp.MustCompile(`lockstep (fail(?:over|back) (?:run|resume|carry) \w+(?: --planned| --tail \w+)?|switchover (?:\w+ )?--to \w+)`)
 	readingLine = regexp.MustCompile(`^(run|status|validate|lag|runbook|gaps|\w+ (plan|show|list|diff|status))\b`)
 )
 
@@ -96,6 +100,9 @@ var (
 func (s *simulation) command(line string) (code int) {
 	if runLine.MatchString(line) {
 		return s.runCommand(line, true)
+	}
+	if strings.HasPrefix(line, "switchover") {
+		return s.switchover(line, conduct{})
 	}
 	name := strings.Join(strings.Fields(line)[:2], " ")
 	switch {

@@ -29,6 +29,9 @@ func plants() []plant {
 	return []plant{
 		{"a loss omits its first record", oracle.RecordsArrive, "failover/loss.go",
 			"lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}", "lost.From++"},
+		{"a switchover's failback keeps a tail", oracle.RecordsArrive, "internal/app/cli/recovery/switchover.go",
+			"func (s *switchover) options(kind model.FailoverKind) model.FailoverOptions {",
+			"if kind == model.KindFailback { return model.FailoverOptions{Tail: failback.TailKeep, Quiet: s.req.Options.Quiet} }"},
 		{"a group is synced one record ahead", oracle.ConsumersResume, "checkpoint/rule.go",
 			"r.Translated = pp.raiseToLogStart(t.Offset)", "r.Translated++"},
 		{"a discard exports nothing", oracle.NothingIsHarmed, "internal/feature/discard/steps.go",

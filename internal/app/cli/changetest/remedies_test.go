@@ -122,6 +122,9 @@ func (s *simulation) followRemedy(tried map[string]int, refused map[string]bool)
 	for _, line := range slices.Concat(lines, s.advice, s.printed) {
 		// The applications have moved, so the failover was no exercise, and another is needed only to end a wave.
 		waves := slices.ContainsFunc(s.selectedApps(), func(a *app) bool { return a.home != s.source })
+		if strings.HasPrefix(line, "switchover") && !(waves && strings.HasSuffix(line, " "+s.target().String())) {
+			continue
+		}
 		if tried[s.link+line] < 2 && !refused[line] && !strings.HasPrefix(line, "failover discard") && (!strings.HasPrefix(line, "failover run") || waves && !s.failedOver) {
 			refused[line] = true
 			if s.command(line) == 0 {

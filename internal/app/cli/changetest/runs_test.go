@@ -17,6 +17,8 @@ type runNote struct {
 	apps   []*app // that it moves
 	judged bool
 	past   bool // a failback has followed
+	// lossless says that a switchover has started it.
+	lossless bool
 }
 
 // runCommand reads the plan of a failover, a failback or a discard, runs it, and judges it. It also resumes and aborts.
@@ -35,13 +37,7 @@ func (s *simulation) runCommand(line string, stopConsumers bool) (code int) {
 	if verb == "run" || verb == "discard" {
 		s.during(func() { note.plan, _ = s.plan(line + " --dry-run") }, func(time.Duration) {})
 	}
-	s.observe()
-	if note.plan.Options.Planned { // look reads only the plan of an unplanned failover
-		s.oracle.Report(s.oracle.FalseAlarms(xslices.Filter(note.plan.Causes, func(c oracle.Cause) bool { return c.Kind == "group_on_source" }))...)
-	}
-	// A slow cluster may take longer than --timeout, and only a planned failover needs the node, whose death shows after 30 seconds.
-	calm := s.sites[oracle.A].fault != slowed && s.sites[oracle.B].fault != slowed && (!s.nodeDead || !note.plan.Options.Planned)
-	note.began = time.Now()
+	s.aboutToRun(note)
 	var stdout, stderr string
 	ctx, killed := s.killable()
 	s.during(func() { stdout, stderr, code = s.execute(ctx, line+flags) }, s.stopForPlannedRun(line, stopConsumers))
@@ -49,17 +45,34 @@ func (s *simulation) runCommand(line string, stopConsumers bool) (code int) {
 	if killed() {
 		s.reached["fault: a run is killed"]++
 		stderr = ""
-	} else if calm {
+	} else if s.calm(note.plan) {
 		var result struct{ Run oracle.Run }
 		_ = json.Unmarshal([]byte(stdout), &result) // a run that did not start prints none
 		s.oracle.Exited(note.plan, code, result.Run, stderr)
 	}
-	s.printed = nil
-	for _, m := range printedLine.FindAllStringSubmatch(stderr, -1) {
-		s.printed = append(s.printed, m[1])
-	}
+	s.printed = printedIn(stderr)
 	s.learnRuns(link, note)
 	return code
+}
+
+// aboutToRun judges the plan of a run that starts now.
+func (s *simulation) aboutToRun(note *runNote) {
+	s.observe()
+	if note.plan.Options.Planned { // look reads only the plan of an unplanned failover
+		s.oracle.Report(s.oracle.FalseAlarms(xslices.Filter(note.plan.Causes, func(c oracle.Cause) bool { return c.Kind == "group_on_source" }))...)
+	}
+	note.began = time.Now()
+}
+
+// calm reports whether no fault excuses a run's failure. A slow cluster may take longer than --timeout, and only a planned failover
+// needs the node, whose death shows after 30 seconds.
+func (s *simulation) calm(p oracle.Plan) bool {
+	return s.sites[oracle.A].fault != slowed && s.sites[oracle.B].fault != slowed && (!s.nodeDead || !p.Options.Planned)
+}
+
+// printedIn returns the commands that a run has advised.
+func printedIn(stderr string) []string {
+	return xslices.Map(printedLine.FindAllStringSubmatch(stderr, -1), func(m []string) string { return m[1] })
 }
 
 // appsIn returns the applications that a failover's command line moves.
@@ -165,7 +178,7 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 		s.oracle.Discarded(topicsOf(s.runs[r.Plan.Options.Discards].apps))
 	case "failback":
 		s.observe()
-		s.oracle.FailedBack(topicsOf(s.selectedApps()), note.began)
+		s.oracle.FailedBack(topicsOf(s.selectedApps()), note.began, note.lossless)
 		s.lastFailover = ""
 		for _, earlier := range current {
 			s.runs[earlier.ID].past = true

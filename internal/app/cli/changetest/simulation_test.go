@@ -122,7 +122,7 @@ func (s *simulation) actions() []*action {
 	if s.upkeep != nil {
 		return s.upkeep.actions()
 	}
-	all := slices.Concat(s.runActions(), s.upkeepActions(), s.applicationActions(), s.faultActions())
+	all := slices.Concat(s.runActions(), s.switchoverActions(), s.upkeepActions(), s.applicationActions(), s.faultActions())
 	for _, a := range all {
 		s.reached[a.name] += 0 // so that the tally shows what was never taken
 	}
