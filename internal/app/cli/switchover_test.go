@@ -90,6 +90,19 @@ func TestSwitchover_GoesHomeAfterAnOutage(t *testing.T) {
 	})
 }
 
+// The reverse link has never run, so no report of it is overdue.
+func TestSwitchover_WaitsForTheLinkThatItsFailbackReleases(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		i := fakeIncident(t)
+		r := lockstep(t).For(i.Node)
+		r.Line(ui.ExitOK, "failover run dr --yes")
+		if out := r.Line(ui.ExitOK, "switchover --to a --yes --quiet 1s"); strings.Contains(out.Text(), "lockstep run -c") {
+			t.Error("it advises starting the service, which runs")
+		}
+	})
+}
+
 func TestSwitchover_StopsAtRecordsThatOnlyTheOldSourceHas(t *testing.T) {
 	t.Parallel()
 	for moment, text := range map[string]string{"before the failback's plan": "promote: ", "after it": "failback of link dr\n"} {

@@ -170,7 +170,7 @@ func (s *switchover) awaitCopy(m move) (plan model.FailoverPlan, err error) {
 	ctx := s.cmd.Context()
 	defer waiting.BeginUnlimited(ctx, "link "+m.link.Name+" to copy").End(ctx)
 	plan = m.plan
-	for until := time.Now().Add(startTimeout); err == nil && time.Now().Before(until) && (plan.Safe != "yes" || hasFinding(plan, finding.NotRunning)); {
+	for until := time.Now().Add(startTimeout); err == nil && time.Now().Before(until) && (plan.Safe != "yes" || waitsForNode(plan)); {
 		if !pause.For(ctx, time.Second) {
 			return plan, context.Cause(ctx)
 		}

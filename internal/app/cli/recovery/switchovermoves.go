@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/api"
 	"lockstep/internal/app/ui"
@@ -95,6 +96,15 @@ func kindAfter(link api.Link, phase model.LinkPhase, to string) (model.FailoverK
 			link.Name, link.Target, phrase.ShellWord(link.Target)))
 	}
 	return "", nil
+}
+
+// waitsForNode reports whether a plan advises starting the service. The finding not_running alone misses a link that has never run.
+func waitsForNode(p model.FailoverPlan) bool {
+	startsService := func(next model.NextStep) bool {
+		return strings.HasPrefix(next.Command+" ", model.CmdRun.With().Line+" ")
+	}
+	return hasFinding(p, finding.NotRunning) ||
+		slices.ContainsFunc(p.Causes, func(c model.Cause) bool { return slices.ContainsFunc(c.Next, startsService) })
 }
 
 // outline says which runs are left.
