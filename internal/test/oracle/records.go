@@ -186,8 +186,11 @@ func (o *Oracle) Counted(f Failover) {
 		o.Report(Violation{RunsKeepTheirScope, "the loss of a failover includes a topic that is not selected", f.After.Lost[i].Topic})
 		return
 	}
-	var least, most int64
+	var least, most, returned int64
 	for _, r := range o.records {
+		if r.Cluster != source && !o.now.Topics[r.lane.Topic].Selected && covered(f.After.Lost, r, source) {
+			returned++
+		}
 		if r.acked.IsZero() || r.present[source.Other()] || !covered(f.After.Lost, r, source) {
 			continue
 		}
@@ -198,6 +201,9 @@ func (o *Oracle) Counted(f Failover) {
 	}
 	if n := *f.After.Loss.Records; n < least || n > most {
 		kind := "the exact count of a loss is wrong"
+		if n > most && n <= most+returned {
+			kind = "the exact count of a loss includes records that an excluded topic has from the target"
+		}
 		if n > most && o.now.SlowSource {
 			kind = "the exact count of a loss is too high, while the old source is slow"
 		}
