@@ -186,10 +186,10 @@ func (o *Oracle) Counted(f Failover) {
 		o.Report(Violation{RunsKeepTheirScope, "the loss of a failover includes a topic that is not selected", f.After.Lost[i].Topic})
 		return
 	}
-	var least, most, returned int64
+	var least, most, shared int64
 	for _, r := range o.records {
-		if r.Cluster != source && !o.now.Topics[r.lane.Topic].Selected && covered(f.After.Lost, r, source) {
-			returned++
+		if r.present[source.Other()] && !o.now.Topics[r.lane.Topic].Selected && covered(f.After.Lost, r, source) {
+			shared++
 		}
 		if r.acked.IsZero() || r.present[source.Other()] || !covered(f.After.Lost, r, source) {
 			continue
@@ -201,8 +201,8 @@ func (o *Oracle) Counted(f Failover) {
 	}
 	if n := *f.After.Loss.Records; n < least || n > most {
 		kind := "the exact count of a loss is wrong"
-		if n > most && n <= most+returned {
-			kind = "the exact count of a loss includes records that an excluded topic has from the target"
+		if n > most && n <= most+shared {
+			kind = "the exact count of a loss includes records of an excluded topic that the target has"
 		}
 		if n > most && o.now.SlowSource {
 			kind = "the exact count of a loss is too high, while the old source is slow"
