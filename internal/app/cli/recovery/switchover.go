@@ -43,7 +43,7 @@ func SwitchoverCommand(e *command.Env) *cobra.Command {
 Both clusters must be up, and the link needs a reverse link. It stops before anything that could
 lose a record. Repeat the command to resume it.
 
-Exit codes: 0 done, or nothing to do; 3 not possible now; 5 only a part is done.`,
+Exit codes: 0 done, or nothing to do; 3 not possible now; 4 timed out; 5 only a part is done.`,
 		Example: `  lockstep switchover --to backup
   lockstep switchover --to primary --quiet 30s`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.run(cmd) },

@@ -87,6 +87,8 @@ func kindAfter(link api.Link, phase model.LinkPhase, to string) (model.FailoverK
 	switch {
 	case phase == model.PhaseFailedOver:
 		return model.KindFailback, nil
+	case phase == "": // the plan says why the state cannot be read
+		return model.KindFailover, nil
 	case phase != model.PhaseCopying && phase != model.PhaseInWaves:
 		return "", ui.Refused(fmt.Errorf("neither link %s nor its reverse link copies; lockstep status shows why", link.Name))
 	case link.Target == to:

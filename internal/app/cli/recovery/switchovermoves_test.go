@@ -47,6 +47,7 @@ func TestKindAfter(t *testing.T) {
 		model.PhaseInWaves:    {"failover", "refused"},
 		model.PhaseFailedOver: {"failback", "failback"},
 		model.PhaseReversed:   {"refused", "refused"},
+		"":                    {"failover", "failover"},
 		model.PhaseIdle:       {"refused", "refused"},
 	} {
 		for i, to := range []string{"b", "a"} {

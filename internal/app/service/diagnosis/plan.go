@@ -23,11 +23,9 @@ func OfSentences(plan model.FailoverPlan) []model.Cause {
 // OfFailover returns the causes of a failover's plan. f has the findings, and the facts that the observed state p lacks: the
 // link's brokers and pauses, an unfinished run, and the state of a link that has failed over.
 func OfFailover(f Facts, p *failover.Picture) []model.Cause {
-	if refused := refusal(f.Findings); refused != nil {
-		f.Findings = refused
-		if f.Link.State != api.LinkStateFailedOver {
-			return OfSentences(model.FailoverPlan{Link: f.Link.Name, Findings: refused})
-		}
+	// A link that has failed over keeps its other reasons, since --force would accept them too.
+	if refused := refusal(f.Findings); refused != nil && f.Link.State != api.LinkStateFailedOver {
+		return OfSentences(model.FailoverPlan{Link: f.Link.Name, Findings: refused})
 	}
 	f.plan = true
 	if p.Target.Err != nil {
