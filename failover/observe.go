@@ -158,20 +158,16 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	var open map[kafka.Part]bool
 	var listed listing
 	var schemaStatus model.SchemaStatus
-	var srcLacks, dstLacks []kafka.Lack
-	var srcAddresses, dstAddresses []model.Finding
-	var srcQuotas, dstQuotas []readers.Quota
+	var ofSrc, ofDst brokerFacts
 	evidence := p.Inventory.Evidence
 	src := sourceParts(p.Lanes)
 	source.Go(func() {
 		ends = s.listSourceEnds(ctx, &p, src)
 		if p.Source == nil {
-			wg.Go(func() { srcAddresses = AddressFindings(ctx, s.Src) })
-			wg.Go(func() { srcQuotas = s.smallQuotas(ctx, s.Src) })
+			s.checkBrokers(ctx, &wg, s.Src, kafka.Source, &ofSrc)
 			wg.Go(func() { evidence = s.compareAccess(ctx, scope, evidence) })
 			source.Go(func() { open = s.findOpenTransactions(ctx, ends) })
 			listed = s.listSource(ctx, src)
-			srcLacks = s.unsupportedRequests(ctx, s.Src, kafka.Source)
 		}
 	})
 	var offsets connectOffsets
@@ -180,9 +176,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	wg.Go(func() { sinks = s.findExternalSinks(ctx) })
 	var health TargetHealth
 	wg.Go(func() { health = s.checkTarget(ctx, scope) })
-	wg.Go(func() { dstAddresses = AddressFindings(ctx, s.Dst) })
-	wg.Go(func() { dstQuotas = s.smallQuotas(ctx, s.Dst) })
-	wg.Go(func() { dstLacks = s.unsupportedRequests(ctx, s.Dst, kafka.Target) })
+	s.checkBrokers(ctx, &wg, s.Dst, kafka.Target, &ofDst)
 	var promotes map[drift.Kind]drift.Outcome
 	wg.Go(func() { promotes = s.runPromotion(ctx, scope, meta, true) })
 	if s.Registry != nil {
@@ -217,13 +211,27 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	wg.Wait()
 	p.Promotes = promotes
 	p.Inventory.Evidence = evidence
-	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
+	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
 	p.Problems = append(p.Problems, sinks.findings(&p, o)...)
 	p.Target = health
-	p.Lacks = slices.Concat(srcLacks, dstLacks)
+	p.Lacks = slices.Concat(ofSrc.lacks, ofDst.lacks)
 	p.Schemas = schemaStatus
 	return p, ctx.Err()
+}
+
+// brokerFacts is what a plan checks on both clusters.
+type brokerFacts struct {
+	addresses []model.Finding
+	quotas    []readers.Quota
+	lacks     []kafka.Lack
+}
+
+// checkBrokers fills in facts, which are complete when wg is done.
+func (s *Standby) checkBrokers(ctx context.Context, wg *sync.WaitGroup, c *kafka.Cluster, side kafka.Side, facts *brokerFacts) {
+	wg.Go(func() { facts.addresses = AddressFindings(ctx, c) })
+	wg.Go(func() { facts.quotas = s.smallQuotas(ctx, c) })
+	wg.Go(func() { facts.lacks = s.unsupportedRequests(ctx, c, side) })
 }
 
 // markRecreatedSources stops the lanes whose source topic was recreated, if the source responds.

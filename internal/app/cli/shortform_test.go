@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -105,7 +104,6 @@ func TestShortPlan_ManyFindingsOfOneKind(t *testing.T) {
 		if _, err := kadm.NewClient(dst.Admin()).UpdatePartitions(t.Context(), 2, topics[:50]...); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute) // simulated: the last report of the link is old then
 		i.plans("many-topics", 20)
 	})
 }
