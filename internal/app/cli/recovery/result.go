@@ -87,18 +87,17 @@ func lossText(clause string, p model.FailoverPlan) string {
 	return "what " + clause + " " + diagnosis.NotKnownYet(records)
 }
 
-// writeTail says what a failback does, or did, with the records that were never copied. It reports whether there are any.
-func writeTail(w io.Writer, run model.FailoverRun) bool {
+// writeTail says what a failback does, or did, with the records that were never copied.
+func writeTail(w io.Writer, run model.FailoverRun) {
 	if topics := undercounted(run.Plan); len(topics) > 0 {
 		ui.WriteHanging(w, "  ", "the target may lack records of "+phrase.List(topics)+" that are not counted or exported")
 	}
 	export, tail := run.Step(failback.StepExport), run.Step(failback.StepTail)
 	if records, _ := missing(run.Plan); records == 0 || export == nil || tail == nil {
-		return false
+		return
 	}
 	ui.WriteHanging(w, "  export: ", cmp.Or(export.Detail, export.Does))
 	ui.WriteHanging(w, "  --tail "+run.Plan.Options.Tail+": ", cmp.Or(tail.Detail, tail.Does))
-	return true
 }
 
 // writePlanNext ends a plan. flags are the options that it was made with.
