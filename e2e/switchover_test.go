@@ -108,3 +108,30 @@ func TestSwitchover_ClientsMoveThereAndBack(t *testing.T) {
 	}
 	r.s.stop()
 }
+
+// The fence throttles Lockstep too, so each link must copy once the other has failed back.
+func TestSwitchover_PassesItsOwnQuotaFence(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	clusters := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{}) // the quotas apply to every client
+	src, dst := clusters[0], clusters[1]
+	r, c := newRound(t, src, dst, 1)
+	r.s = newService(t, c).start()
+	active, standby, written := src, dst, 0
+	copies := func() {
+		t.Helper()
+		kafkatest.Produce(t, active, r.topic, 0, kafkatest.Records(10, 1))
+		written += 10
+		kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
+			n := len(kafkatest.Read(t, standby, r.topic, 0, true))
+			return n == written, fmt.Sprintf("the standby has %d of %d records", n, written)
+		})
+	}
+	copies()
+	for _, to := range []string{"backup", "primary"} {
+		r.turns("switchover", "--to", to, "--fence", "quota", "--quiet", "7s", "--timeout", "40s")
+		active, standby = standby, active
+		copies()
+	}
+	r.s.stop()
+}

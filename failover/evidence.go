@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -72,6 +73,12 @@ func (s *Standby) compareAccess(ctx context.Context, scope linkstate.Scope, e Ev
 	return e
 }
 
+// scramSubject returns the subject of a user's name, which its mechanism follows after a space.
+func scramSubject(user string) model.Subject {
+	i := max(0, strings.LastIndexByte(user, ' '))
+	return model.Subject{Principal: "User:" + user[:i], Name: strings.TrimSpace(user[i:]), Text: user}
+}
+
 // checkEvidence warns of what applications would miss on the target.
 func (v *verdict) checkEvidence() {
 	e := v.Inventory.Evidence
@@ -86,7 +93,7 @@ func (v *verdict) checkEvidence() {
 	if v.Promotes[drift.User].Condition != drift.OK { // otherwise a node's sync has named them
 		for _, user := range e.Users {
 			v.Add(finding.Draft{Kind: finding.UsersDiffer.For(string(drift.Missing)), Noun: "SCRAM user", Text: "missing on the target",
-				Remedy: model.Say("create them there; passwords cannot be read from a broker")}, model.Subject{Principal: user})
+				Remedy: model.Say("create them there; passwords cannot be read from a broker")}, scramSubject(user))
 		}
 	}
 	for _, topic := range xslices.Filter(e.Framed, v.covers) {

@@ -64,13 +64,18 @@ func (j *job) throttledQuotas() []quota.Slowed {
 	return quota.Original(all)
 }
 
-// unblockWrites lets Lockstep write to the old source: it restores the throttled quotas, and deletes the deny ACLs that block
-// Lockstep. It returns the topics of those ACLs.
-func (j *job) unblockWrites(ctx context.Context) ([]string, error) {
+// restoreQuotas lifts a fence of quotas, which throttles Lockstep too.
+func (j *job) restoreQuotas(ctx context.Context) error {
 	if limits := j.throttledQuotas(); len(limits) > 0 {
-		if err := quota.Unslow(ctx, j.Forth.Fence, limits); err != nil {
-			return nil, err
-		}
+		return quota.Unslow(ctx, j.Forth.Fence, limits)
+	}
+	return nil
+}
+
+// unblockWrites lets Lockstep write to the old source's topics: it deletes the deny ACLs that block it, and returns their topics.
+func (j *job) unblockWrites(ctx context.Context) ([]string, error) {
+	if err := j.restoreQuotas(ctx); err != nil { // an earlier release may have run the turn step
+		return nil, err
 	}
 	blocked, err := j.writeDeniedTopics(ctx)
 	if err != nil || len(blocked) == 0 {

@@ -2,6 +2,8 @@ package failback
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/checkpoint"
@@ -30,8 +32,16 @@ func (j *job) blockedGroups(filter checkpoint.Filter, newGroups, oldGroups check
 	return xslices.Map(active, filter.Target)
 }
 
-// checkMembers warns of groups that the run would leave incomplete.
-func (j *job) checkMembers(f *checks, blocked []string) {
+// checkMembers warns of groups that still run on the old source. The run would leave the blocked ones incomplete.
+func (j *job) checkMembers(f *checks, blocked []string, oldGroups checkpoint.Picture) {
+	lanes := j.lanesByKey(func(l *lane) kafka.Part { return l.oldPart })
+	others := xslices.Filter(slices.Sorted(maps.Keys(oldGroups.Groups)), func(name string) bool {
+		g := oldGroups.Groups[name]
+		readsLink := slices.ContainsFunc(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) bool { return lanes[k] != nil && j.copiesBack(lanes[k]) })
+		return readsLink && g.State != "" && !g.Idle() && !slices.Contains(blocked, name)
+	})
+	f.Count(finding.GroupOnOldSource, "group", finding.Groups(others), "{count} with members on "+j.Forth.Src.Name()+", which would process the records that are copied there a second time",
+		model.Say("stop those members"))
 	f.Count(finding.GroupBlockedAtFailback, "group", finding.Groups(blocked), "{count} with members on "+j.Forth.Src.Name()+", where newer offsets cannot be committed: a failback would be incomplete",
 		model.Say("stop those members; the run waits up to "+sessionWait.String()+" for the sessions of killed ones to time out"))
 }

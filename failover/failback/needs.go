@@ -188,7 +188,7 @@ func (j *job) checkMissingTopics(ctx context.Context) error {
 // them, and may restore throttled quotas.
 func (j *job) checkFence(ctx context.Context, f *checks) {
 	if len(j.throttledQuotas()) > 0 {
-		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepRelease})
+		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepTurn})
 	}
 	blocked, err := j.writeDeniedTopics(ctx)
 	f.failIfKnown("fence", err)

@@ -68,7 +68,7 @@ func (j *job) describeTailStep(tail int) string {
 	case tail == 0:
 		return "prepares the reversal; no uncopied records were found"
 	case j.choices.Tail == TailForward:
-		return fmt.Sprintf("appends the uncopied records to %s, before any new ones", newSource)
+		return fmt.Sprintf("appends the uncopied records to %s, after what was written there since", newSource)
 	}
 	return "leaves the uncopied records on " + oldSource + "; groups that are past them skip them"
 }

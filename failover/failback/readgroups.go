@@ -114,7 +114,7 @@ func (j *job) checkGroups(ctx context.Context, f *checks) {
 		return
 	}
 	if !j.reverseIsCopying() { // otherwise the reverse link has already overwritten the offsets
-		j.checkMembers(f, j.blockedGroups(filter, newGroups, oldGroups))
+		j.checkMembers(f, j.blockedGroups(filter, newGroups, oldGroups), oldGroups)
 		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, newGroups, denied))
 		j.checkLaterCommits(ctx, f)
 	}

@@ -27,6 +27,9 @@ func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result
 	if err := j.checkStillQuiet(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
+	if err := j.restoreQuotas(ctx); err != nil { // before the first write to the old source
+		return failover.Result{}, err
+	}
 	if err := j.openReverseState(ctx); err != nil {
 		return failover.Result{}, err
 	}

@@ -164,7 +164,9 @@ func TestSharedProducerID_IsFencedAfterACleanStop(t *testing.T) {
 				s.run(ui.ExitOK, "verify dr")
 				s.run(ui.ExitOK, "failback run dr --yes --quiet 10ms")
 				s.run(ui.ExitOK, "run --once")
-				s.run(ui.ExitOK, "failover plan back --planned", "since they last wrote to a")
+				if plan := s.run(ui.ExitOK, "failover plan back --planned", "lockstep runbook applications"); strings.Contains(plan, "librdkafka") {
+					s.Errorf("the plan names a library of which nothing is known:\n%s", plan)
+				}
 			})
 		})
 	}

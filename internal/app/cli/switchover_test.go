@@ -81,7 +81,9 @@ func TestSwitchover_GoesHomeAfterAnOutage(t *testing.T) {
 		r := lockstep(t).For(i.Node)
 		r.Line(ui.ExitOK, "failover run dr --yes")
 		i.writeOrders(i.dst, "away")
-		r.Line(ui.ExitOK, "switchover --to a --dry-run", "If that failover was only a test")
+		for _, to := range []string{"a", "b"} {
+			r.Line(ui.ExitOK, "switchover --dry-run --to "+to, "If production never left a, run lockstep failover discard dr")
+		}
 		if got, want := kindsOfRuns(r, "switchover --to a --yes --quiet 1s"), []string{"failback dr done", "failover dr-back done", "failback dr-back done"}; !slices.Equal(got, want) {
 			t.Errorf("runs %q, want %q", got, want)
 		}
@@ -159,6 +161,45 @@ func TestSwitchover_ChangesNothingIfItCannotFinish(t *testing.T) {
 		if runs := clitest.JSON[api.FailoverRuns](lockstep(t), "failover", "list", "dr", "-c", g.file).Runs; len(runs) > 0 {
 			t.Errorf("runs: %+v", runs)
 		}
+	})
+}
+
+func TestSwitchover_WaitsForConsumersAndStopsAtAForgottenOne(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		i := fakeIncident(t)
+		r := lockstep(t).For(i.Node).With("--yes", "--quiet", "1s")
+		commitOne(t, i.src, "app", "orders", 20)
+		forgotten := sharedGroup{T: t}.join(i.src, "orders")
+		r.Line(ui.ExitPartial, "switchover --to b", "1 group with members on a", "lockstep failback run dr")
+		forgotten.Close()
+		r.Line(ui.ExitOK, "switchover --to b")
+		i.movedTo(i.dst, i.src, "dr-back")
+
+		commitOne(t, i.dst, "app", "orders", 23)
+		slow := sharedGroup{T: t}.join(i.dst, "orders")
+		r.WithStderr(atText{"the consumers on b to stop", sync.OnceFunc(func() { go slow.Close() })}).Want(ui.ExitOK, "switchover", "--to", "a")
+	})
+}
+
+func TestSwitchover_LeadsToAFailoverIfTheActiveClusterIsDown(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		g.run(ui.ExitOK, "switchover --to b --yes --quiet 10ms")
+		g.dst.Close()
+		if out := g.run(ui.ExitRefused, "switchover --to a --yes", "b does not respond", "lockstep failover plan back"); strings.Contains(out, "target-down") {
+			t.Errorf("the active cluster is taken for the target: %s", out)
+		}
+	})
+}
+
+func TestSwitchover_SaysThatNoNodeCopies(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		kafkatest.Produce(t, g.src, "one", 0, kafkatest.Records(5, 1))
+		g.run(ui.ExitTimeout, "switchover --to b --yes --quiet 10ms --timeout 50s", "check that lockstep run is running")
 	})
 }
 

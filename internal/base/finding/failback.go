@@ -11,6 +11,9 @@ var (
 	GroupBlockedAtFailback = Failback.add(Kind{Name: "group_blocked", Level: warning, Runbook: "failover#groups",
 		Meaning: "A group has members on the old source, so Kafka rejects its newer offsets, and the run would exit with 5.",
 		Action:  "Stop those members. The run waits for the sessions of killed ones to time out."})
+	GroupOnOldSource = Failback.add(Kind{Name: "group_on_source", Level: warning, Runbook: "failback#before-you-start",
+		Meaning: "A group has members on the old source. They would read what the reverse link copies there, so each record would be processed on both clusters.",
+		Action:  "Stop those members."})
 	TransactionOpenAtFailback = Failback.add(Kind{Name: "transaction_open", Level: warning, Runbook: "failback#open-transactions",
 		Meaning: "A transaction is open on the old source. The run waits for it, or stops if it hangs.",
 		Action:  "Wait for its timeout. If it hangs, [save its records and abort it](failback.md#open-transactions)."})

@@ -143,7 +143,7 @@ func (s *State) add(stop offsetsync.Stop) {
 // Returning reports whether a failback has started to release the reverse link since a stop.
 func Returning(runs []model.FailoverRun, stop offsetsync.Stop) bool {
 	return slices.ContainsFunc(runs, func(r model.FailoverRun) bool {
-		return r.Reverses() && r.Began.After(stop.At) && r.Started("release")
+		return r.Reverses() && !r.Began.Before(stop.At) && r.Started("release")
 	})
 }
 

@@ -75,9 +75,7 @@ func writeRisks(w io.Writer, p model.FailoverPlan) {
 		noun = "other topic"
 		_ = t.Write(w) // a closed terminal needs no output
 	}
-	if open := xslices.Filter(rs, func(r model.TopicRisk) bool { return r.AtLeast }); len(open) > 0 && p.Kind == model.KindFailover {
-		ui.WriteHanging(w, "", "not counted: records in or behind an open transaction in "+phrase.List(xslices.Map(open, func(r model.TopicRisk) string { return r.Topic })))
-	}
+	writeUncounted(w, p)
 	switch {
 	case whole > 0 && last.Before(at):
 		ui.Printf(w, "%s complete up to %s, when the source was last reachable\n", phrase.GroupedCount(whole, noun), last.UTC().Format(time.RFC3339))
@@ -85,6 +83,12 @@ func writeRisks(w io.Writer, p model.FailoverPlan) {
 		fmt.Fprintln(w, phrase.GroupedCount(whole, noun)+" complete")
 	}
 	fmt.Fprintln(w)
+}
+
+func writeUncounted(w io.Writer, p model.FailoverPlan) {
+	if open := xslices.Filter(p.RPO, func(r model.TopicRisk) bool { return r.AtLeast }); len(open) > 0 && p.Kind == model.KindFailover {
+		ui.WriteHanging(w, "", "not counted: records in or behind an open transaction in "+phrase.List(xslices.Map(open, func(r model.TopicRisk) string { return r.Topic })))
+	}
 }
 
 func missingText(r model.TopicRisk) string {

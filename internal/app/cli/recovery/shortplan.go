@@ -40,6 +40,10 @@ func (p shortPlan) write(w io.Writer, ending func(io.Writer)) {
 			others = append(others, c)
 		}
 	}
+	chosen := func(c model.Cause) bool {
+		return c.Kind == finding.TopicExcluded.Name || c.Kind == finding.GroupExcluded.Name
+	}
+	notes = append(slices.DeleteFunc(slices.Clone(notes), chosen), xslices.Filter(notes, chosen)...) // what the configuration says is least news
 	rows := planRows
 	if p.Kind == model.KindFailover && len(others) == 0 && !withoutSource(p.FailoverPlan) {
 		rows = healthyRows
@@ -90,6 +94,8 @@ func (p shortPlan) cost() string {
 	switch {
 	case !canStart(p.FailoverPlan) || len(p.RPO) == 0:
 		return ""
+	case p.Safe != "yes" && (p.Options.Planned || records == 0 && !uncounted): // the reasons say what it costs
+		return ""
 	case p.Options.Planned:
 		return "It first waits until all records are copied."
 	case uncounted && records == 0:
@@ -114,8 +120,10 @@ func (p shortPlan) sourceText() string {
 	case down && outage.Since.IsZero():
 		return src + " does not respond."
 	case down:
-		return fmt.Sprintf("%s has not responded for %s; its later records are not counted.", src, max(0, p.At.Sub(outage.Since)).Round(time.Second))
-	case !canStart(p.FailoverPlan):
+		return fmt.Sprintf("%s does not respond; its records of the last %s are not counted.", src, max(0, p.At.Sub(outage.Since)).Round(time.Second))
+	case !canStart(p.FailoverPlan), p.Options.Planned && p.Safe != "yes":
+	case p.Options.Planned && len(p.Options.Topics) > 0:
+		return "When the run starts, stop those topics' producers, then their consumers."
 	case p.Options.Planned:
 		return "When the run starts, stop the producers on " + src + ", then the consumers."
 	case hasFinding(p.FailoverPlan, finding.SourceAlive):
@@ -154,6 +162,7 @@ func (p shortPlan) writeEffects(w io.Writer) {
 		})
 		ui.WriteHanging(w, "not copied: ", phrase.List(xslices.Map(lacking, func(r model.TopicRisk) string { return r.Topic + " (" + missingText(r) + ")" })))
 	}
+	writeUncounted(w, p.FailoverPlan)
 	writeTail(w, model.FailoverRun{Plan: p.FailoverPlan})
 	if again := xslices.Filter(p.Groups, func(g model.GroupOutcome) bool { return g.Again > 0 }); len(again) > 0 {
 		ui.WriteHanging(w, "would read records again: ", phrase.List(xslices.Map(again, func(g model.GroupOutcome) string { return g.Group + " (" + phrase.Grouped(g.Again) + ")" })))

@@ -41,7 +41,7 @@ func SwitchoverCommand(e *command.Env) *cobra.Command {
 		Short: "Move to the other cluster without loss, and keep a standby",
 		Long: `Make a cluster the active one, and the other its standby: a planned failover, then a failback.
 Both clusters must be up, and the link needs a reverse link. It stops before anything that could
-lose a record. Repeat the command to resume it.
+lose a record. Repeat the command to resume it. With -o json it prints its runs, the newest first.
 
 Exit codes: 0 done, or nothing to do; 3 not possible now; 4 timed out; 5 only a part is done.`,
 		Example: `  lockstep switchover --to backup
@@ -135,10 +135,11 @@ func (s *switchover) nextMove() (m move, err error) {
 	switch {
 	case m.kind == model.KindFailback:
 		m.plan, err = s.plan(m)
-	case m.kind == model.KindFailover && len(s.runs) > 0:
-		m.plan, err = s.awaitCopy(m)
 	case m.kind == "" && err == nil && hasFinding(m.plan, finding.SourceNeeded):
 		err = ui.Refused(fmt.Errorf("%s is the active cluster, but does not respond; lockstep status says what to do", s.to))
+	}
+	if err == nil && len(s.runs) > 0 && m.waitsFor() != "" {
+		return s.await(m)
 	}
 	return m, err
 }
@@ -148,7 +149,9 @@ func (s *switchover) unfinished() (m move, _ error) {
 	err := s.withRunner(model.KindFailover, func(d api.FailoverKeeper) error {
 		for _, link := range []api.Link{s.forward, s.reverse} {
 			runs, err := d.FailoverRuns(s.cmd.Context(), link.Name)
-			if err != nil {
+			if e, ok := errors.AsType[*standby.TargetError](err); ok && e.Cause.Kind == finding.TargetDown.Name {
+				return s.refuseWithout(link.Target, e)
+			} else if err != nil {
 				return err
 			}
 			m, err = resumption(link, failover.OpenRuns(runs), s.to)
@@ -162,21 +165,30 @@ func (s *switchover) unfinished() (m move, _ error) {
 	return m, err
 }
 
-// startTimeout is how long the service may take to start the link that a failback has released.
-const startTimeout = time.Minute
-
-// awaitCopy plans a failover again until that link copies, or the time is over.
-func (s *switchover) awaitCopy(m move) (plan model.FailoverPlan, err error) {
-	ctx := s.cmd.Context()
-	defer waiting.BeginUnlimited(ctx, "link "+m.link.Name+" to copy").End(ctx)
-	plan = m.plan
-	for until := time.Now().Add(startTimeout); err == nil && time.Now().Before(until) && (plan.Safe != "yes" || waitsForNode(plan)); {
-		if !pause.For(ctx, time.Second) {
-			return plan, context.Cause(ctx)
-		}
-		plan, err = s.plan(m)
+// refuseWithout says what to do about a cluster that does not respond. It may be the active one, whichever link ends there.
+func (s *switchover) refuseWithout(cluster string, cause error) error {
+	away := s.forward
+	if s.reverse.Source == cluster {
+		away = s.reverse
 	}
-	return plan, err
+	return ui.Refused(fmt.Errorf("a switchover needs both clusters, and %s does not respond: %s\nnext: if the applications were on %[1]s, and it is down for them too:\n%[3]s",
+		cluster, cause.Error(), ui.CommandIndent+s.Line("failover plan", away.Name)))
+}
+
+// settleTimeout is how long the service may take to start a link after a failback, and consumers to stop after a failover.
+const settleTimeout = time.Minute
+
+// await plans a move again until it no longer waits for something, or the time is over.
+func (s *switchover) await(m move) (_ move, err error) {
+	ctx := s.cmd.Context()
+	defer waiting.BeginUnlimited(ctx, m.waitsFor()).End(ctx)
+	for until := time.Now().Add(settleTimeout); err == nil && m.waitsFor() != "" && time.Now().Before(until); {
+		if !pause.For(ctx, time.Second) {
+			return m, context.Cause(ctx)
+		}
+		m.plan, err = s.plan(m)
+	}
+	return m, err
 }
 
 // perform shows a run's plan, prompts, and executes it.
@@ -214,11 +226,15 @@ func (s *switchover) perform(m move) error {
 // preview prints a move, and returns why it is refused.
 func (s *switchover) preview(w io.Writer, m move, view *runView) error {
 	ui.WriteHanging(w, "switchover: ", m.outline(s.to))
+	if m.kind == model.KindFailback && m.resumes == nil && len(s.runs) == 0 {
+		ui.WriteHanging(w, "warning: ", "this makes the earlier failover final. If production never left "+m.link.Source+", run "+s.Line("failover discard", m.link.Name)+" instead")
+	}
 	if m.resumes != nil {
 		writeAttention(w, *m.resumes)
 		return nil
 	}
 	fmt.Fprintln(w)
+	m.plan.Causes = slices.DeleteFunc(m.plan.Causes, func(c model.Cause) bool { return c.Kind == finding.TopicsFailedOver.Name }) // this is their remedy
 	view.writePlan(w, m.plan)
 	if why := m.obstacle(); why != "" {
 		return s.refuse(m, why)

@@ -55,6 +55,8 @@ func pairFor(links []api.Link, named, cluster string) (forward, reverse api.Link
 	case len(found) > 1:
 		names := xslices.Map(found, func(l api.Link) string { return l.Name })
 		return forward, reverse, ui.Usage(fmt.Errorf("%d links join cluster %s with another (%s): name one with --link, and move each in turn", len(found), cluster, phrase.List(names)))
+	case len(clusters) == 0 && cluster == "" && slices.ContainsFunc(links, func(l api.Link) bool { return l.Source == named || l.Target == named }):
+		return forward, reverse, ui.Usage(fmt.Errorf("%s is a cluster, not a link: name it with --to %[1]s", named))
 	case len(clusters) == 0 && named != "":
 		return forward, reverse, ui.Usage(fmt.Errorf("no link %q keeps a standby", named))
 	case len(clusters) == 0:
@@ -78,8 +80,11 @@ func resumption(link api.Link, open []model.FailoverRun, to string) (move, error
 	case run.State == model.RunPartly:
 		return move{}, nil
 	}
-	return move{}, ui.Refused(fmt.Errorf("%s %s of link %s is %s, and is no part of a switchover to %s: end it first, with lockstep %s resume %[3]s or lockstep %[6]s abort %[3]s",
-		run.Plan.Kind, run.ID, link.Name, run.State, to, run.Plan.Kind.Command()))
+	remedy := model.CmdResumeRun.With(string(run.Plan.Kind.Command()), link.Name).Line
+	if !slices.ContainsFunc(run.Plan.Steps, func(s model.FailoverStep) bool { return !s.CanUndo && run.Started(s.Name) }) {
+		remedy += fmt.Sprintf(" or lockstep %s abort %s", run.Plan.Kind.Command(), link.Name)
+	}
+	return move{}, ui.Refused(fmt.Errorf("%s %s of link %s is %s, and is no part of a switchover to %s: end it first, with %s", run.Plan.Kind, run.ID, link.Name, run.State, to, remedy))
 }
 
 // kindAfter returns the kind of the next run of the active link, or "" if the applications' cluster is to, and has a standby.
@@ -98,6 +103,17 @@ func kindAfter(link api.Link, phase model.LinkPhase, to string) (model.FailoverK
 			link.Name, link.Target, phrase.ShellWord(link.Target)))
 	}
 	return "", nil
+}
+
+// waitsFor names what may still change after the run before this one, or is "".
+func (m move) waitsFor() string {
+	switch {
+	case m.kind == model.KindFailover && (m.plan.Safe != "yes" || waitsForNode(m.plan)):
+		return "link " + m.link.Name + " to copy"
+	case m.kind == model.KindFailback && !m.hasTail() && hasFinding(m.plan, finding.GroupOnOldSource, finding.GroupBlockedAtFailback):
+		return "the consumers on " + m.link.Source + " to stop"
+	}
+	return ""
 }
 
 // waitsForNode reports whether a plan advises starting the service. The finding not_running alone misses a link that has never run.
@@ -119,7 +135,7 @@ func (m move) outline(to string) string {
 	case dst == to:
 		text = fmt.Sprintf("%s has taken over, and %s becomes its standby", dst, src)
 	default:
-		text = fmt.Sprintf("%s is active since a failover, so %s first becomes its standby, and then takes over. If that failover was only a test, run lockstep failover discard %s instead", dst, src, m.link.Name)
+		text = fmt.Sprintf("%s is active since a failover, so %s first becomes its standby, and then takes over", dst, src)
 	}
 	if m.resumes != nil {
 		text += fmt.Sprintf("; this resumes %s %s", m.kind, m.resumes.ID)
@@ -127,8 +143,11 @@ func (m move) outline(to string) string {
 	return text
 }
 
-// costly are the warnings with which a run would leave records out, or make a group's later commits impossible to carry over.
-var costly = []finding.Kind{finding.TopicExcluded, finding.GroupBeforeStart, finding.LaterCommitsAtFailback, finding.ReverseSelectsMore, finding.RecordsMissed}
+// costly are the warnings with which a run would leave records out, or let a group process them twice.
+var costly = map[model.FailoverKind][]finding.Kind{
+	model.KindFailover: {finding.TopicExcluded, finding.GroupBeforeStart},
+	model.KindFailback: {finding.LaterCommitsAtFailback, finding.GroupOnOldSource, finding.GroupBlockedAtFailback, finding.ReverseSelectsMore, finding.RecordsMissed},
+}
 
 // obstacle says why a switchover does not start the run, or "".
 func (m move) obstacle() string {
@@ -136,10 +155,11 @@ func (m move) obstacle() string {
 		return fmt.Sprintf("a %s of link %s is not safe, for the reasons above", m.kind, m.link.Name)
 	}
 	if m.hasTail() {
-		return fmt.Sprintf("%s lacks records of %s, or may. Stop any producer there. A failback with --tail forward appends them to %[1]s, after newer ones; with --tail keep it only exports them", m.link.Target, m.link.Source)
+		return fmt.Sprintf("%s lacks records of %s, which this failback would only export. If a producer still writes there, stop it. "+
+			"With --tail forward a failback also appends them to %[1]s, out of order, and groups may then read some records twice when they move", m.link.Target, m.link.Source)
 	}
 	for _, f := range m.plan.Findings {
-		if f.Level == model.LevelWarning && slices.ContainsFunc(costly, func(k finding.Kind) bool { return k.Name == f.Kind }) {
+		if f.Level == model.LevelWarning && slices.ContainsFunc(costly[m.kind], func(k finding.Kind) bool { return k.Name == f.Kind }) {
 			return "a switchover does not accept the warning " + f.Kind + " above"
 		}
 	}

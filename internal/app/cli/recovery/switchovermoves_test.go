@@ -31,6 +31,7 @@ func TestPairFor(t *testing.T) {
 		"two links end there":       {[]api.Link{dr, back, second}, "", "b", "2 links join cluster b with another (dr, logs)"},
 		"the link does not join it": {[]api.Link{dr, back, toC}, "dr", "c", `--to "c": want one of a, b`},
 		"an unknown link":           {[]api.Link{dr}, "x", "b", `no link "x"`},
+		"a cluster for a link":      {[]api.Link{dr}, "b", "", "name it with --to b"},
 		"no cluster":                {[]api.Link{dr}, "", "", "with --to: one of a, b"},
 	} {
 		forward, reverse, err := pairFor(c.links, c.named, c.to)
@@ -104,15 +105,17 @@ func TestObstacle(t *testing.T) {
 		plan  model.FailoverPlan
 		stops bool
 	}{
-		"not safe":                     {model.KindFailover, model.FailoverPlan{Safe: "no"}, true},
-		"lag, which the run waits for": {model.KindFailover, lacking(model.TopicRisk{Records: new(int64(5))}), false},
-		"a topic that is not selected": {model.KindFailover, with(finding.TopicExcluded), false},
-		"one that is not waited for":   {model.KindFailover, with(finding.TopicExcluded.At(model.LevelWarning)), true},
-		"a group would skip records":   {model.KindFailover, with(finding.GroupBeforeStart), true},
-		"another warning":              {model.KindFailover, with(finding.ACLsDiffer), false},
-		"no tail":                      {model.KindFailback, lacking(model.TopicRisk{Records: new(int64)}), false},
-		"a tail":                       {model.KindFailback, lacking(model.TopicRisk{Records: new(int64(1))}), true},
-		"a tail that may be deleted":   {model.KindFailback, lacking(model.TopicRisk{Records: new(int64), AtLeast: true}), true},
+		"not safe":                        {model.KindFailover, model.FailoverPlan{Safe: "no"}, true},
+		"lag, which the run waits for":    {model.KindFailover, lacking(model.TopicRisk{Records: new(int64(5))}), false},
+		"a topic that is not selected":    {model.KindFailover, with(finding.TopicExcluded), false},
+		"one that is not waited for":      {model.KindFailover, with(finding.TopicExcluded.At(model.LevelWarning)), true},
+		"a group would skip records":      {model.KindFailover, with(finding.GroupBeforeStart), true},
+		"another warning":                 {model.KindFailover, with(finding.ACLsDiffer), false},
+		"consumers that are yet to stop":  {model.KindFailover, with(finding.GroupOnSource), false},
+		"consumers that have not stopped": {model.KindFailback, with(finding.GroupOnOldSource), true},
+		"no tail":                         {model.KindFailback, lacking(model.TopicRisk{Records: new(int64)}), false},
+		"a tail":                          {model.KindFailback, lacking(model.TopicRisk{Records: new(int64(1))}), true},
+		"a tail that may be deleted":      {model.KindFailback, lacking(model.TopicRisk{Records: new(int64), AtLeast: true}), true},
 	} {
 		if why := (move{kind: c.kind, link: dr, plan: c.plan}).obstacle(); (why != "") != c.stops {
 			t.Errorf("%s: %q", name, why)
