@@ -85,7 +85,7 @@ func (v *verdict) checkItem(i drift.Item, diff model.Advice) {
 		key += "\x00" + i.Name
 		s.Config = i.Name
 	case drift.User:
-		s.Principal = i.Name
+		s = scramSubject(i.Name)
 	default:
 		s.Name = i.Name
 	}
