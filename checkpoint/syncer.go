@@ -136,12 +136,7 @@ func (s *Syncer) Tune(set Settings) {
 }
 
 // Wake starts the next pass at once.
-func (s *Syncer) Wake() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *Syncer) Wake() { pause.Wake(s.wake) }
 
 func (s *Syncer) currentSettings() Settings {
 	s.mu.Lock()

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"lockstep/internal/base/pause"
 )
 
 // MemberStatus is a member with its health and load. Only the leader knows Heard, Alive and BytesPerSecond.
@@ -104,10 +106,7 @@ func (n *Node) Say(change func(*Member)) {
 	n.mu.Lock()
 	change(&n.o.Member)
 	n.mu.Unlock()
-	select {
-	case n.memberChanged <- struct{}{}:
-	default:
-	}
+	pause.Wake(n.memberChanged)
 }
 
 // self returns the fields that this node publishes about itself in View.Members.

@@ -53,10 +53,7 @@ func (n *Node) Report(change func(*Report)) {
 	n.mu.Lock()
 	change(&n.ownReport)
 	n.mu.Unlock()
-	select {
-	case n.reportChanged <- struct{}{}:
-	default:
-	}
+	pause.Wake(n.reportChanged)
 }
 
 // reportLoop sends this node's report periodically and after each change, until ctx ends.
@@ -118,10 +115,7 @@ func (r *reportTable) record(rep Report, now time.Time) {
 	r.byMember[rep.Member] = receivedReport{rep, now}
 	r.mu.Unlock()
 	if len(rep.Ready) > 0 || len(rep.Released) > 0 {
-		select {
-		case r.changed <- struct{}{}:
-		default:
-		}
+		pause.Wake(r.changed)
 	}
 }
 

@@ -100,12 +100,7 @@ func (k *Keeper) waitForNextPass(ctx context.Context, d time.Duration) bool {
 }
 
 // Wake starts the next pass early.
-func (k *Keeper) Wake() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
-}
+func (k *Keeper) Wake() { pause.Wake(k.wake) }
 
 // Once runs one pass. It returns an error if there is no scope yet, writes are suspended, or ctx is done before the pass starts.
 func (k *Keeper) Once(ctx context.Context) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/config"
+	"lockstep/internal/base/pause"
 )
 
 // Narrow is the first step of a configuration change. It stops the lanes of topics that next does not select, and waits for
@@ -42,10 +43,7 @@ func (s *Syncer) SetLink(link config.Link, links []config.Link) {
 		t.retry = retry{}
 	}
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	pause.Wake(s.wake)
 }
 
 // newPassState captures the current configuration for one pass.

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"lockstep/internal/base/pause"
 )
 
 // BrokerPatience is how long to wait for a silent broker once another one has served all its requests. It allows for
@@ -24,12 +26,7 @@ func (c *Cluster) EachBroker(ctx context.Context, brokers []int32, patience time
 			ctx, cancel := context.WithCancelCause(ctx)
 			beats := make(chan struct{}, 1)
 			wg.Go(func() { c.endSilent(ctx, cancel, beats, patience, &through) })
-			ask(ctx, b, func() {
-				select {
-				case beats <- struct{}{}:
-				default:
-				}
-			})
+			ask(ctx, b, func() { pause.Wake(beats) })
 			through.Store(true)
 			cancel(nil)
 		})

@@ -186,12 +186,7 @@ func (l *Leaders) notifyLocked() {
 }
 
 // Refresh requests metadata soon. Unlike Stale, it leaves the known leaders in use meanwhile.
-func (l *Leaders) Refresh() {
-	select {
-	case l.kick <- struct{}{}:
-	default:
-	}
-}
+func (l *Leaders) Refresh() { pause.Wake(l.kick) }
 
 // Run refreshes metadata until ctx is done: every few seconds, within 100 ms after Want and Stale, and with a backoff of up to
 // a second while a leader is missing. It returns nil.

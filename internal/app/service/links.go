@@ -205,10 +205,7 @@ func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 		}
 		stopProbes()
 		r.close(err)
-		select {
-		case s.ended <- struct{}{}:
-		default:
-		}
+		pause.Wake(s.ended)
 	}()
 }
 

@@ -22,6 +22,14 @@ func OrWake(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	return ctx.Err() == nil
 }
 
+// Wake sends to a channel without blocking. With room for one element, any number of calls wake its receiver once.
+func Wake(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}
+
 // Outlast returns a context that ends some time after ctx, so that work in progress can finish. It then has the given cause, which may
 // be nil.
 func Outlast(ctx context.Context, by time.Duration, cause error) (context.Context, context.CancelFunc) {

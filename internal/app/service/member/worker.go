@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/cluster"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 	"lockstep/replicator/batch"
@@ -247,10 +248,7 @@ func (w *worker) markAndWake(set map[cluster.LaneEpoch]bool, ref cluster.LaneEpo
 	w.mu.Lock()
 	set[ref] = true
 	w.mu.Unlock()
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	pause.Wake(w.wake)
 }
 
 func (w *worker) hasDeparted(ref cluster.LaneEpoch) bool {
