@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"time"
+
+	"lockstep/internal/base/xslices"
 )
 
 // The source deletes committed offsets that were not used for offsets.retention.minutes. That needs no operator. Kafka does not
@@ -187,10 +189,7 @@ func (run *passRun) planWithoutExpired(ctx context.Context, in Input) []Row {
 	for _, r := range gone {
 		b := in.Bases[r.Group][r.Key]
 		b.Expired = run.sourceReadAt
-		if changes[r.Group] == nil {
-			changes[r.Group] = make(map[Key]*Base)
-		}
-		changes[r.Group][r.Key] = nil
+		xslices.PutIn(changes, r.Group, r.Key, nil)
 		if in.Rules.Sync {
 			run.expiryRows = append(run.expiryRows, Row{Group: r.Group, Key: r.Key, Base: b, Save: true})
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/internal/base/xslices"
 )
 
 // All members have the same view, whichever of them began with a snapshot, and the leader finds out when one has not.
@@ -101,7 +103,7 @@ func TestCollector_TellsOfTheCluster(t *testing.T) {
 	for _, id := range r.ids() {
 		r.await("figures of "+id, func() (bool, string) {
 			got := gathered(t, r.nodes[id].Node)
-			want := map[string]float64{"lockstep_raft_leader_known": 1, "lockstep_raft_is_leader": boolGauge(id == leader), "lockstep_raft_peers": 3,
+			want := map[string]float64{"lockstep_raft_leader_known": 1, "lockstep_raft_is_leader": xslices.OneIf(id == leader), "lockstep_raft_peers": 3,
 				"lockstep_lanes_unassigned": 0, "lockstep_cluster_config_conflict": 1, "lockstep_cluster_diverged": 0}
 			for name, v := range want {
 				if got[name] != v {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/internal/base/xslices"
 )
 
 var (
@@ -40,8 +42,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64) { out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v) }
 	v, _ := c.n.View()
 	leader := c.n.Leader()
-	gauge(descLeaderKnown, boolGauge(leader.ID != ""))
-	gauge(descIsLeader, boolGauge(c.n.checkLeader() == nil))
+	gauge(descLeaderKnown, xslices.OneIf(leader.ID != ""))
+	gauge(descIsLeader, xslices.OneIf(c.n.checkLeader() == nil))
 	gauge(descUnassigned, float64(c.n.Unassigned(time.Now())))
 	gauge(descConflict, float64(v.conflicts()))
 	gauge(descDiverged, float64(len(c.n.Diverged())))
@@ -61,13 +63,6 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	case !heard.IsZero():
 		gauge(descContact, time.Since(heard).Seconds())
 	}
-}
-
-func boolGauge(b bool) float64 {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // conflicts counts the distinct keys in which any member's file differs from the active configuration.

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync"
 )
@@ -219,13 +220,8 @@ func (inv Inventory) withObserved(now checkpoint.Picture, excluded []string, cop
 
 // selector returns a function that reports whether the link selects a topic. The function caches results, and is for one goroutine.
 func selector(link config.Link) func(topic string) bool {
-	known := make(map[string]bool)
-	return func(topic string) bool {
-		ok, asked := known[topic]
-		if !asked {
-			ok, _ = link.Selects(topic)
-			known[topic] = ok
-		}
+	return xslices.Cached(func(topic string) bool {
+		ok, _ := link.Selects(topic)
 		return ok
-	}
+	})
 }

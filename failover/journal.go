@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 )
@@ -117,10 +118,7 @@ func (j *Journal) read(e statelog.Entry) error {
 		return decode(e, func(b beatRecord) { j.beats[parts[2]] = b }, func() {})
 	case parts[1] == keyState && len(parts) == 4:
 		return decode(e, func(s stateRecord) {
-			if j.runs[parts[2]] == nil {
-				j.runs[parts[2]] = map[string]model.FailoverRun{}
-			}
-			j.runs[parts[2]][parts[3]] = j.withListsLocked(s)
+			xslices.PutIn(j.runs, parts[2], parts[3], j.withListsLocked(s))
 		}, func() { delete(j.runs[parts[2]], parts[3]) })
 	case parts[1] == keyKept && len(parts) == 5:
 		j.setPartLocked(keptName(parts[2], parts[3]), parts[4], e.Value)
@@ -178,10 +176,7 @@ func (j *Journal) setPartLocked(name, part string, value []byte) {
 	case value == nil:
 		delete(j.kept[name], i)
 	default:
-		if j.kept[name] == nil {
-			j.kept[name] = map[int][]byte{}
-		}
-		j.kept[name][i] = value
+		xslices.PutIn(j.kept, name, i, value)
 	}
 }
 

@@ -33,10 +33,7 @@ func (s *Standby) observeResumable(ctx context.Context, filter checkpoint.Filter
 	now.held = make(map[string]map[checkpoint.Key]heldOffset)
 	now.Picture, err = checkpoint.Resumable(ctx, s.Src, now.Picture, checkpoint.ResumeOptions{Filter: filter, Lanes: all, Bases: bases,
 		Selects: selector(s.Link), Awaits: awaits, Held: func(group string, k checkpoint.Key, committed int64, waits string) {
-			if now.held[group] == nil {
-				now.held[group] = make(map[checkpoint.Key]heldOffset)
-			}
-			now.held[group][k] = heldOffset{committed, waits}
+			xslices.PutIn(now.held, group, k, heldOffset{committed, waits})
 		}})
 	return now, err
 }

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
@@ -155,15 +156,7 @@ func excludedSinks(link config.Link) func(group string) bool {
 	if err != nil {
 		return func(string) bool { return false } // a loaded configuration has valid patterns
 	}
-	known := make(map[string]bool) // a cache: the predicate is called for each partition
-	return func(group string) bool {
-		off, ok := known[group]
-		if !ok {
-			off = filter.NeedsConnectSinks(group)
-			known[group] = off
-		}
-		return off
-	}
+	return xslices.Cached(filter.NeedsConnectSinks) // it is called for each partition
 }
 
 // addOfGroup adds a finding about a group's offsets on the target. If the group may be the target's own, the remedy also names

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 )
 
 // place is a group, and a topic in which it has committed offsets.
@@ -15,10 +16,7 @@ func byPlace(ps []Position) map[place]map[int32]Position {
 	out := make(map[place]map[int32]Position)
 	for _, p := range ps {
 		at := place{p.Group, p.Topic}
-		if out[at] == nil {
-			out[at] = make(map[int32]Position)
-		}
-		out[at][p.Partition] = p
+		xslices.PutIn(out, at, p.Partition, p)
 	}
 	return out
 }

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
+	"lockstep/internal/base/xslices"
 )
 
 // Before holds the values that a restore was about to overwrite. It is part of the snapshot taken before that restore.
@@ -49,18 +50,11 @@ func known(offset int64) *int64 {
 	return &offset
 }
 
-func offsetOf(p *int64) int64 {
-	if p == nil {
-		return -1
-	}
-	return *p
-}
-
 // Kept returns the overwritten offsets in the form from which checkpoint/reset restores them.
 func (b *Before) Kept(cluster string) reset.Kept {
 	k := reset.Kept{Does: b.Does, Cluster: cluster, Positions: make([]reset.KeptPosition, len(b.Positions)), Whole: true}
 	for i, p := range b.Positions {
-		k.Positions[i] = reset.KeptPosition{Group: p.Group, Key: checkpoint.Key{Topic: p.Topic, Partition: p.Partition}, Was: offsetOf(p.Was), Metadata: p.Metadata, Became: offsetOf(p.Became)}
+		k.Positions[i] = reset.KeptPosition{Group: p.Group, Key: checkpoint.Key{Topic: p.Topic, Partition: p.Partition}, Was: xslices.ValueOr(p.Was, -1), Metadata: p.Metadata, Became: xslices.ValueOr(p.Became, -1)}
 	}
 	return k
 }
@@ -143,10 +137,7 @@ func (s *Snapshot) Refuse(targets []reset.Target, now map[string]string) {
 func Left(targets []reset.Target, groups map[string]checkpoint.Group) []string {
 	known := make(map[string]map[string]bool)
 	for _, t := range targets {
-		if known[t.Group] == nil {
-			known[t.Group] = make(map[string]bool)
-		}
-		known[t.Group][t.Topic] = true
+		xslices.PutIn(known, t.Group, t.Topic, true)
 	}
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(known)) {

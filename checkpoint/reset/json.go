@@ -11,6 +11,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // jsonSchema is the version of the format below.
@@ -48,7 +49,7 @@ func WriteJSON(w io.Writer, ps []Position) error { return Export(w, Origin{}, ps
 func Export(w io.Writer, origin Origin, ps []Position) error {
 	f := jsonFile{Schema: jsonSchema, Origin: origin, Positions: make([]jsonPosition, len(ps))}
 	for i, p := range ps {
-		f.Positions[i] = jsonPosition{p.Group, p.Topic, p.Partition, p.Offset, stringOrEmpty(p.Metadata)}
+		f.Positions[i] = jsonPosition{p.Group, p.Topic, p.Partition, p.Offset, xslices.ValueOr(p.Metadata, "")}
 	}
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // The limits of a file. input.MaxOffsets also limits its size in bytes.
@@ -98,7 +99,7 @@ func distinct(ps []Position) ([]Position, error) {
 		if !ok {
 			seen[groupKey{p.Group, p.Key}] = len(out)
 			out = append(out, p)
-		} else if was := out[i]; was.Offset != p.Offset || stringOrEmpty(was.Metadata) != stringOrEmpty(p.Metadata) {
+		} else if was := out[i]; was.Offset != p.Offset || xslices.ValueOr(was.Metadata, "") != xslices.ValueOr(p.Metadata, "") {
 			if p.Group == "" {
 				return nil, lineErrorf(p.Line, "the group is empty here and in line %d, and both lines have %s: fill in the groups", was.Line, p.Key)
 			}

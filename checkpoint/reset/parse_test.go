@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -249,7 +250,7 @@ func FuzzParse(f *testing.F) {
 		same, valid := true, true
 		for _, p := range ps {
 			same = same && p.Group == ps[0].Group
-			valid = valid && utf8.ValidString(p.Group+stringOrEmpty(p.Metadata))
+			valid = valid && utf8.ValidString(p.Group+xslices.ValueOr(p.Metadata, ""))
 		}
 		only := ""
 		if same = same && ps[0].Group != ""; same {
@@ -260,7 +261,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatal(err)
 		}
 		for i := range ps {
-			m := stringOrEmpty(ps[i].Metadata)
+			m := xslices.ValueOr(ps[i].Metadata, "")
 			ps[i].Metadata = &m
 		}
 		if valid { // JSON holds nothing else; neither do names in Kafka

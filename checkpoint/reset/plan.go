@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 )
 
 // Move is the planned change of one group's committed offset in one partition. If Refused gives a reason, it is not applied.
@@ -54,10 +55,7 @@ func Make(in Input) Plan {
 	p := Plan{Moves: slices.Grow([]Move(nil), len(in.Targets))}
 	wanted := make(map[string]map[checkpoint.Key]bool)
 	for _, t := range in.Targets {
-		if wanted[t.Group] == nil {
-			wanted[t.Group] = make(map[checkpoint.Key]bool)
-		}
-		wanted[t.Group][t.Key] = true
+		xslices.PutIn(wanted, t.Group, t.Key, true)
 		m := in.planMove(t)
 		if _, ok := in.Logs[t.Key]; !ok && t.Line > 0 && t.Kind != Delete {
 			p.Missing = append(p.Missing, lineErrorf(t.Line, "%s", m.Refused))

@@ -51,13 +51,6 @@ type groupKey struct {
 	key   checkpoint.Key
 }
 
-func stringOrEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
-
 // lineErrorf is fmt.Errorf with the line number as a prefix, unless line is 0.
 func lineErrorf(line int, format string, args ...any) error {
 	err := fmt.Errorf(format, args...)

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/statelog"
 )
 
@@ -205,10 +206,7 @@ func (r *keptReader) apply(entries []statelog.Entry) {
 			r.err = fmt.Errorf("entry %s was written by a newer lockstep (format %d)", e.Key, v.V)
 			continue
 		}
-		if r.values[parts[1]] == nil {
-			r.values[parts[1]] = make(map[int]keptValue)
-		}
-		r.values[parts[1]][part] = v
+		xslices.PutIn(r.values, parts[1], part, v)
 	}
 }
 

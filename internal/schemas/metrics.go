@@ -3,6 +3,7 @@ package schemas
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -38,11 +39,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, append([]string{link}, labels...)...)
 		}
-		failed := 0.0
-		if s.Error != "" {
-			failed = 1
-		}
-		gauge(c.failing, failed)
+		gauge(c.failing, xslices.OneIf(s.Error != ""))
 		if s.At.IsZero() {
 			continue
 		}

@@ -16,6 +16,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/xslices"
 )
 
 // Binding is one Kafka ACL binding. It is comparable.
@@ -44,17 +46,7 @@ func (b Binding) String() string {
 // compare orders bindings by resource, then by principal.
 func (b Binding) compare(o Binding) int {
 	return cmp.Or(cmp.Compare(b.Type, o.Type), cmp.Compare(b.Name, o.Name), cmp.Compare(b.Pattern, o.Pattern), cmp.Compare(b.Principal, o.Principal),
-		cmp.Compare(b.Operation, o.Operation), cmp.Compare(b.Host, o.Host), compareBool(b.Deny, o.Deny))
-}
-
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
+		cmp.Compare(b.Operation, o.Operation), cmp.Compare(b.Host, o.Host), cmp.Compare(xslices.OneIf(b.Deny), xslices.OneIf(o.Deny)))
 }
 
 // resource is the resource pattern of a binding.

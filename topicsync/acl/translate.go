@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
 
@@ -124,10 +125,7 @@ func (w World) literalNamesOf(source []Binding) map[kmsg.ACLResourceType]map[str
 			continue
 		}
 		for _, t := range n.translateLiteral(b) {
-			if named[b.Type] == nil {
-				named[b.Type] = make(map[string]string)
-			}
-			named[b.Type][b.Name] = t.Name
+			xslices.PutIn(named, b.Type, b.Name, t.Name)
 		}
 	}
 	return named

@@ -13,6 +13,7 @@ import (
 
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
 )
@@ -188,12 +189,7 @@ func (p *Part) skipRecentlyRejected(s drift.Scope, pl *plan) {
 	pl.writes = ws
 }
 
-func formatValue(v *float64) string {
-	if v == nil {
-		return ""
-	}
-	return *text(v)
-}
+func formatValue(v *float64) string { return xslices.ValueOr(text(v), "") }
 
 // markRejected records a write's error in its item.
 func (p plan) markRejected(w write, err error) {

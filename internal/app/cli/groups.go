@@ -136,9 +136,13 @@ func groupOrder(by string) (func(a, b api.Group) int, error) {
 	case "state":
 		return func(a, b api.Group) int { return checkpoint.State(b.State).Compare(checkpoint.State(a.State)) }, nil
 	case "lag":
-		return func(a, b api.Group) int { return cmp.Compare(valueOr(b.LagRecords, -1), valueOr(a.LagRecords, -1)) }, nil
+		return func(a, b api.Group) int {
+			return cmp.Compare(xslices.ValueOr(b.LagRecords, -1), xslices.ValueOr(a.LagRecords, -1))
+		}, nil
 	case "age":
-		return func(a, b api.Group) int { return cmp.Compare(valueOr(b.AgeSeconds, -1), valueOr(a.AgeSeconds, -1)) }, nil
+		return func(a, b api.Group) int {
+			return cmp.Compare(xslices.ValueOr(b.AgeSeconds, -1), xslices.ValueOr(a.AgeSeconds, -1))
+		}, nil
 	}
 	return nil, fmt.Errorf("--sort %s: want name, state, lag or age", by)
 }

@@ -175,14 +175,7 @@ func worseLag(x, y *int64, xs, ys *float64) int {
 	if (x == nil) != (y == nil) {
 		return map[bool]int{true: -1, false: 1}[x == nil]
 	}
-	return cmp.Or(cmp.Compare(valueOr(y, 0), valueOr(x, 0)), cmp.Compare(valueOr(ys, 0), valueOr(xs, 0)))
-}
-
-func valueOr[N int64 | float64](p *N, unknown N) N {
-	if p == nil {
-		return unknown
-	}
-	return *p
+	return cmp.Or(cmp.Compare(xslices.ValueOr(y, 0), xslices.ValueOr(x, 0)), cmp.Compare(xslices.ValueOr(ys, 0), xslices.ValueOr(xs, 0)))
 }
 
 func (a *app) lagTable(w lagWanted, out api.LagAnswer) *ui.Table {

@@ -16,6 +16,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/when"
 )
@@ -160,7 +161,7 @@ func (s lagSeen) worstFirst(warn, crit *threshold) []lagSubject {
 	inTime := cmp.Or(crit, warn).inTime
 	slices.SortStableFunc(all, func(x, y lagSubject) int {
 		if inTime {
-			return cmp.Or(cmp.Compare(valueOr(y.seconds, 0), valueOr(x.seconds, 0)), cmp.Compare(valueOr(y.records, 0), valueOr(x.records, 0)))
+			return cmp.Or(cmp.Compare(xslices.ValueOr(y.seconds, 0), xslices.ValueOr(x.seconds, 0)), cmp.Compare(xslices.ValueOr(y.records, 0), xslices.ValueOr(x.records, 0)))
 		}
 		return worseLag(x.records, y.records, x.seconds, y.seconds)
 	})
@@ -201,7 +202,7 @@ func (s lagSeen) summary(c *api.LagCheck) string {
 // worstOf returns the largest known figures.
 func worstOf(of []lagSubject) (records int64, secs float64) {
 	for _, s := range of {
-		records, secs = max(records, valueOr(s.records, 0)), max(secs, valueOr(s.seconds, 0))
+		records, secs = max(records, xslices.ValueOr(s.records, 0)), max(secs, xslices.ValueOr(s.seconds, 0))
 	}
 	return records, secs
 }

@@ -13,6 +13,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/recordjson"
+	"lockstep/internal/base/xslices"
 )
 
 // turnRound makes the old primary, which has what it had on its disks, the standby of the backup.
@@ -103,10 +104,7 @@ func readExport(dir string) (map[demoPart]map[int64]bool, error) {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}
 			p := demoPart{r.Topic, r.Partition}
-			if out[p] == nil {
-				out[p] = make(map[int64]bool)
-			}
-			out[p][r.Offset] = true
+			xslices.PutIn(out, p, r.Offset, true)
 		}
 	}
 	return out, nil

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/internal/base/xslices"
 )
 
 // archiveCollector exports the archives that this node writes.
@@ -34,11 +36,7 @@ func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 		if s.Transactions != nil {
 			add("lockstep_archive_cut_age_seconds", "Age of the newest cut of whole transactions; +Inf if there is none.", gauge, archiveAge(s.Transactions.At))
 		}
-		failing := 0.0
-		if s.ExpiryError != "" {
-			failing = 1
-		}
-		add("lockstep_archive_expiry_failing", "1 while expiry waits for a complete commit, or old commits cannot be read again or deleted.", gauge, failing)
+		add("lockstep_archive_expiry_failing", "1 while expiry waits for a complete commit, or old commits cannot be read again or deleted.", gauge, xslices.OneIf(s.ExpiryError != ""))
 	}
 }
 

@@ -74,15 +74,9 @@ func (r *running) collectClusters(gauge linkGauge) {
 }
 
 func (r *running) collectFailover(gauge linkGauge) {
-	over, split := 0., 0.
-	if a := r.failedOver.Load(); a != nil && !a.rests() {
-		over = 1
-	}
-	if r.splitBrain() != nil {
-		split = 1
-	}
-	gauge(descFailedOver, over)
-	gauge(descSplitBrain, split)
+	over := r.failedOver.Load()
+	gauge(descFailedOver, xslices.OneIf(over != nil && !over.rests()))
+	gauge(descSplitBrain, xslices.OneIf(r.splitBrain() != nil))
 	if r.link != nil {
 		gauge(descWaveTopics, float64(xslices.Count(r.link.Pauses(), func(p api.Pause) bool { return p.FailedOver })))
 	}

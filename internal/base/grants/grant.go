@@ -138,7 +138,7 @@ func least(grants []Grant) []Grant {
 func once(grants []Grant) []Grant {
 	out := slices.Clone(grants)
 	slices.SortStableFunc(out, func(a, b Grant) int {
-		return cmp.Or(compare(a, b), cmp.Compare(rank(a), rank(b)))
+		return cmp.Or(compare(a, b), cmp.Compare(xslices.OneIf(a.Optional), xslices.OneIf(b.Optional)))
 	})
 	return slices.CompactFunc(out, func(a, b Grant) bool { return compare(a, b) == 0 })
 }
@@ -146,24 +146,10 @@ func once(grants []Grant) []Grant {
 // compare orders grants by resource, name and operation; 0 means the same ACL.
 func compare(a, b Grant) int {
 	return cmp.Or(cmp.Compare(place(a.Resource), place(b.Resource)), cmp.Compare(a.Name.Text, b.Name.Text),
-		cmp.Compare(kind(a.Name), kind(b.Name)), cmp.Compare(a.Operation, b.Operation))
+		cmp.Compare(xslices.OneIf(a.Name.Prefixed), xslices.OneIf(b.Name.Prefixed)), cmp.Compare(a.Operation, b.Operation))
 }
 
 // place returns a resource type's sort rank.
 func place(r Resource) int {
 	return slices.Index([]Resource{Topic, Group, TransactionalID, Cluster}, r)
-}
-
-func kind(n Name) int {
-	if n.Prefixed {
-		return 1
-	}
-	return 0
-}
-
-func rank(g Grant) int {
-	if g.Optional {
-		return 1
-	}
-	return 0
 }

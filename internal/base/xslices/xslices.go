@@ -1,4 +1,4 @@
-// Package xslices has the functions on slices that the standard library lacks.
+// Package xslices has the functions on slices, maps and values that the standard library lacks.
 package xslices
 
 // Map returns f of each item. The result is never nil.

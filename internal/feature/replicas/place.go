@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -44,17 +45,10 @@ func (p placer) extend(replicas []int32, want int) []int32 {
 			break
 		}
 		best := slices.MinFunc(free, func(a, b kafka.Broker) int {
-			return cmp.Or(inRack[a.Rack]-inRack[b.Rack], count(a.Down)-count(b.Down), p.load[a.ID]-p.load[b.ID])
+			return cmp.Or(inRack[a.Rack]-inRack[b.Rack], cmp.Compare(xslices.OneIf(a.Down), xslices.OneIf(b.Down)), p.load[a.ID]-p.load[b.ID])
 		})
 		out = append(out, best.ID)
 		p.load[best.ID]++
 	}
 	return out
-}
-
-func count(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }

@@ -282,10 +282,7 @@ func (a *app) sidesTable(ps []sidePart, groups bool) *ui.Table {
 	for _, p := range ps {
 		row := []string{p.Topic, strconv.Itoa(int(p.Partition)), p.Side, ui.Offset(p.Start), ui.Offset(p.StableEnd), ui.Offset(p.End)}
 		if groups {
-			meta := ""
-			if p.Metadata != nil {
-				meta = *p.Metadata
-			}
+			meta := xslices.ValueOr(p.Metadata, "")
 			if a.Output == "table" {
 				meta = cutMetadata(meta)
 			}

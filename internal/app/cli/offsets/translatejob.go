@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/checkpoint/reset"
+	"lockstep/internal/base/xslices"
 )
 
 // The forms in which jobs of stream processors take starting offsets.
@@ -97,10 +98,7 @@ func flinkSQL(notes []string, places []reset.Position) string {
 func sparkJSON(places []reset.Position) (string, error) {
 	topics := make(map[string]map[int32]int64)
 	for _, p := range places {
-		if topics[p.Topic] == nil {
-			topics[p.Topic] = make(map[int32]int64)
-		}
-		topics[p.Topic][p.Partition] = p.Offset
+		xslices.PutIn(topics, p.Topic, p.Partition, p.Offset)
 	}
 	text, err := json.Marshal(topics)
 	return string(text) + "\n", err

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/verify"
 )
@@ -14,12 +15,7 @@ import (
 func Verification(link config.Link, s verify.Summary, most int) api.Verification {
 	out := api.Verification{At: s.LastRun.At, FailedLanes: s.LastRun.Failed, Error: s.LastRun.Error, UnverifiedOffsets: s.Unverified,
 		Open: s.Open, Acknowledged: s.Acknowledged}
-	rank := func(m verify.Mismatch) int {
-		if m.Ack == nil {
-			return 0
-		}
-		return 1
-	}
+	rank := func(m verify.Mismatch) float64 { return xslices.OneIf(m.Ack != nil) }
 	slices.SortStableFunc(s.Mismatches, func(a, b verify.Mismatch) int { return cmp.Compare(rank(a), rank(b)) })
 	if s.Open > 0 {
 		out.Remedy, out.Advice = MismatchAdvice(link, s.Mismatches[0]).Fields()

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/app/service/apiview"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/replicas"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -233,9 +234,6 @@ func stateTopicNeeds(name string, effective map[string]string, want, inSync int)
 
 // intOrZero parses an integer; nil and other text give 0.
 func intOrZero(text *string) int {
-	if text == nil {
-		return 0
-	}
-	n, _ := strconv.Atoi(*text)
+	n, _ := strconv.Atoi(xslices.ValueOr(text, "0"))
 	return n
 }

@@ -115,10 +115,7 @@ func (s *State) Applications(topics []string) ownership.Applications {
 	for group, bases := range s.Bases.All() {
 		for k, b := range bases {
 			name := cmp.Or(b.DstGroup, group)
-			if usage.Reads[name] == nil {
-				usage.Reads[name] = make(map[string]bool)
-			}
-			usage.Reads[name][mirrors[k.Topic]] = true
+			xslices.PutIn(usage.Reads, name, mirrors[k.Topic], true)
 		}
 	}
 	return usage.Of(xslices.Set(topics, func(topic string) string { return cmp.Or(mirrors[topic], topic) }))

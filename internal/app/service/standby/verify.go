@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -45,15 +46,8 @@ func (o *Offline) Verify(ctx context.Context, name string, opts verify.Options) 
 // VerifySummary summarizes the stored results of the topics that the link still copies.
 func (s *State) VerifySummary(link config.Link) verify.Summary {
 	stopped := s.LinkState(link).Stopped()
-	known := make(map[string]bool)
-	return s.Verified.Summary(func(topic string) bool {
-		selected, ok := known[topic]
-		if !ok { // match the patterns once per topic, not per lane
-			selected = verifiable(link, topic)
-			known[topic] = selected
-		}
-		return selected && !stopped[topic]
-	})
+	// The patterns are matched once per topic, not per lane.
+	return s.Verified.Summary(xslices.Cached(func(topic string) bool { return verifiable(link, topic) && !stopped[topic] }))
 }
 
 // AcknowledgeSteps returns the plan for acknowledging mismatches, or with done its outcome.
