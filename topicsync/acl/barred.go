@@ -14,7 +14,7 @@ import (
 
 // Fenced returns the topics that have the DENY that Fence creates, from any client. A cluster without an authorizer has none.
 func Fenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
-	have, err := describeACLs(ctx, c)
+	have, err := Read(ctx, c)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil, nil
 	}

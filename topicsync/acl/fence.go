@@ -24,7 +24,7 @@ func isFence(b Binding) bool { return b == fenceACL(b.Name) && b.Name != wildcar
 
 // Unfenced returns the topics that do not have Fence's DENY yet. Only these may be unfenced later, so that an existing DENY survives.
 func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
-	have, err := describeACLs(ctx, c)
+	have, err := Read(ctx, c)
 	if err == nil {
 		err = c.Require(ctx, kmsg.CreateACLs, kmsg.DeleteACLs) // a fence has to be removable
 	}
@@ -36,12 +36,12 @@ func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string,
 
 // Fence denies WRITE on the topics to all users. A DENY overrides every ALLOW, but does not apply to super users.
 func Fence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return explainError(c, errors.Join(createACLs(ctx, c, xslices.Map(topics, fenceACL))...))
+	return explainError(c, errors.Join(Create(ctx, c, xslices.Map(topics, fenceACL))...))
 }
 
 // Unfence deletes the ACLs that Fence created on the topics.
 func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return explainError(c, errors.Join(deleteACLs(ctx, c, xslices.Map(topics, fenceACL))...))
+	return explainError(c, errors.Join(Remove(ctx, c, xslices.Map(topics, fenceACL))...))
 }
 
 // explainError adds the cluster and a remedy to the error of an ACL request. It returns nil for nil.

@@ -21,8 +21,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	if !h.Forth.ACLs.Sync && !h.Back.ACLs.Sync {
 		return nil, nil
 	}
-	onOldSource, oldErr := describeACLs(ctx, p.o.Source)
-	onNewSource, liveErr := describeACLs(ctx, p.o.Target)
+	onOldSource, oldErr := Read(ctx, p.o.Source)
+	onNewSource, liveErr := Read(ctx, p.o.Target)
 	forth, forthErr := newWorld(drift.Scope{Link: h.Forth}, nil, nil)
 	back, backErr := newWorld(drift.Scope{Link: h.Back, Topics: h.Topics}, nil, nil)
 	if err := errors.Join(oldErr, liveErr, forthErr, backErr); errors.Is(err, kerr.SecurityDisabled) {
@@ -54,7 +54,7 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 		return nil, err
 	}
 	done := make(map[Binding]mark)
-	for n, err := range deleteACLs(ctx, p.o.Source, pl.remove) {
+	for n, err := range Remove(ctx, p.o.Source, pl.remove) {
 		if err != nil {
 			return nil, fmt.Errorf("delete ACL %q on cluster %s: %w", pl.remove[n], p.o.Source.Name(), err)
 		}

@@ -45,7 +45,7 @@ func (r *rig) goesHome(back *Part, want ...Binding) {
 			back.Pass(ctx, s)
 		}
 	})
-	got, err := describeACLs(ctx, r.o.Source)
+	got, err := Read(ctx, r.o.Source)
 	if diff := cmp.Diff(texts(unique(want)), texts(got)); diff != "" || err != nil {
 		r.t.Errorf("-want +got: %s%v", diff, err)
 	}

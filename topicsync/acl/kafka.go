@@ -19,8 +19,8 @@ const (
 	perRequest = 500
 )
 
-// describeACLs returns all ACLs of a cluster, sorted.
-func describeACLs(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
+// Read returns all ACLs of a cluster, sorted.
+func Read(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	resources, err := c.DescribeACLs(ctx, kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny, nil)
@@ -45,8 +45,8 @@ func permissionType(b Binding) kmsg.ACLPermissionType {
 	return kmsg.ACLPermissionTypeAllow
 }
 
-// createACLs returns one error or nil for each ACL.
-func createACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
+// Create creates ACLs untranslated, and returns one error or nil for each. It records them in no link's journal.
+func Create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return inChunks(bs, func(bs []Binding, errs []error) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
@@ -73,8 +73,8 @@ func createACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	})
 }
 
-// deleteACLs returns one error or nil for each ACL.
-func deleteACLs(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
+// Remove deletes ACLs, and returns one error or nil for each.
+func Remove(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 	return inChunks(bs, func(bs []Binding, errs []error) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()

@@ -43,7 +43,7 @@ func describeIfAllowed(ctx context.Context, c *kafka.Cluster) ([]Binding, error)
 	if !c.MayDescribeCluster(ctx) {
 		return nil, kerr.ClusterAuthorizationFailed
 	}
-	return describeACLs(ctx, c)
+	return Read(ctx, c)
 }
 
 // impliedBy reports whether t allows or denies at least what the literal ACL b does, whatever their principals.

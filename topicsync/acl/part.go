@@ -46,7 +46,7 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if !s.Link.ACLs.Sync {
 		return drift.Outcome{Condition: drift.Off}
 	}
-	target, err := describeACLs(ctx, p.o.Target)
+	target, err := Read(ctx, p.o.Target)
 	authorizerOff := errors.Is(err, kerr.SecurityDisabled)
 	switch {
 	case authorizerOff && s.Promotes():
@@ -78,7 +78,7 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 // Check returns why the ACLs of src cannot be synced to dst. It does not check for ALTER on dst.
 func Check(ctx context.Context, src, dst *kafka.Cluster) error {
 	for _, c := range []*kafka.Cluster{dst, src} {
-		_, err := describeACLs(ctx, c)
+		_, err := Read(ctx, c)
 		if err == nil && c == dst {
 			err = c.Require(ctx, kmsg.CreateACLs, kmsg.DeleteACLs)
 		}
@@ -93,7 +93,7 @@ func Check(ctx context.Context, src, dst *kafka.Cluster) error {
 // removes only marked ACLs, so the keep methods protect ACLs by dropping their marks from the input.
 func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	found := p.o.Journal.findings()
-	source, err := describeACLs(ctx, p.o.Source)
+	source, err := Read(ctx, p.o.Source)
 	if err != nil {
 		p.storeSourceError(ctx, s, err)
 		return unavailableOutcome(p.o.Source, err)
@@ -251,11 +251,11 @@ func splitDenies(bs []Binding) (denials, rest []Binding) {
 }
 
 func (p *Part) create(ctx context.Context, pl plan, bs []Binding, done map[Binding]mark) error {
-	return p.recordResults(pl, bs, createACLs(ctx, p.o.Target, bs), done, func(Binding) mark { return created })
+	return p.recordResults(pl, bs, Create(ctx, p.o.Target, bs), done, func(Binding) mark { return created })
 }
 
 func (p *Part) remove(ctx context.Context, pl plan, bs []Binding, done map[Binding]mark) error {
-	return p.recordResults(pl, bs, deleteACLs(ctx, p.o.Target, bs), done, pl.markAfterRemoval)
+	return p.recordResults(pl, bs, Remove(ctx, p.o.Target, bs), done, pl.markAfterRemoval)
 }
 
 // recordResults stores each ACL's result in its item, and its new mark in done. It returns the first error.

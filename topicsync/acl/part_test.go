@@ -99,13 +99,13 @@ func (r *rig) holds(i int, want ...Binding) {
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
 	defer cancel()
-	has, err := describeACLs(ctx, c)
+	has, err := Read(ctx, c)
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	admin := linktest.Dial(r.t, "admin", r.fakes[i])
 	r.asOperator(func() {
-		for _, err := range append(deleteACLs(ctx, admin, has), createACLs(ctx, admin, want)...) {
+		for _, err := range append(Remove(ctx, admin, has), Create(ctx, admin, want)...) {
 			if err != nil {
 				r.t.Fatal(err)
 			}
@@ -124,7 +124,7 @@ func (r *rig) asOperator(do func()) {
 
 func (r *rig) target() []string {
 	r.t.Helper()
-	got, err := describeACLs(r.t.Context(), r.o.Target)
+	got, err := Read(r.t.Context(), r.o.Target)
 	if err != nil {
 		r.t.Fatal(err)
 	}

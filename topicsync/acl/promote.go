@@ -52,7 +52,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 
 // addMissing promotes the source's ACLs that were never synced. One that the target has had was revoked there on purpose.
 func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Outcome {
-	source, err := describeACLs(ctx, p.o.Source)
+	source, err := Read(ctx, p.o.Source)
 	if err != nil {
 		return unavailableOutcome(p.o.Source, err)
 	}

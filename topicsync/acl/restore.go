@@ -20,7 +20,7 @@ func (p *Part) Restore(ctx context.Context, c *kafka.Cluster, topics map[string]
 	if err != nil || len(missing) == 0 {
 		return 0, err
 	}
-	err = errors.Join(createACLs(ctx, c, missing)...)
+	err = errors.Join(Create(ctx, c, missing)...)
 	if errors.Is(err, kerr.SecurityDisabled) || kafka.Unsupported(err) { // explainError's remedies for these apply only to a fence
 		return len(missing), fmt.Errorf("change ACLs on cluster %s: %w; create the topics' ACLs with its own tools", c.Name(), err)
 	}
@@ -29,7 +29,7 @@ func (p *Part) Restore(ctx context.Context, c *kafka.Cluster, topics map[string]
 
 // ToRestore returns the ACLs that Restore would create.
 func (p *Part) ToRestore(ctx context.Context, c *kafka.Cluster, topics map[string]string) ([]Binding, error) {
-	have, err := describeACLs(ctx, c)
+	have, err := Read(ctx, c)
 	if errors.Is(err, kerr.SecurityDisabled) || kafka.Unsupported(err) {
 		return nil, nil
 	}

@@ -45,7 +45,7 @@ func TestPart_RestoresPermissionsOfALostTopic(t *testing.T) {
 			}
 		}
 	})
-	has, err := describeACLs(t.Context(), r.o.Source)
+	has, err := Read(t.Context(), r.o.Source)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -179,7 +179,7 @@ func (l *lister) choose(ctx context.Context, c *kafka.Cluster, p checkpoint.Pict
 // key returns a partition's name on one side.
 func (l *lister) key(side string, k checkpoint.Key) checkpoint.Key {
 	if side == sideTarget {
-		k.Topic = l.onTarget(k.Topic)
+		k.Topic = l.link.TargetTopic(k.Topic)
 	}
 	return k
 }

@@ -132,7 +132,7 @@ func (a *app) translate(cmd *cobra.Command, q translateQuery) error {
 	if err != nil {
 		return command.OrOffline(err)
 	}
-	t := newTranslation(q, out)
+	t := translation{q, out}
 	// A million lines take seconds to format, and a pipe may not take them at all.
 	if _, err := input.Await(cmd.Context(), func() (struct{}, error) { return struct{}{}, a.printTranslated(t) }); err != nil {
 		return err

@@ -19,8 +19,6 @@ type translation struct {
 	offsets []api.Offset
 }
 
-func newTranslation(q translateQuery, os []api.Offset) translation { return translation{q, os} }
-
 // places returns the translated offsets, with the group and topic names of the cluster that they were translated to.
 func (t translation) places() (out []reset.Position) {
 	for _, o := range t.offsets {

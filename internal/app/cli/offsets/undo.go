@@ -16,7 +16,6 @@ import (
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/kafka"
 	"lockstep/internal/statelog"
 	"lockstep/internal/when"
 )
@@ -59,11 +58,7 @@ func (s *sides) kept(ctx context.Context) ([]reset.Kept, error) {
 	if err != nil {
 		return nil, err
 	}
-	return keptOn(ctx, dst, s.link.Name)
-}
-
-func keptOn(ctx context.Context, dst *kafka.Cluster, link string) ([]reset.Kept, error) {
-	log := statelog.New(dst, link, statelog.Options{})
+	log := statelog.New(dst, s.link.Name, statelog.Options{})
 	defer log.Close()
 	exists, err := log.Exists(ctx)
 	if err != nil || !exists {
