@@ -3,6 +3,8 @@ package checkpoint
 import (
 	"slices"
 	"time"
+
+	"lockstep/internal/base/xslices"
 )
 
 const (
@@ -84,12 +86,7 @@ func mergePrior(a, b Base, now time.Time) []Stamped {
 	known := func(off int64) bool {
 		return off == b.Next || slices.ContainsFunc(b.Was, func(s Stamped) bool { return s.Offset == off })
 	}
-	var older []Stamped
-	for _, s := range append(slices.Clip(a.Was), Stamped{Offset: a.Next, At: a.At}) {
-		if !known(s.Offset) {
-			older = append(older, s)
-		}
-	}
+	older := xslices.Filter(append(slices.Clip(a.Was), Stamped{Offset: a.Next, At: a.At}), func(s Stamped) bool { return !known(s.Offset) })
 	if older = prunePrior(older, now, maxPriorLanded, maxPriorInMemory); len(older) == 0 {
 		return b.Was
 	}

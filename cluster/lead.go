@@ -12,6 +12,7 @@ import (
 
 	"lockstep/cluster/assign"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -117,12 +118,10 @@ func (p *planner) activateConfig(ctx context.Context, reports map[string]receive
 func (p *planner) completeMoves(ctx context.Context, reports map[string]receivedReport) error {
 	v, _ := p.n.fsm.View()
 	for _, id := range v.sortedMembers() {
-		var released []LaneEpoch
-		for _, ref := range reports[id].Released {
-			if l, ok := v.Lane(ref.Lane); ok && l.Owner == id && l.Epoch == ref.Epoch && l.Release {
-				released = append(released, ref)
-			}
-		}
+		released := xslices.Filter(reports[id].Released, func(ref LaneEpoch) bool {
+			l, ok := v.Lane(ref.Lane)
+			return ok && l.Owner == id && l.Epoch == ref.Epoch && l.Release
+		})
 		if err := applyInChunks(ctx, p.n, released, func(part []LaneEpoch) Command { return Command{By: id, Released: part} }); err != nil {
 			return err
 		}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"lockstep/internal/base/xslices"
 )
 
 // CollisionKind classifies a Collision.
@@ -53,10 +55,7 @@ func (c Collision) Involves(link, topic string) bool {
 
 // String returns one sentence with the collision and its remedy.
 func (c Collision) String() string {
-	hops := make([]string, 0, len(c.Hops))
-	for _, h := range c.Hops {
-		hops = append(hops, fmt.Sprintf("%s (%s:%s → %s)", h.Link, h.Cluster, h.Topic, h.Target))
-	}
+	hops := xslices.Map(c.Hops, func(h Hop) string { return fmt.Sprintf("%s (%s:%s → %s)", h.Link, h.Cluster, h.Topic, h.Target) })
 	if c.Kind != CollisionCycle && slices.ContainsFunc(c.Hops, func(h Hop) bool { return h.Target != c.Topic }) {
 		return fmt.Sprintf("topics on %s would differ only in dots and underscores, which Kafka does not accept: %s; %s", c.Cluster, strings.Join(hops, ", "), c.Remedy)
 	}
@@ -248,10 +247,7 @@ func newCycle(way []Hop) Collision {
 		cuts = way[1:] // excluding the first hop would not copy the topic at all
 		cluster = cuts[0].Cluster
 	}
-	ways := make([]string, 0, len(cuts))
-	for _, h := range cuts {
-		ways = append(ways, fmt.Sprintf("%q from link %s", h.Topic, h.Link))
-	}
+	ways := xslices.Map(cuts, func(h Hop) string { return fmt.Sprintf("%q from link %s", h.Topic, h.Link) })
 	return Collision{
 		Kind: CollisionCycle, Cluster: cluster, Topic: last.Target, Hops: way,
 		Remedy: "exclude " + strings.Join(ways, ", or "),

@@ -169,11 +169,7 @@ func byName(links []Link) map[string]Link {
 }
 
 func linkNames(links []Link) []string {
-	names := make([]string, len(links))
-	for i, l := range links {
-		names[i] = l.Name
-	}
-	return names
+	return xslices.Map(links, func(l Link) string { return l.Name })
 }
 
 // union returns the names of both lists, those of the first in its order before the rest of the second.

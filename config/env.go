@@ -8,6 +8,7 @@ import (
 	"github.com/knadh/koanf/providers/env/v2"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // envPrefix starts every environment variable that is a setting; envLevel separates the levels of its key.
@@ -157,13 +158,7 @@ func (e *envReader) entrySegment(list, word string) (string, Fault) {
 }
 
 func alike(word string, names []string) []string {
-	var found []string
-	for _, name := range names {
-		if name != "" && envWord(name) == envWord(word) {
-			found = append(found, name)
-		}
-	}
-	return found
+	return xslices.Filter(names, func(name string) bool { return name != "" && envWord(name) == envWord(word) })
 }
 
 func envWord(name string) string {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"lockstep/internal/base/xslices"
 )
 
 // Place is where a value was given: a line of a file, or the name of an environment variable or of a flag.
@@ -68,10 +70,7 @@ const shownFaults = 15
 
 // Error returns one line for each of the first faults.
 func (e *Errors) Error() string {
-	var lines []string
-	for _, f := range e.Faults[:min(len(e.Faults), shownFaults)] {
-		lines = append(lines, f.String())
-	}
+	lines := xslices.Map(e.Faults[:min(len(e.Faults), shownFaults)], Fault.String)
 	switch more := len(e.Faults) - shownFaults; {
 	case len(e.Faults) >= maxFaults:
 		lines = append(lines, fmt.Sprintf("and more; checking stopped after %d errors", maxFaults))

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/properties"
+	"lockstep/internal/base/xslices"
 )
 
 // secretNumber is an index into loader.secrets. A layer holds it in place of a properties file's secret, since a string would
@@ -102,10 +103,7 @@ func (l *loader) warnOfPrefixes(cluster path, file string, ignored []properties.
 	if len(ignored) == 0 {
 		return
 	}
-	var keys []string
-	for _, e := range ignored {
-		keys = append(keys, e.Key)
-	}
+	keys := xslices.Map(ignored, func(e properties.Entry) string { return e.Key })
 	l.warnings = append(l.warnings, Fault{Place: Place{File: file, Line: ignored[0].Line}, Key: cluster.add("properties").String(),
 		What: "ignored because of the prefix: " + strings.Join(keys, ", ") + "; remove the prefix from the keys that Lockstep should connect with"})
 }

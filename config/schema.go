@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 	"sync"
+
+	"lockstep/internal/base/xslices"
 )
 
 // node is a key or section in the tree that is built from the paths of Keys.
@@ -70,11 +72,7 @@ func (n *node) container() bool {
 
 // names returns the keys that a section allows.
 func (n *node) names() []string {
-	names := make([]string, 0, len(n.children))
-	for _, c := range n.children {
-		names = append(names, c.segment)
-	}
-	return names
+	return xslices.Map(n.children, func(c *node) string { return c.segment })
 }
 
 // walk visits the node and everything below it, in the table's order.

@@ -144,8 +144,5 @@ func (t *taker) users(ctx context.Context) {
 	if t.failed(Users, err) {
 		return
 	}
-	t.s.Users = make([]User, 0, len(has))
-	for _, name := range slices.Sorted(maps.Keys(has)) {
-		t.s.Users = append(t.s.Users, User{Name: name, Mechanisms: has[name]})
-	}
+	t.s.Users = xslices.Map(slices.Sorted(maps.Keys(has)), func(name string) User { return User{Name: name, Mechanisms: has[name]} })
 }

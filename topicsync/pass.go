@@ -1,6 +1,7 @@
 package topicsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,10 +93,8 @@ func (s *Syncer) observe(ctx context.Context) (*passState, error) {
 	wg.Go(func() { pass.src, errs[0] = s.o.Src.Metadata(ctx) })
 	wg.Go(func() { pass.dst, errs[1] = s.o.Dst.Metadata(ctx) })
 	wg.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return nil, fmt.Errorf("check topics: %w", err)
-		}
+	if err := cmp.Or(errs[:]...); err != nil {
+		return nil, fmt.Errorf("check topics: %w", err)
 	}
 	if err := s.checkClusterIDs(pass); err != nil {
 		return nil, err

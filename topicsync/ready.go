@@ -138,18 +138,16 @@ func (s *Syncer) copiedBefore(r Ready) bool {
 // withLimits adds each lane's TopicLimits. If they cannot be read, the lane is offered without them, and the broker rejects
 // batches that exceed them.
 func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
-	names, sources := make(map[string]struct{}), make(map[string]struct{})
-	for _, r := range ready {
-		names[r.Identity.DstTopic], sources[r.Lane.Topic] = struct{}{}, struct{}{}
-	}
+	names := xslices.SortedKeys(ready, func(r Ready) string { return r.Identity.DstTopic })
+	sources := xslices.SortedKeys(ready, func(r Ready) string { return r.Lane.Topic })
 	var srcLimits map[string]TopicLimits
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 		defer cancel()
-		srcLimits, _ = ReadLimits(ctx, s.o.Src, sortedKeys(sources)) // config sync reports a source that cannot be read
+		srcLimits, _ = ReadLimits(ctx, s.o.Src, sources) // config sync reports a source that cannot be read
 	})
-	limits, errs := ReadLimits(ctx, s.o.Dst, sortedKeys(names))
+	limits, errs := ReadLimits(ctx, s.o.Dst, names)
 	wg.Wait()
 	for name, err := range errs {
 		if kafka.Transient(err) { // a lane rereads the limits if a batch is rejected as too large

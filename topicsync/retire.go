@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -91,11 +92,8 @@ func (s *Syncer) stopMirrorless(ctx context.Context, pass *passState, topics []s
 }
 
 // topicsOf returns the topics of sorted lanes.
-func topicsOf(lanes []model.Lane) (topics []string) {
-	for _, l := range lanes {
-		topics = append(topics, l.Topic)
-	}
-	return slices.Compact(topics)
+func topicsOf(lanes []model.Lane) []string {
+	return xslices.SortedKeys(lanes, func(l model.Lane) string { return l.Topic })
 }
 
 // obsoleteLanes returns the lanes that appear obsolete in the pass's metadata, except during unauthorizedBackoff. A deleted

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/xslices"
 )
 
 // Offsets reads and writes the committed offsets of one cluster's groups. [Cluster] implements it.
@@ -34,12 +35,7 @@ func Apply(ctx context.Context, o Offsets, cluster string, moves []Move, keep fu
 	out := append([]Move(nil), moves...)
 	refuseChanged(ctx, o, cluster, out)
 	refuseWholeGroups(out)
-	todo := make([]Move, 0, len(out))
-	for _, m := range out {
-		if m.viable() {
-			todo = append(todo, m)
-		}
-	}
+	todo := xslices.Filter(out, Move.viable)
 	if len(todo) == 0 {
 		return out, Counts{}, nil
 	}

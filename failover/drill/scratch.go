@@ -14,7 +14,9 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/grants"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/replicator/term"
 )
@@ -95,10 +97,7 @@ func (s *Sides) Seal(ctx context.Context, topic string) (Sealed, error) {
 	if err != nil {
 		return Sealed{}, err
 	}
-	var targets []term.Target
-	for _, p := range meta.Topics[topic].Parts {
-		targets = append(targets, term.Target{Part: kafka.Part{Topic: topic, ID: meta.Topics[topic].ID, Partition: p.Partition}})
-	}
+	targets := xslices.Map(logscan.PartsOf(meta.Topics[topic]), func(p kafka.Part) term.Target { return term.Target{Part: p} })
 	began = time.Now()
 	outcomes, way := term.NewSealer(s.Target, name, term.Options{Logger: s.Logger}).Seal(ctx, t, targets)
 	out := Sealed{Partitions: len(targets), Way: string(way), Term: took, Took: time.Since(began)}

@@ -119,13 +119,9 @@ func (j *job) checkGroups(ctx context.Context, f *checks) {
 		j.checkLaterCommits(ctx, f)
 	}
 	synced := j.Forth.Bases.All() // what the forward link has committed, by group name on the old source
-	var committed []string
+	oldNames := xslices.Map(slices.Sorted(maps.Keys(newGroups.Groups)), filter.Target)
+	committed := xslices.Filter(oldNames, func(name string) bool { return len(synced[name]) > 0 })
 	var deniedSynced, deniedOthers []model.Subject
-	for _, name := range slices.Sorted(maps.Keys(newGroups.Groups)) {
-		if oldName := filter.Target(name); len(synced[oldName]) > 0 {
-			committed = append(committed, oldName)
-		}
-	}
 	f.recommend(ctx, j.Forth.Src, "link "+j.Back.Name+" cannot commit their offsets", grantsOn(grants.Group, committed, StepGroups, grants.Read)...)
 	for _, g := range denied {
 		if len(synced[j.oldName(g, filter)]) > 0 {

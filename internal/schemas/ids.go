@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/format"
 )
 
@@ -61,10 +62,7 @@ func (t *targetIDs) find(ctx context.Context, k topicID) (int32, error) {
 		part = partKey
 	}
 	t.lookedUp.add(useKey{topic: k.topic, part: part, id: k.id})
-	var versions []version
-	for _, key := range keys {
-		versions = append(versions, version{versionKey: key, ID: k.id, content: schema})
-	}
+	versions := xslices.Map(keys, func(key versionKey) version { return version{versionKey: key, ID: k.id, content: schema} })
 	id, err := t.findCopy(ctx, k, versions)
 	if v, _ := t.holder(versions, k.topic); err == nil || t.roleOf(v).topic == k.topic {
 		return id, err

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -18,10 +19,8 @@ func Lacking(ctx context.Context, src, dst *kafka.Cluster, copies map[kmsg.ACLRe
 	source, srcErr := describeIfAllowed(ctx, src)
 	target, dstErr := describeIfAllowed(ctx, dst)
 	own, _ := src.Principal() // without it, Lockstep counts as an application
-	users, held := principals{everyUser: srcErr != nil}, make(map[string][]Binding)
-	for _, t := range target {
-		held[t.Principal] = append(held[t.Principal], t)
-	}
+	users := principals{everyUser: srcErr != nil}
+	held := xslices.Group(target, func(t Binding) string { return t.Principal })
 	for _, b := range slices.DeleteFunc(source, func(b Binding) bool { return b.Principal == own || isFence(b) }) {
 		onCopies := nameMapping{copies: copies[b.Type]}.expandToLiterals(b)
 		users[b.Principal] = users[b.Principal] || len(onCopies) > 0 && !b.Deny

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -91,11 +92,7 @@ func (r *rejectionCache) expire(now time.Time) {
 		clear(r.reasons)
 		r.since = time.Time{}
 	}
-	for topic, b := range r.blocked {
-		if now.After(b.until) {
-			delete(r.blocked, topic)
-		}
-	}
+	maps.DeleteFunc(r.blocked, func(_ string, b topicBlock) bool { return now.After(b.until) })
 }
 
 func (r *rejectionCache) reset() {

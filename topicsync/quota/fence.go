@@ -70,12 +70,7 @@ func Slowing(ctx context.Context, c *kafka.Cluster) ([]Slowed, error) {
 
 // isFenced reports whether Slow is active: both defaults are at fenceRate, which no operator would set.
 func isFenced(have map[limit]float64) bool {
-	for _, l := range defaultProducerQuotas() {
-		if have[l.limit()] != fenceRate {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(defaultProducerQuotas(), func(l Slowed) bool { return have[l.limit()] != fenceRate })
 }
 
 // defaultProducerQuotas returns the quotas of the default user and the default client id.

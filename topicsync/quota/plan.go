@@ -185,11 +185,7 @@ func (p plan) entryAfter(w write) *lastWrite {
 }
 
 func (p plan) sortedItems() []drift.Item {
-	out := make([]drift.Item, 0, len(p.items))
-	for _, l := range slices.SortedFunc(maps.Keys(p.items), limit.compare) {
-		out = append(out, *p.items[l])
-	}
-	return out
+	return xslices.Map(slices.SortedFunc(maps.Keys(p.items), limit.compare), func(l limit) drift.Item { return *p.items[l] })
 }
 
 func value(of map[limit]float64, l limit) *float64 {

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -118,11 +119,8 @@ func (t targetState) unfinished(prefix string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-func (p Plan) targetTopics() (names []string) {
-	for _, t := range p.Topics {
-		names = append(names, t.As)
-	}
-	return names
+func (p Plan) targetTopics() []string {
+	return xslices.Map(p.Topics, func(t Topic) string { return t.As })
 }
 
 // checkTarget refuses a restore that would mix its records with others, or could not commit its groups' offsets. It sets

@@ -129,9 +129,6 @@ func headerChanges(src, dst []batch.RecordHeader) string {
 	if len(names) == 0 {
 		return "has them in another order"
 	}
-	var changes []string
-	for _, verb := range slices.Sorted(maps.Keys(names)) {
-		changes = append(changes, verb+" "+phrase.List(names[verb]))
-	}
+	changes := xslices.Map(slices.Sorted(maps.Keys(names)), func(verb string) string { return verb + " " + phrase.List(names[verb]) })
 	return strings.Join(changes, " and ")
 }

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
 )
@@ -68,10 +69,7 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 			return err
 		}
 		fmt.Fprintln(a.Stdout)
-		var gaps []string
-		for _, g := range l.Gaps {
-			gaps = append(gaps, fmt.Sprintf("%s (found at %s)", g, archive.TimeText(g.At)))
-		}
+		gaps := xslices.Map(l.Gaps, func(g archive.Gap) string { return fmt.Sprintf("%s (found at %s)", g, archive.TimeText(g.At)) })
 		writeLines(a.Stdout, "gap", gaps)
 		writeLines(a.Stdout, "keys", l.keyLines())
 		writeLines(a.Stdout, "transactions", archive.CutLines(l.Transactions))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/when"
 )
@@ -230,17 +232,7 @@ func groupNames(p checkpoint.Picture, named []string) []string {
 
 // positionsIn lists the group's positions that are meant. Those that a transaction holds count: the plan says so.
 func positionsIn(g checkpoint.Group, is func(checkpoint.Key) bool) []checkpoint.Key {
-	var out []checkpoint.Key
-	for k := range g.Offsets {
-		if is(k) {
-			out = append(out, k)
-		}
-	}
-	for k := range g.Unstable {
-		if is(k) {
-			out = append(out, k)
-		}
-	}
+	out := xslices.Filter(slices.AppendSeq(slices.Collect(maps.Keys(g.Offsets)), maps.Keys(g.Unstable)), is)
 	slices.SortFunc(out, checkpoint.Key.Compare)
 	return out
 }

@@ -80,16 +80,10 @@ func flinkJava(notes []string, places []reset.Position) string {
 func flinkSQL(notes []string, places []reset.Position) string {
 	var b strings.Builder
 	comment(&b, "-- ", notes)
-	for len(places) > 0 {
-		topic, n := places[0].Topic, 0
-		var offsets []string
-		for n < len(places) && places[n].Topic == topic {
-			offsets = append(offsets, fmt.Sprintf("partition:%d,offset:%d", places[n].Partition, places[n].Offset))
-			n++
-		}
-		fmt.Fprintf(&b, "\n-- WITH options of the table whose 'topic' is %s\n", sqlString(topic))
+	for own := range xslices.Runs(places, func(p *reset.Position) string { return p.Topic }) {
+		offsets := xslices.Map(own, func(p reset.Position) string { return fmt.Sprintf("partition:%d,offset:%d", p.Partition, p.Offset) })
+		fmt.Fprintf(&b, "\n-- WITH options of the table whose 'topic' is %s\n", sqlString(own[0].Topic))
 		fmt.Fprintf(&b, "'scan.startup.mode' = 'specific-offsets',\n'scan.startup.specific-offsets' = %s\n", sqlString(strings.Join(offsets, ";")))
-		places = places[n:]
 	}
 	return b.String()
 }

@@ -9,6 +9,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/topicsync/drift"
@@ -34,9 +35,7 @@ func (d *diagnosis) topics() {
 			continue
 		}
 		kind, c := finding.TopicNotCopied, model.Cause{Detail: first.Detail, Next: model.TopicAdvice(first.Remedy, d.Link.Name, first.Topic).Steps()}
-		for _, p := range same {
-			c.Items = append(c.Items, p.Topic)
-		}
+		c.Items = xslices.Map(same, func(p *api.TopicProblem) string { return p.Topic })
 		switch first.State {
 		case api.SplitBrain:
 			kind, c.Summary = finding.SplitBrain, "split brain: "+summary("topic", c.Items, " written to on "+d.Link.Source+" after the failover")
@@ -120,9 +119,7 @@ func (d *diagnosis) selection() {
 	}) {
 		c := d.add(finding.MaskUnmatched, model.Cause{Cost: "the field may have been copied in clear under another name",
 			Next: model.CmdTestRules.With(l.Name).In("", " lists the fields").Steps()})
-		for _, m := range same {
-			c.Items = append(c.Items, m.Link+":"+m.Topic)
-		}
+		c.Items = xslices.Map(same, func(m *api.MaskCount) string { return m.Link + ":" + m.Topic })
 		c.Summary = "mask " + same[0].Mask + " has matched nothing in " + phrase.List(c.Items)
 	}
 }

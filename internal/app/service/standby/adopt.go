@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/feature/takeover"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 	"lockstep/topicsync"
@@ -79,9 +80,7 @@ func (p *adoptionPlan) addTopics(ctx context.Context) error {
 	}
 	var parts []kafka.Part
 	for _, w := range wanted {
-		for _, part := range w.Dst.Parts {
-			parts = append(parts, kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: part.Partition})
-		}
+		parts = append(parts, logscan.PartsOf(w.Dst)...)
 	}
 	ends := dst.ListOffsets(requestCtx, parts, kafka.AtEnd, false)
 	starts := dst.ListOffsets(requestCtx, parts, kafka.AtStart, false)

@@ -71,10 +71,7 @@ func (s *State) previewGroupSync(ctx context.Context, name string, filter checkp
 	}
 	in := checkpoint.Input{Now: time.Now(), Source: checkpoint.LastSource(bases, nil), Lanes: lanes, Bases: bases,
 		Rules: checkpoint.Rules{Link: name, Sync: true, MaxRewind: 1 << 62, DstGroup: filter.Target}}
-	var names []string
-	for group := range bases {
-		names = append(names, filter.Target(group))
-	}
+	names := xslices.Map(slices.Collect(maps.Keys(bases)), filter.Target)
 	in.Target = checkpoint.Reread(ctx, s.Dst, names)
 	rows := checkpoint.Plan(in)
 	for i := range rows {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/when"
@@ -95,10 +96,7 @@ func (c KeyCheck) Run(ctx context.Context, topics []string) (found []LostKeys) {
 	topics = slices.Sorted(maps.Keys(cleanups))
 	meta, _ := c.Source.Metadata(ctx, topics...)
 	for _, topic := range topics {
-		var parts []kafka.Part
-		for _, p := range meta.Topics[topic].Parts {
-			parts = append(parts, kafka.Part{Topic: topic, Partition: p.Partition})
-		}
+		parts := xslices.Map(meta.Topics[topic].Parts, func(p kafka.PartMeta) kafka.Part { return kafka.Part{Topic: topic, Partition: p.Partition} })
 		link := c.Slice(topic)
 		older := c.omitsOlder(ctx, link, parts)
 		newer := c.omitsNewer(ctx, link, parts)

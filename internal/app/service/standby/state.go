@@ -185,11 +185,8 @@ func (s *State) Known(id model.Lane) (model.Identity, bool) {
 }
 
 // RepartitionedLanes returns the first partition of each topic that has been repartitioned.
-func (s *State) RepartitionedLanes() (lanes []model.Lane) {
-	for _, topic := range s.Repartitioned.Topics() {
-		lanes = append(lanes, model.Lane{Link: s.StateLog.Link(), Topic: topic})
-	}
-	return lanes
+func (s *State) RepartitionedLanes() []model.Lane {
+	return xslices.Map(s.Repartitioned.Topics(), func(topic string) model.Lane { return model.Lane{Link: s.StateLog.Link(), Topic: topic} })
 }
 
 // Copied reports whether the link has started to copy to a topic of the target.
