@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -55,9 +56,7 @@ func (l *RecentChanges) begin(r *http.Request, c call) (end func(result string))
 	change := &requestedChange{until: time.Now().Add(failoverWait)}
 	change.Change = Change{At: time.Now().UTC(), By: c.caller.Name, Action: clipped(c.intent.action), Subject: clipped(c.intent.subject),
 		Reason: clipped(c.intent.reason), Result: resultStarted}
-	if change.By == "" {
-		change.By = clipped(c.intent.claimedBy)
-	}
+	change.By = cmp.Or(change.By, clipped(c.intent.claimedBy))
 	if rest, ok := strings.CutPrefix(r.URL.Path, "/api/v1/links/"); ok { // the request has no path values yet
 		link, _, _ := strings.Cut(rest, "/")
 		change.Link = clipped(link)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,9 +45,7 @@ var ErrNeedsTLS = errors.New("the service accepts only HTTPS")
 // NewClient returns a client of the service at server ("http://127.0.0.1:7480"; empty: DefaultServer). It does no I/O.
 // A nil hc means a default HTTP client. Without a deadline, a query times out after 30 seconds, an order later.
 func NewClient(server string, hc *http.Client) (*Client, error) {
-	if server == "" {
-		server = DefaultServer
-	}
+	server = cmp.Or(server, DefaultServer)
 	u, err := url.Parse(server)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		shown := server[strings.LastIndex(server, "@")+1:] // without a password

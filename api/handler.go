@@ -213,8 +213,5 @@ func full[T any](s []T) []T {
 }
 
 func orDiscard(log *slog.Logger) *slog.Logger {
-	if log == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return log
+	return cmp.Or(log, slog.New(slog.DiscardHandler))
 }

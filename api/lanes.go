@@ -139,8 +139,7 @@ func Seconds(s float64) *float64 {
 	if math.IsNaN(s) || math.IsInf(s, 0) || s < 0 {
 		return nil
 	}
-	r := math.Round(s*1000) / 1000
-	return &r
+	return new(math.Round(s*1000) / 1000)
 }
 
 // RoundTripSeconds converts a round trip to seconds, in whole microseconds. Only an unknown round trip becomes 0.

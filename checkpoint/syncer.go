@@ -190,8 +190,7 @@ func (s *Syncer) release() { s.passToken <- struct{}{} }
 func (s *Syncer) publish(ctx context.Context, p Pass) {
 	s.logPass(p)
 	if s.cache.passFailure.Pending() {
-		steady := s.Last().Lasting()
-		p.Steady = &steady
+		p.Steady = new(s.Last().Lasting())
 	}
 	s.last.Store(&p)
 	s.logStateChanges(s.cache.changes)

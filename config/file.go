@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -235,9 +236,7 @@ func (f *fileReader) pairsAsList(at path, y *yaml.Node) *yaml.Node {
 
 func (f *fileReader) wrongKind(n *node, at path, y *yaml.Node) {
 	want := map[Type]string{TypeSection: "a section", TypeMap: "a section", TypeSeq: "a list", TypeList: "a list"}[n.Type]
-	if want == "" {
-		want = "a single value"
-	}
+	want = cmp.Or(want, "a single value")
 	allowed := n.allowed()
 	if n.Type == TypeSection {
 		allowed = strings.Join(n.names(), ", ")

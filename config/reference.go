@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -126,10 +127,7 @@ func (n *node) defaultText() string {
 
 // shown returns the key's default, or its example, as YAML.
 func (n *node) shown() string {
-	text := n.Default
-	if n.Example != "" {
-		text = n.Example
-	}
+	text := cmp.Or(n.Example, n.Default)
 	switch {
 	case n.Type == TypeList && text == "":
 		return "[]"

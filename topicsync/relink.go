@@ -32,8 +32,7 @@ func (s *Syncer) Narrow(ctx context.Context, next config.Link) error {
 func (s *Syncer) SetLink(link config.Link, links []config.Link) {
 	s.mu.Lock()
 	if s.previousLink == nil { // otherwise no pass has used the configuration that is being replaced
-		was := s.link
-		s.previousLink = &was
+		s.previousLink = new(s.link)
 	}
 	s.link = link
 	s.links = slices.Clone(links)

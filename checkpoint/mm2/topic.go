@@ -25,9 +25,7 @@ const (
 // ensureExists creates the topic if it is missing. It never alters an existing topic.
 func (tc *topicClient) ensureExists(ctx context.Context) error {
 	meta, err := tc.cluster.Metadata(ctx, tc.topic)
-	if err == nil {
-		err = meta.Topics[tc.topic].Err
-	}
+	err = cmp.Or(err, meta.Topics[tc.topic].Err)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		err = tc.create(ctx, len(meta.Brokers))
 		if err == nil {

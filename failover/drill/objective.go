@@ -51,8 +51,7 @@ func (d *drill) measureRPO(ctx context.Context, f *findings) (string, error) {
 	if l.Unknown > 0 {
 		f.add(NotRun, "", "", fmt.Sprintf("the end offsets of %d of %s are not known", l.Unknown, phrase.Count(l.Lanes, "partition")))
 	} else {
-		seconds := l.Took.Seconds()
-		d.report.RPO = RPO{Records: &l.Records, Seconds: &seconds}
+		d.report.RPO = RPO{Records: &l.Records, Seconds: new(l.Took.Seconds())}
 	}
 	if l.Behind > 0 {
 		f.add(Warning, "", "", fmt.Sprintf("%s did not catch up during the drill; the oldest record that is missing has waited for %s", phrase.Count(l.Behind, "partition"), shortTime(l.Took)))
@@ -72,8 +71,7 @@ func (d *drill) estimateRTO(context.Context, *findings) (string, error) {
 	part := func(name string, known bool, took time.Duration, how string) {
 		p := Part{Name: name, How: how}
 		if known {
-			seconds := took.Seconds()
-			p.Seconds = &seconds
+			p.Seconds = new(took.Seconds())
 		}
 		d.report.RTO.Parts = append(d.report.RTO.Parts, p)
 	}

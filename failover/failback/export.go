@@ -74,8 +74,7 @@ func (j *job) exportLanes(ctx context.Context, run *model.FailoverRun, out io.Wr
 		byTopic[l.Topic] += int64(n)
 	}
 	for i, r := range run.Plan.RPO { // replace the plan's counts with the exported ones
-		n := byTopic[r.Topic]
-		run.Plan.RPO[i].Records = &n
+		run.Plan.RPO[i].Records = new(byTopic[r.Topic])
 	}
 	return total, topic.Flush(ctx)
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -97,10 +98,7 @@ type brokerAnswer[T any] struct {
 }
 
 func (a brokerAnswer[T]) reason() error {
-	if a.err != nil {
-		return a.err
-	}
-	return errOmitted
+	return cmp.Or(a.err, errOmitted)
 }
 
 func askBrokers[T any](ctx context.Context, c *Cluster, byBroker map[int32][]located, call func(context.Context, int32, []located) (map[Part]T, error)) map[int32]brokerAnswer[T] {

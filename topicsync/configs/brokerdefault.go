@@ -3,17 +3,15 @@ package configs
 import (
 	"context"
 	"strconv"
-	"sync"
+	"sync/atomic"
 
 	"lockstep/internal/kafka"
 )
 
 // BrokerDefault reads a cluster's default min.insync.replicas, and caches it after the first success. It is safe for concurrent use.
 type BrokerDefault struct {
-	c *kafka.Cluster
-
-	mu     sync.Mutex // guards minISR; not held across I/O
-	minISR int
+	c      *kafka.Cluster
+	minISR atomic.Int64
 }
 
 // NewBrokerDefault returns a BrokerDefault of a cluster. It does no I/O.
@@ -21,11 +19,8 @@ func NewBrokerDefault(c *kafka.Cluster) *BrokerDefault { return &BrokerDefault{c
 
 // MinISR returns the brokers' default of min.insync.replicas, or 0 if it cannot be read.
 func (d *BrokerDefault) MinISR(ctx context.Context) int {
-	d.mu.Lock()
-	n := d.minISR
-	d.mu.Unlock()
-	if n > 0 {
-		return n
+	if n := d.minISR.Load(); n > 0 {
+		return int(n)
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -33,11 +28,10 @@ func (d *BrokerDefault) MinISR(ctx context.Context) int {
 	if err != nil || !ok {
 		return 0
 	}
-	if n, err = strconv.Atoi(text); err != nil {
+	n, err := strconv.Atoi(text)
+	if err != nil {
 		return 0
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.minISR = n
+	d.minISR.Store(int64(n))
 	return n
 }

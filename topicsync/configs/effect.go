@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,7 +39,7 @@ func effect(key string, source, target values) (text string, destroys bool) {
 	case key == KeyMinISR:
 		return fmt.Sprintf("writes with acks=all fail with fewer than %s in-sync replicas instead of %s", dstValue, srcValue), false
 	}
-	return fmt.Sprintf("the topic has %s=%s instead of %s", key, quoteEmpty(dstValue), quoteEmpty(srcValue)), false
+	return fmt.Sprintf("the topic has %s=%s instead of %s", key, cmp.Or(dstValue, `""`), cmp.Or(srcValue, `""`)), false
 }
 
 func cleanupEffect(source, target values) (text string, destroys bool) {
@@ -65,13 +66,6 @@ func retentionEffect(key string, lower bool) string {
 		return "the target " + what + " that the source keeps"
 	}
 	return "the target " + what + " later than the source, or never"
-}
-
-func quoteEmpty(value string) string {
-	if value == "" {
-		return `""`
-	}
-	return value
 }
 
 // setCommand returns the kafka-configs.sh command that sets a config on the target topic.

@@ -41,8 +41,7 @@ func Read(ctx context.Context, c *kafka.Cluster) ([]Limit, error) {
 	}
 	out := make([]Limit, 0, len(has))
 	for _, l := range slices.SortedFunc(maps.Keys(has), limit.compare) {
-		value := has[l]
-		out = append(out, Limit{Of: l.entity.components(), Key: l.key, Value: &value})
+		out = append(out, Limit{Of: l.entity.components(), Key: l.key, Value: new(has[l])})
 	}
 	return out, nil
 }

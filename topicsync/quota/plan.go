@@ -199,6 +199,5 @@ func text(v *float64) *string {
 	if v == nil {
 		return nil
 	}
-	s := strconv.FormatFloat(*v, 'f', -1, 64)
-	return &s
+	return new(strconv.FormatFloat(*v, 'f', -1, 64))
 }

@@ -109,8 +109,7 @@ var looksLikeThreshold = regexp.MustCompile(`^[0-9][0-9.hms]*$`)
 // given returns a flag's text, nil when the command line does not have it: an empty one is a mistake and not none.
 func given(cmd *cobra.Command, flag string) *string {
 	if f := cmd.Flags().Lookup(flag); f.Changed {
-		text := f.Value.String()
-		return &text
+		return new(f.Value.String())
 	}
 	return nil
 }

@@ -62,10 +62,8 @@ func (t *threshold) String() string {
 		return ""
 	case t.inTime:
 		return config.Duration(t.wait).String()
-	case t.records == 1:
-		return "1 record"
 	}
-	return strconv.FormatInt(t.records, 10) + " records"
+	return phrase.Count(t.records, "record")
 }
 
 // lagSubject is one lane or group that is judged.

@@ -341,12 +341,7 @@ func (c *converter) readConnector(class *entry, config keys) *connector {
 	if source == nil {
 		class.refuse("has no source.cluster.alias")
 	}
-	k.source, k.target = k.text(source, ""), k.text(target, "")
-	if k.source == "" {
-		k.source = "source"
-	}
-	if k.target == "" {
-		k.target = "target"
-	}
+	k.source = cmp.Or(k.text(source, ""), "source")
+	k.target = cmp.Or(k.text(target, ""), "target")
 	return k
 }

@@ -1,6 +1,7 @@
 package mm2config
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -161,10 +162,7 @@ func isTrue(e *entry) bool { return e != nil && strings.EqualFold(e.value, "true
 
 // starts reports whether MirrorMaker 2 starts a Connect worker for the pair.
 func (d dedicated) starts(p pair) bool {
-	heartbeats := d.all[p.prefix()+"emit.heartbeats.enabled"]
-	if heartbeats == nil {
-		heartbeats = d.all["emit.heartbeats.enabled"]
-	}
+	heartbeats := cmp.Or(d.all[p.prefix()+"emit.heartbeats.enabled"], d.all["emit.heartbeats.enabled"])
 	if heartbeats.padded() && strings.EqualFold(heartbeats.value, "true") {
 		heartbeats.warn("has blanks after true, so MirrorMaker 2 emits heartbeats only for enabled flows, and so does Lockstep: remove the blanks")
 	}
@@ -173,10 +171,7 @@ func (d dedicated) starts(p pair) bool {
 
 // enabled returns the key that enables a flow, or disables it.
 func (d dedicated) enabled(p pair) *entry {
-	if e := d.all[p.prefix()+"enabled"]; e != nil {
-		return e
-	}
-	return d.all["enabled"]
+	return cmp.Or(d.all[p.prefix()+"enabled"], d.all["enabled"])
 }
 
 func (c *converter) readFlow(d dedicated, p pair) {
@@ -195,9 +190,7 @@ func (c *converter) readFlow(d dedicated, p pair) {
 	if at.padded() && !isOff(at) {
 		at.warn("has blanks after its value; the flow runs, but MirrorMaker 2 would not start it with heartbeats disabled")
 	}
-	if at == nil {
-		at = d.all["clusters"]
-	}
+	at = cmp.Or(at, d.all["clusters"])
 	k := connector{pair: p, at: at, config: d.connector(p), worker: maps.Clone(d.clusters[p.target])}
 	for _, name := range []string{"key.converter", "value.converter", "header.converter", "config.storage.topic", "offset.storage.topic"} {
 		if d.all[name] != nil { // for these keys, the one without an alias wins

@@ -45,9 +45,7 @@ func (m *Matcher) readGroups(ctx context.Context) (groupOffsets, error) {
 		return g, fmt.Errorf("read the committed offsets on the target: %w", err)
 	}
 	p, err := checkpoint.Observe(ctx, m.src, func(group string) bool { return filter.Excludes(group) == "" })
-	if err == nil {
-		err = p.Partial
-	}
+	err = cmp.Or(err, p.Partial)
 	if kafka.Unsupported(err) {
 		return g, nil
 	}

@@ -263,8 +263,7 @@ func (m *Mover) recordJSON(v reset.Move, off int64) *recordJSON {
 	}
 	out := &recordJSON{Offset: &r.Offset, Time: timeText(r.Time)}
 	if r.Key != nil {
-		q := strconv.Quote(string(r.Key))
-		out.Key = &q
+		out.Key = new(strconv.Quote(string(r.Key)))
 	}
 	return out
 }

@@ -261,8 +261,7 @@ func (o oneSide) part(group, side string, k checkpoint.Key) sidePart {
 	if c, has := o.groups.Groups[group].Offsets[k]; has {
 		out.Position, out.Metadata = &c.Offset, &c.Metadata
 		if out.End != nil {
-			lag := max(0, log.End-c.Offset)
-			out.Lag = &lag
+			out.Lag = new(max(0, log.End-c.Offset))
 		}
 	}
 	return out

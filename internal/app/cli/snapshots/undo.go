@@ -68,8 +68,7 @@ func (v *archive) undoer(ctx context.Context, name, cluster string, whole bool) 
 	undone, _, _ := strings.Cut(s.Before.Does, " (") // of an undo, not what that undid
 	r := &restorer{Mover: move.Mover{Cluster: c, Does: fmt.Sprintf("undo %s (%s)", name, undone), Whole: whole, Spare: true}}
 	if len(s.Before.Positions) > 0 {
-		kept := s.Before.Kept(s.Cluster)
-		r.Undoes = &kept
+		r.Undoes = new(s.Before.Kept(s.Cluster))
 		r.Targets = func(ctx context.Context) ([]reset.Target, checkpoint.Picture, error) {
 			return presently(ctx, c, s, s.Before.Undo())
 		}

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"strings"
@@ -121,10 +122,7 @@ func checkBrokers(text string, brokers []string) model.NextStep {
 
 // outage returns the cause for a cluster that cannot be used, the target's before the source's; nil if both can.
 func (d *diagnosis) outage() *model.Cause {
-	if c := d.find(targetDown, targetLogin); c != nil {
-		return c
-	}
-	return d.find(sourceDown, sourceLogin)
+	return cmp.Or(d.find(targetDown, targetLogin), d.find(sourceDown, sourceLogin))
 }
 
 // IsOutage reports whether a cause is a cluster that does not respond.
