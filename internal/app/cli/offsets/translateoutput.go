@@ -50,7 +50,6 @@ func (t translation) asked(o api.Offset) *int64 {
 // unanswered returns an error, for the exit code, if an offset or a named group has no translation.
 func (t translation) unanswered() error {
 	lost, all := 0, 0
-	with := make(map[string]bool)
 	for _, o := range t.offsets {
 		switch {
 		case o.State == api.OffsetUnknown:
@@ -59,14 +58,10 @@ func (t translation) unanswered() error {
 		case answered(o):
 			all++
 		}
-		with[o.Group] = with[o.Group] || o.State != api.OffsetNotCopied
 	}
-	for _, g := range t.query.groups {
-		if !with[g] {
-			lost++
-			all++
-		}
-	}
+	lonely := len(t.lonely())
+	lost += lonely
+	all += lonely
 	switch {
 	case lost == 0:
 		return nil

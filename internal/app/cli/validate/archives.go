@@ -44,14 +44,7 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 		v.transactions(ctx, what+" transactions", a.Source, src)
 		checked = append(slices.Clone(topics), cut.OffsetsTopic) // a grant for all topics may exclude it
 	}
-	f := finding{What: fmt.Sprintf("permissions on cluster %s for %s", a.Source, what), Result: resultOK}
-	r, err := grants.Look(ctx, v.clusters[a.Source], grants.NeededByArchive(a, topics), checked)
-	if err == nil {
-		err = f.permissions("archive", r, v.admin(a.Source))
-	}
-	if err != nil {
-		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
-	}
+	f, _ := v.checkGrants(ctx, a.Source, what, "archive", grants.NeededByArchive(a, topics), checked)
 	v.found = append(v.found, f)
 }
 

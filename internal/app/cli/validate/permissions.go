@@ -56,14 +56,7 @@ func (v *validator) failbackPermissions(ctx context.Context, l config.Link, ofLi
 	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
-	f := finding{What: fmt.Sprintf("permissions on cluster %s for a failback of link %s", l.Target, l.Name), Result: resultOK}
-	r, err := grants.Look(ctx, v.clusters[l.Target], needed, nil)
-	if err == nil {
-		err = f.permissions("link", r, v.admin(l.Target))
-	}
-	if err != nil {
-		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
-	}
+	f, _ := v.checkGrants(ctx, l.Target, "a failback of link "+l.Name, "link", needed, nil)
 	if f.Result == resultFailed {
 		f.Result, f.Detail = resultWarning, f.Detail+": a failback cannot export records that were never copied"
 	}
@@ -126,21 +119,30 @@ func (v *validator) permissionsOn(ctx context.Context, p *pair, side grants.Side
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	own.Snapshots = v.cfg.Snapshots.Every > 0 && slices.Contains(v.cfg.SnapshotClusters(), cluster)
-	f := finding{What: fmt.Sprintf("permissions on cluster %s for link %s", cluster, l.Name), Result: resultOK}
 	needed := grants.Needed(l, side, own)
 	checked := own.Existing
 	if l.KeepsTransactions() && side == grants.Source {
 		checked = append(slices.Clone(checked), cut.OffsetsTopic) // a grant for all topics may exclude it
 	}
-	r, err := grants.Look(ctx, v.clusters[cluster], needed, checked)
+	f, r := v.checkGrants(ctx, cluster, "link "+l.Name, "link", needed, checked)
+	if r != nil {
+		p.acls[side] = *r
+	}
+	v.found = append(v.found, f)
+}
+
+// checkGrants returns the finding on the ACLs that a link or an archive needs on a cluster, and their report, or nil if they cannot be read.
+func (v *validator) checkGrants(ctx context.Context, cluster, purpose, user string, needed []grants.Grant, topics []string) (f finding, report *grants.Report) {
+	f = finding{What: fmt.Sprintf("permissions on cluster %s for %s", cluster, purpose), Result: resultOK}
+	r, err := grants.Look(ctx, v.clusters[cluster], needed, topics)
 	if err == nil {
-		p.acls[side] = r
-		err = f.permissions("link", r, v.admin(cluster))
+		report = &r
+		err = f.permissions(user, r, v.admin(cluster))
 	}
 	if err != nil {
 		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
 	}
-	v.found = append(v.found, f)
+	return f, report
 }
 
 // admin returns a function that gives the brokers and principal for the printed kafka-acls.sh commands. That function fails if
