@@ -117,7 +117,7 @@ func (s *sides) cluster(side string) (*kafka.Cluster, error) {
 	return s.Named(name)
 }
 
-// onSource returns the reverse of onTarget, which gives "" for a topic that is no mirror. A name made by topics.renames may not
+// onSource returns the reverse of TargetTopic, which gives "" for a topic that is no mirror. A name made by topics.renames may not
 // show its source topic, so the link's stored lanes decide. Without a state topic, the patterns alone do.
 func (s *sides) onSource(ctx context.Context) (func(topic string) string, error) {
 	stored := make(map[string]string)

@@ -60,7 +60,7 @@ func printed(t *testing.T, output string, q translateQuery, os []api.Offset) (st
 	t.Helper()
 	var out, errs bytes.Buffer
 	a := &app{&command.Env{Terminal: ui.Terminal{Stdout: ui.WithWidth(&out, 80), Stderr: &errs, Output: output}}}
-	if err := a.printTranslated(newTranslation(q, os)); err != nil {
+	if err := a.printTranslated(translation{q, os}); err != nil {
 		t.Fatal(err)
 	}
 	return out.String(), errs.String()
@@ -188,7 +188,7 @@ func TestTranslate_Unanswered(t *testing.T) {
 		"one of two without any":      {[]string{"a", "b"}, []api.Offset{position("b", api.OffsetExact)}, ui.ExitPartial},
 		"no group at all of all ones": {nil, nil, ui.ExitOK},
 	} {
-		err := newTranslation(translateQuery{groups: c.groups}, c.os).unanswered()
+		err := translation{translateQuery{groups: c.groups}, c.os}.unanswered()
 		code := ui.ExitOK
 		if err != nil {
 			code = ui.ExitCode(err)
@@ -203,7 +203,7 @@ func TestTranslate_OnePlaceForEachPartition(t *testing.T) {
 	t.Parallel()
 	a := &app{&command.Env{Terminal: ui.Terminal{Stdout: &bytes.Buffer{}, Stderr: &bytes.Buffer{}, Output: formatSpark}}}
 	twice := []api.Offset{groupAnswer()[0], groupAnswer()[0]}
-	if err := a.printTranslated(newTranslation(translateQuery{stdin: true}, twice)); err == nil || ui.ExitCode(err) != ui.ExitUsage {
+	if err := a.printTranslated(translation{translateQuery{stdin: true}, twice}); err == nil || ui.ExitCode(err) != ui.ExitUsage {
 		t.Errorf("one partition given twice: %v", err)
 	}
 }
