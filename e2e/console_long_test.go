@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -257,6 +259,10 @@ func TestConsole_ByKeyboardOnly(t *testing.T) {
 	b.shows("dialog", "Done")
 	use("button", "Close")
 	c.opensAgain(c.topic, 1)
+	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) { // a plan reads the lanes' stored report, which follows within a second
+		plan, err := c.client.PlanFailover(t.Context(), c.link(), model.FailoverOptions{})
+		return plan.Safe == "yes", fmt.Sprint(plan.Because, err)
+	})
 
 	use("link", "Overview")
 	b.answers("Yes")

@@ -54,16 +54,19 @@ func (c *Cluster) MayDescribeCluster(ctx context.Context) bool {
 	if denied, known := c.access.get(clusterResource); known {
 		return !denied
 	}
-	ctx, cancel := context.WithTimeout(ctx, BrokerPatience)
+	probing, cancel := context.WithTimeout(ctx, BrokerPatience)
 	defer cancel()
-	if c.Require(ctx, kmsg.DescribeCluster) != nil {
+	if c.Require(probing, kmsg.DescribeCluster) != nil {
 		return true
 	}
-	resp, err := hedged(ctx, func(ctx context.Context) (*kmsg.DescribeClusterResponse, error) {
+	resp, err := hedged(probing, func(ctx context.Context) (*kmsg.DescribeClusterResponse, error) {
 		req := kmsg.NewPtrDescribeClusterRequest()
 		req.IncludeClusterAuthorizedOperations = true
 		return req.RequestWith(ctx, c.probe)
 	})
+	if err != nil && ctx.Err() != nil {
+		return true // this caller has given up, which tells the others nothing
+	}
 	denied := err == nil && resp.ErrorCode == 0 && resp.ClusterAuthorizedOperations == 0
 	listed := err == nil && resp.ErrorCode == 0 && resp.ClusterAuthorizedOperations >= 0
 	c.access.set(configsResource, listed && resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) == 0)
