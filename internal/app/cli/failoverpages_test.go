@@ -28,11 +28,10 @@ func TestOnCall_FailbackPageRunsAsPrinted(t *testing.T) {
 	o.run("failback plan", "safe: yes")
 	o.run("failback run")
 	o.copies(o.backup, o.primary)
-	o.pending = slices.Concat(o.pending[2:], o.pending[:2]) // the page checks the first failback
+	o.pending = slices.Concat(o.pending[1:], o.pending[:1]) // the page checks the first failback
 	o.watch("status", "dr primary backup idle", "dr-back backup primary copying")
 	o.run("verify", "dr-back")
-	o.run("failover run")
-	o.run("failback run")
+	o.run("switchover", "primary is active")
 	o.copies(o.primary, o.backup)
 }
 
