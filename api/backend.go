@@ -51,6 +51,11 @@ type GapReader interface {
 	Gaps(ctx context.Context, link string) ([]Gap, error)
 }
 
+// DifferenceReader is a Backend that lists the records that only one cluster of a link has. It reads both for a few seconds.
+type DifferenceReader interface {
+	Differences(ctx context.Context, link string) (Differences, error)
+}
+
 // Translator translates offsets of a link. It returns one result per requested offset, in the same order, and then one per
 // committed offset of the requested groups, by group, topic and partition. An offset without a translation is OffsetUnknown,
 // not an error; an unknown group is NotFound.

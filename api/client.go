@@ -176,6 +176,12 @@ func (c *Client) Gaps(ctx context.Context, link string) ([]Gap, error) {
 	return out.Gaps, err
 }
 
+// Differences returns the records that only one cluster of a link has.
+func (c *Client) Differences(ctx context.Context, link string) (out Differences, _ error) {
+	err := c.get(ctx, &out, nil, "api", "v1", "links", link, "differences")
+	return out, err
+}
+
 // Lag returns the lag of every lane of a link.
 func (c *Client) Lag(ctx context.Context, link string) ([]Lag, error) {
 	var out LagAnswer

@@ -92,3 +92,17 @@ func (h *handler) gaps(w http.ResponseWriter, r *http.Request, p page) {
 	out.Gaps, out.Total = pick(p, gaps, func(g *Gap) bool { return p.hasTopic(g.Topic) && p.findsPartition(g.Topic, g.Partition, "") })
 	h.answer(w, r, out, err)
 }
+
+type differencesHandler struct {
+	*handler
+	reader DifferenceReader
+}
+
+func (h differencesHandler) list(w http.ResponseWriter, r *http.Request, p page) {
+	out, err := h.reader.Differences(r.Context(), r.PathValue("link"))
+	out.Schema = Schema
+	out.Differences, out.Total = pick(p, out.Differences, func(d *RecordDifference) bool {
+		return p.hasTopic(d.Topic) && p.findsPartition(d.Topic, d.Partition, "")
+	})
+	h.answer(w, r, out, err)
+}

@@ -113,6 +113,8 @@ func checkOrderFields(o model.Order, f orderForm) *Error {
 		return BadRequest("omit the field \"to\"", "%s takes no offset", o.Kind)
 	case o.To < 0:
 		return BadRequest("an offset is a number, 0 or greater", "offset %d is not allowed", o.To)
+	case o.DropUnsaved && o.Kind != model.OrderRebuild:
+		return BadRequest("omit the field \"drop_unsaved\"", "%s exports no records", o.Kind)
 	case o.Match && o.Kind != model.OrderAdopt:
 		return BadRequest("omit the field \"match\"", "%s compares no records", o.Kind)
 	case o.Match && o.From == "latest":

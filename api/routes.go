@@ -44,6 +44,9 @@ func (h *handler) routes() []route {
 		{method: post, pattern: link + "/translate", role: RoleViewer, serve: h.translate},
 		{method: post, pattern: link + "/orders", role: RoleViewer, serve: h.order, intent: intentOf(orderHint, orderIntent), long: true},
 	}...)
+	if b, ok := h.backend.(DifferenceReader); ok {
+		all = append(all, route{method: get, pattern: link + "/differences", role: RoleViewer, serve: h.paged(differencesHandler{h, b}.list)})
+	}
 	if k, ok := h.backend.(FailoverKeeper); ok {
 		f := failoverHandler{h, k, model.KindFailover}
 		all = append(all, []route{

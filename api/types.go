@@ -294,6 +294,23 @@ type LaneDetail struct {
 	Gaps              []Gap  `json:"gaps"`
 }
 
+// RecordDifference is records that only one cluster of a link has.
+type RecordDifference struct {
+	Link    string `json:"link"`
+	Cluster string `json:"cluster"` // the one that has them
+	model.Difference
+}
+
+// Differences is the response to GET …/differences.
+type Differences struct {
+	Schema      int                `json:"schema"`
+	Differences []RecordDifference `json:"differences"`
+	// Total counts the differences on all pages.
+	Total int `json:"total"`
+	// Incomplete says why the list may lack records, as while the source does not respond.
+	Incomplete string `json:"incomplete,omitempty"`
+}
+
 // Gaps is the response to GET …/gaps.
 type Gaps struct {
 	Schema int   `json:"schema"`

@@ -96,7 +96,7 @@ func (j *job) complete(ctx context.Context, run *model.FailoverRun) (Result, err
 		res.Left = "not all pending records are appended, so resume before applications start: " + phrase.Clauses(err.Error(), model.DenialAdvice(err.Error()).String())
 	}
 	settled := j.observeAfterSettle(ctx, run)
-	run.Plan.RPO = f.countLeftOut(risks(settled))
+	run.Plan.RPO = f.countLeftOut(sumRisks(settled, j.countedLosses(ctx, &settled, countInRun)))
 	f.progress.HeldBy = ""
 	run.Plan.Transactions = withCut(j.recordsAtRisk(ctx, settled.Lanes), f.report(run.Began))
 	return res, nil

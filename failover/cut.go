@@ -172,6 +172,7 @@ func (f *cutFacts) countLeftOut(risks []model.TopicRisk) []model.TopicRisk {
 		if f != nil && f.fault == "" && r.Records != nil && *r.Records < f.progress.LeftOut[r.Topic] {
 			risks[i].Records = new(f.progress.LeftOut[r.Topic])
 			risks[i].Bytes = nil
+			risks[i].Count = model.CountEstimate
 		}
 	}
 	return risks

@@ -84,6 +84,9 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		p.Problems = append(p.Problems, r.Finding(finding.FailedOver))
 	}
 	plan := buildPlan(p, o, j.actions(nil))
+	if !o.Planned && p.cut == nil { // a cut's records are not on the target yet
+		plan.RPO = sumRisks(p, s.countedLosses(ctx, &p, countInRun))
+	}
 	if state.Whole == nil { // otherwise the run has them
 		plan.Transactions = p.planCut(j.recordsAtRisk(ctx, p.Lanes))
 	}
@@ -96,7 +99,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 // buildPlan returns the steps, the expected loss and the verdict of a failover from the observed state p.
 func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
 	return finding.VerdictOf(Judge(p, o)).In(model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, Excluded: p.scope.Excluded, At: p.At.UTC(),
-		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Groups: outcomes(p.Groups), Offsets: p.offsets.compared})
+		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Earlier: p.sumEarlier(), Groups: outcomes(p.Groups), Offsets: p.offsets.compared})
 }
 
 // LinkStop returns the stop of the whole link, if there is one that has not been lifted.

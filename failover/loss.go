@@ -12,10 +12,9 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
-	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
-	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -34,8 +33,11 @@ type Aftermath struct {
 	Intruder *Intruder
 	Records  int64 // the sum of Risks; a topic without a count adds the failover's estimate (Plan.RPO), unless it is Unreadable
 	Known    bool  // false if the source may have held more than Records
+	// Tally is Records with the time that they span. It says whether they are a bound.
+	Tally model.Tally
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
 	Unreadable []string
+	lost       difference.List
 	uncertain  map[string]uncertainty // by topic
 	unreserved []string               // the partitions whose loss reaches beyond their reserve
 }
@@ -83,40 +85,71 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		a.Intruder, a.Source = s.newWatch().Look(ctx, stop)
 	}
 	a.addLanes(p.Lanes, run, s.Journal.Frozen(s.Link.Name, run.ID), uncertain)
-	estimates := countsByTopic(run.Plan.RPO)
-	a.Risks = risks(p)
-	if counted {
-		a.Risks = s.countedRisks(ctx, p)
+	if !counted {
+		p.Source = a.Source
+	}
+	losses := s.countedLosses(ctx, &p, watchTimeout)
+	a.Risks, a.lost = sumRisks(p, losses), difference.Join(losses)
+	if !counted {
+		a.raiseTo(run.Plan.RPO)
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.Risks = run.Plan.RPO // a planned run read the end offsets after the producers had stopped
-		counted = true
+		a.lost = nil
+		lackingWave := false // the run did not wait for the topics of earlier waves
 		for _, r := range a.Risks {
-			if r.Records != nil && !r.AtLeast && !p.waves[r.Topic].lacking { // the run did not wait for the topics of earlier waves
+			lackingWave = lackingWave || p.waves[r.Topic].lacking
+			if r.Records != nil && !r.AtLeast && !p.waves[r.Topic].lacking {
 				delete(a.uncertain, r.Topic)
 			}
 		}
+		counted = counted || !lackingWave
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
-	a.sumRecords(estimates)
+	if stored, ok := s.Differences.Loss(run.ID); ok && !a.Known {
+		a.Risks, a.lost, a.Known = stored.Risks, stored.List, true
+	}
+	a.sumRecords(run.Plan.RPO)
 	return a, ctx.Err()
+}
+
+// StoreLoss stores a known loss that has changed, so that it stays known if the source fails again.
+func (s *Standby) StoreLoss(ctx context.Context, run string, a Aftermath) error {
+	stored, ok := s.Differences.Loss(run)
+	was := model.SumRisks(stored.Risks)
+	worse := a.Tally.Count != model.CountExact && was.Count == model.CountExact
+	if !a.Known || ok && (was.Records == a.Records && was.Count == a.Tally.Count || worse) {
+		return nil
+	}
+	return s.Differences.PutLoss(ctx, run, difference.Loss{Risks: xslices.Filter(a.Risks, model.TopicRisk.Lacks), List: a.lost}, s.State().InEffect)
+}
+
+// raiseTo takes the run's own count of a topic where that is higher. The run has seen end offsets and pending records that no
+// node has reported.
+func (a *Aftermath) raiseTo(ofRun []model.TopicRisk) {
+	own := risksByTopic(ofRun)
+	for i, r := range a.Risks {
+		if own[r.Topic].Tally().Records > r.Tally().Records {
+			a.Risks[i] = own[r.Topic]
+		}
+	}
 }
 
 // addLanes sets Lost and each topic's uncertainty. It sets Readable to -1 in the lanes whose loss cannot be counted. frozen has
 // the lanes as the failover saw them.
 func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[model.Lane]Frozen, uncertain map[model.Lane]uncertainty) {
-	estimates := countsByTopic(run.Plan.RPO)
+	estimates := risksByTopic(run.Plan.RPO)
 	a.uncertain = make(map[string]uncertainty)
 	for i := range lanes {
 		l := &lanes[i]
 		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // a finished wave's own topics are marked Moved too, but their loss counts here
-		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && estimates[l.Topic] != nil {
+		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && estimates[l.Topic].Records != nil {
 			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
 		}
 		l.Extra = l.Extra && (l.Found || frozen[l.Lane].Readable <= 0) // otherwise the source did have the partition
-		for _, g := range pending.LeftOut(l.State) {
-			a.Lost = append(a.Lost, model.Lost{Topic: l.Topic, Partition: l.Partition, From: g.From, To: &g.To})
+		for _, d := range (difference.Lane{State: l.State}).LeftOut() {
+			a.Lost = append(a.Lost, model.Lost{Topic: l.Topic, Partition: l.Partition, From: d.From, To: &d.To})
 		}
 		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
@@ -138,13 +171,19 @@ func (a *Aftermath) addLanes(lanes []Lane, run model.FailoverRun, frozen map[mod
 	}
 }
 
-// sumRecords sets Records. estimates are the failover's own counts, by topic.
-func (a *Aftermath) sumRecords(estimates map[string]*int64) {
+// sumRecords sets Records and Tally. ofRun are the failover's own counts.
+func (a *Aftermath) sumRecords(ofRun []model.TopicRisk) {
+	own := risksByTopic(ofRun)
 	for _, r := range a.Risks {
-		if r.Records != nil || a.uncertain[r.Topic] != mirrorUnreadable {
-			a.Records += *cmp.Or(r.Records, estimates[r.Topic], new(int64))
+		if r.Records == nil && a.uncertain[r.Topic] != mirrorUnreadable {
+			r = own[r.Topic]
 		}
+		a.Tally = a.Tally.Plus(r.Tally())
 	}
+	if a.Known && (a.Tally.Records == 0 || a.Tally.Count == "") {
+		a.Tally.Count = model.CountExact
+	}
+	a.Records = a.Tally.Records
 }
 
 // lostRange returns the source offsets that were never copied. For a lane without stored state (not Found) they begin at the
@@ -172,12 +211,12 @@ func (l *Lane) lostRange(endAtFailover int64) model.Lost {
 	return lost
 }
 
-func countsByTopic(risks []model.TopicRisk) map[string]*int64 {
-	counts := make(map[string]*int64, len(risks))
+func risksByTopic(risks []model.TopicRisk) map[string]model.TopicRisk {
+	out := make(map[string]model.TopicRisk, len(risks))
 	for _, r := range risks {
-		counts[r.Topic] = r.Records
+		out[r.Topic] = r
 	}
-	return counts
+	return out
 }
 
 // unknown returns the topics without an exact count.
@@ -265,19 +304,6 @@ func (s *Standby) addUnmirrored(ctx context.Context, p *Picture) error {
 	return err
 }
 
-// countedRisks returns each topic's loss in records, not offsets: it reads the uncopied range, to exclude transaction markers
-// and the like. The callback returns a correction to l.Missing(), the number of uncopied offsets. inHoles adds the records
-// that were already missing from a mirror adopted from another replicator.
-func (s *Standby) countedRisks(ctx context.Context, p Picture) []model.TopicRisk {
-	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
-	defer cancel()
-	log := logscan.Log{Cluster: s.Src, Isolation: logscan.IsolationOf(s.Link.Isolation != "read_uncommitted")}
-	return sumRisks(p, func(l *Lane) int64 {
-		log.Part = kafka.Part{Topic: l.Topic, Partition: l.Partition}
-		return l.inHoles(0) + log.Count(ctx, l.Readable-l.Missing(), l.Readable) - l.Missing()
-	})
-}
-
 // advanceOpenLanes advances stored cursors, which may lag, to the last copied record on the target. It skips lanes whose final
 // cursor a failover has stored (Ended). A lane that cannot be read is marked as not found.
 func (s *Standby) advanceOpenLanes(ctx context.Context, lanes []Lane) {
@@ -322,7 +348,7 @@ func (a Aftermath) lossText() string {
 	case a.Known && a.Records == 0:
 		return "nothing was lost: the copy had reached the end of the old source's partitions"
 	case a.Known:
-		return "the failover lost " + phrase.GroupedCount(a.Records, "record")
+		return "the failover lost " + difference.TextWithSpan(a.Tally)
 	case a.Source == nil:
 		var clauses []string
 		for d := mirrorUnreadable; d > certain; d-- {

@@ -15,6 +15,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/kafka"
@@ -67,6 +68,7 @@ type Picture struct {
 	Problems []model.Finding
 
 	scope     linkstate.Scope
+	account   difference.Account
 	undeleted map[model.Lane]bool // see findUndeleted
 	waves     map[string]waveLoss
 	offsets   offsetFacts
@@ -273,7 +275,7 @@ func (s *Standby) readStoredState(ctx context.Context, o model.FailoverOptions, 
 // storedState returns the link-wide fields of a Picture from the state topic. The inventory is narrowed to the topics of a wave.
 func (s *Standby) storedState(scope linkstate.Scope) Picture {
 	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
-		Problems: slices.Clone(s.Problems), cut: s.storedCut(), scope: scope, FailedOver: slices.Sorted(maps.Keys(s.State().Stopped())),
+		Problems: slices.Clone(s.Problems), cut: s.storedCut(), scope: scope, account: s.Differences.Account(), FailedOver: slices.Sorted(maps.Keys(s.State().Stopped())),
 		Pauses: xslices.Filter(s.View.Pauses(), func(p model.Pause) bool { return !p.Final })}
 	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
 		p.Reported = beat.At

@@ -7,23 +7,29 @@ import (
 	"time"
 
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/feature/pending"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/model"
 )
 
-// risks returns the loss that a failover would cause in each topic: the uncopied offsets, and the holes of an adopted copy.
-func risks(p Picture) []model.TopicRisk {
-	return sumRisks(p, func(l *Lane) int64 { return l.inHoles(0) })
-}
+// risks returns the loss that a failover would cause in each topic, without reading records.
+func risks(p Picture) []model.TopicRisk { return sumRisks(p, p.losses()) }
 
 // lagRisks is like risks, but leaves out the holes of adopted copies.
-func lagRisks(p Picture) []model.TopicRisk { return sumRisks(p, func(*Lane) int64 { return 0 }) }
+func lagRisks(p Picture) []model.TopicRisk {
+	losses := p.losses()
+	for i, l := range losses {
+		losses[i].List = l.List.Where(func(d model.Difference) bool { return d.Reason != model.DiffersByHole })
+	}
+	return sumRisks(p, losses)
+}
 
-// sumRisks sums the missing offsets of each topic. adjust returns a correction to one lane's count. A topic's Records is nil
-// if the count of any of its lanes is unknown. Bytes is an estimate from the mean record size.
-func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
+// sumRisks sums the losses of p's lanes by topic. A topic's Records is nil if the count of any of its lanes is unknown. Bytes is an
+// estimate from the mean record size.
+func sumRisks(p Picture, losses []difference.Listed) []model.TopicRisk {
 	out := []model.TopicRisk{}
 	for _, lanes := range byTopic(p.Lanes) {
+		lost := difference.Join(losses[:len(lanes)]).Sum()
+		losses = losses[len(lanes):]
 		if slices.ContainsFunc(lanes, func(l Lane) bool { return l.Moved && l.Seen.Reason.HidesLag() }) {
 			if wave := p.waves[lanes[0].Topic]; wave.lacking {
 				out = append(out, wave.TopicRisk)
@@ -31,8 +37,6 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 			continue // the topic's own wave has counted its loss, and a new topic of that name is not copied
 		}
 		r := model.TopicRisk{Topic: lanes[0].Topic}
-		size := meanSize(lanes)
-		var records, bytes int64
 		var lag float64
 		known, lagKnown := true, true
 		for _, l := range lanes {
@@ -41,11 +45,6 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 				known = false
 				continue
 			}
-			records += n + adjust(&l)
-			for _, g := range pending.LeftOut(l.State) {
-				records += g.Records
-			}
-			bytes = records * size
 			r.AtLeast = r.AtLeast || l.Seen.OpenTransaction && !l.deleted()
 			if n > 0 {
 				lag = max(lag, l.leastLag())
@@ -57,11 +56,14 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 			if !l.Extra && (r.AsOf.IsZero() || l.AsOf.Before(r.AsOf)) {
 				r.AsOf = l.AsOf.UTC()
 			}
+			if !l.Extra && p.outdated(&l) {
+				lost.Count = model.CountEstimate
+			}
 		}
 		if known {
-			r.Records = &records
-			if size > 0 || records == 0 {
-				r.Bytes = &bytes
+			r = r.Counted(lost)
+			if size := meanSize(lanes); size > 0 || lost.Records == 0 {
+				r.Bytes = new(lost.Records * size)
 			}
 			if lagKnown {
 				r.Seconds = &lag

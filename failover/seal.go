@@ -190,7 +190,7 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 		res.Left = phrase.Clauses(res.Left, "consumers may read empty records: "+err.Error())
 	}
 	settled := j.observeAfterSettle(ctx, run)
-	run.Plan.RPO = risks(settled)
+	run.Plan.RPO = sumRisks(settled, j.countedLosses(ctx, &settled, countInRun))
 	if run.Plan.Kind == model.KindFailover {
 		run.Plan.Transactions = j.recordsAtRisk(ctx, settled.Lanes)
 		if err := j.keepObservation(ctx); err != nil {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/shifts"
@@ -49,6 +51,8 @@ type Standby struct {
 	Sinks *connect.Sinks
 	// Verified has the mismatches that verifications found. Optional.
 	Verified *verify.Results
+	// Differences has the stored part of the records that only one cluster has. Optional.
+	Differences *difference.Log
 	// Shifts compares the offsets of a link that preserves them. Optional.
 	Shifts *shifts.Log
 	// Registry syncs or checks the link's schemas; nil without two registries.
@@ -85,7 +89,14 @@ func (s *Standby) newScope(topics []string) linkstate.Scope {
 	copied := xslices.Set(s.View.Lanes(), func(id model.Lane) string { return id.Topic })
 	excluded := xslices.Filter(slices.Sorted(xslices.Union(maps.Keys(copied), maps.Keys(s.Copies()))), s.State().Excludes)
 	claimed := sync.OnceValue(s.Claimed)
-	return linkstate.Scope{Excluded: xslices.Filter(excluded, func(topic string) bool { return claimed()[topic] == "" })}
+	return linkstate.Scope{Excluded: xslices.Filter(excluded, func(topic string) bool { return claimed()[topic] == "" || s.endedEarlier(topic) })}
+}
+
+// endedEarlier reports whether a topic has not been copied since a failover that is no longer in effect.
+func (s *Standby) endedEarlier(topic string) bool {
+	st, _ := s.View.Lane(model.Lane{Link: s.Link.Name, Topic: topic})
+	run, ended := strings.CutPrefix(st.Opening.Term.Owner, offsetsync.FailoverOwner)
+	return ended && !s.State().InEffect(run)
 }
 
 // mirrorNames returns the mirror of each source topic of a scope. It includes mirrors without a stored lane, since a running node

@@ -22,6 +22,7 @@ func (v *verdict) checkLanes() {
 			v.checkUnmapped(l)
 			v.checkMasked(l)
 			v.checkGaps(l)
+			v.checkEarlier(l)
 		}
 		if l.Readable < 0 && !l.Extra && !l.deleted() {
 			v.Add(finding.Draft{Kind: finding.EndUnknown, Text: "without a known end offset on the source: how much is missing is not known"}, l.subject())

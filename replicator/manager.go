@@ -47,6 +47,9 @@ type Options struct {
 	MergeLimit func(topic string) MergeLimit
 	// Differs reports whether a verification found a mismatch in a lane's mirror, which allows its rebuild. Optional.
 	Differs func(model.Lane) bool
+	// Save exports the records that only some mirrors have, before a rebuild deletes them. It adds that to the lanes' steps, and changes
+	// nothing in a dry run. After an error no lane is rebuilt. Optional.
+	Save func(context.Context, model.Order, []Rebuilding) error
 	// Foreign stores that other producers wrote to mirrors. It may get the same records twice. Optional.
 	Foreign func(context.Context, map[model.Lane]model.Foreign) error
 

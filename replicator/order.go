@@ -105,6 +105,7 @@ func (cs *commands) orderLanes(ctx context.Context, o model.Order, lanes []*lane
 			planned[i].Does += "; offsets will be shifted, until the mirror is deleted and rebuilt"
 		}
 	}
+	cs.save(ctx, o, snapshots, planned)
 	if o.Match {
 		cs.orderMatch(ctx, o, reserved, snapshots, planned)
 	} else if !o.DryRun {
@@ -163,6 +164,9 @@ func (cs *commands) giveIntent(ctx context.Context, o model.Order, l *lane, p or
 		it.refresh = true
 		it.from = cs.slicer.startOffset(l.id.Topic, false)
 		return it, needsTopic, cs.giveRefresh(ctx, l, it, needsTopic)
+	}
+	if o.Kind == model.OrderRebuild && !o.DropUnsaved && cs.opt.Save != nil {
+		it.savedTo = &p.Dst.End
 	}
 	it.afterGap = o.Kind == model.OrderRetry && p.Reason == model.ReasonGap
 	if o.Kind == model.OrderAdopt {

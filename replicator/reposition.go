@@ -40,6 +40,7 @@ type intent struct {
 	logStart    int64         // adopt: the source's log start offset; what is not copied from there on is a gap
 	adoption    *adoption     // adopt: the match to resume after; nil: at from
 	automatic   bool          // adopt: no command waits for it
+	savedTo     *int64        // rebuild: the target offset up to which records were exported; nil if none need to be
 	refresh     bool          // rebuild: it is a refresh
 	awaitsTopic bool          // rebuild: until the lane is offered with a target topic that is not the lost one
 	lost        model.TopicID // rebuild: the id of the target topic that is to be replaced
@@ -358,8 +359,14 @@ func (op *opener) skipAfterSeal(ctx context.Context, e *entry, at model.Cursor) 
 // gap, except in a refresh.
 func (op *opener) rebuild(ctx context.Context, e *entry) bool {
 	holds, err := logread.HoldsRecords(ctx, e.dst, e.part, e.start, e.next.Origin.Dst)
-	if err != nil {
+	written, writtenErr := op.writtenSinceSave(ctx, e, e.next.Origin.Dst)
+	if err := cmp.Or(err, writtenErr); err != nil {
 		op.retryOrStop(e.lane, "read what the target holds", err)
+		return false
+	}
+	if written {
+		e.lane.control.finishIntent(e.intent, errStillWritten)
+		op.openQ.push(e.lane)
 		return false
 	}
 	e.next.Anew = holds || recovery.SameTarget(e.state.Opening.Identity, e.ident)

@@ -1,6 +1,9 @@
 package verify
 
-import "lockstep/internal/logscan"
+import (
+	"lockstep/internal/logscan"
+	"lockstep/internal/model"
+)
 
 func (l *lane) excuses() logscan.Excuses {
 	return logscan.Excuses{Gaps: l.st.Gaps, AdoptedTo: l.st.AdoptedTo, Turned: l.st.Turned, ReportRepairable: true}
@@ -15,7 +18,7 @@ func (l *lane) excusedOnSource(src int64) bool {
 	}
 	why := l.excuses().OnSource(src)
 	if why == logscan.FailedOver {
-		l.neverCopied(&l.uncopied.Source, src)
+		l.beforeFailback(model.SideSource, src)
 	}
 	return why != logscan.Unexcused
 }
@@ -32,14 +35,22 @@ func (l *lane) excusedOnTarget(dst int64, count bool) bool {
 	case why == logscan.Adopted && count:
 		l.adopted++
 	case why == logscan.FailedOver:
-		l.neverCopied(&l.uncopied.Target, dst)
+		l.beforeFailback(model.SideTarget, dst)
 	}
 	return why != logscan.Unexcused
 }
 
-// neverCopied adds an offset to one side of l.uncopied.
-func (l *lane) neverCopied(r *Range, offset int64) {
-	l.uncopied.Reason, l.uncopied.Detail = FailedOver, "some records in this range were on one cluster only at the failback, and were left there"
+// beforeFailback notes a record from before the last failback that the map lacks.
+func (l *lane) beforeFailback(side model.Side, offset int64) {
+	n, detail := &l.uncopied, "some records in this range were on one cluster only at the failback, and were left there"
+	if !l.account.MayHaveLeft(side, offset) {
+		n, detail = &l.forwarded, "a failback has forwarded some records in this range, so the clusters have them in different places"
+	}
+	n.Reason, n.Detail = FailedOver, detail
+	r := &n.Source
+	if side == model.SideTarget {
+		r = &n.Target
+	}
 	if r.Len() == 0 {
 		r.From = offset
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -47,7 +48,10 @@ type lane struct {
 	// adopted counts the unmapped records of the program that copied before, and uncopied those that a failback left out.
 	adopted  int64
 	uncopied NotCompared
-	out      Lane
+	// forwarded is like uncopied, for the records that both clusters have. account tells them apart.
+	forwarded NotCompared
+	account   difference.Lane
+	out       Lane
 }
 
 func newLane(r *run, id model.Lane) *lane {
@@ -55,6 +59,7 @@ func newLane(r *run, id model.Lane) *lane {
 	l.src = partition{cluster: r.src, part: kafka.Part{Topic: id.Topic, Partition: id.Partition}}
 	if st, ok := r.link.State.Lane(id); ok {
 		l.st, l.m = st, st.Map
+		l.account = l.run.account.Lane(l.id, st)
 		l.out.TargetTopic = st.Opening.Identity.DstTopic
 	}
 	l.dst = partition{cluster: r.dst, part: kafka.Part{Topic: l.out.TargetTopic, Partition: id.Partition}}
@@ -200,6 +205,7 @@ func (l *lane) finish(at point, err error) {
 	}
 	l.skip(rest)
 	l.skip(l.uncopied)
+	l.skip(l.forwarded)
 	tail := NotCompared{Reason: NotCopiedYet, Source: Range{max(end.src, l.src.log.From), l.src.log.To}, Detail: "not copied yet, or copied after the cursor was stored"}
 	if l.failedOver {
 		tail.Reason, tail.Target, tail.Detail = FailedOver, Range{end.dst, l.dst.log.To}, "not copied before the failover, or written after it"

@@ -154,10 +154,18 @@ func (m Mismatch) Advice(topics []string) model.Advice {
 	switch {
 	case m.emptied > 0:
 		repair = model.Say(fmt.Sprintf("a lane that copies deletes them again; otherwise delete the records below target offset %d with kafka-delete-records.sh", m.emptied))
-	case m.Foreign:
-		repair = repair.Prefixed("stop that producer; then ")
+	case m.Kind == Extra && m.Foreign:
+		return keepAdvice(m.Lane, topics).Prefixed("stop that producer; then ")
+	case m.Kind == Extra:
+		return keepAdvice(m.Lane, topics)
 	}
 	return repair.And(model.Command{Line: AcknowledgeCommand(m.Lane.Link, topics)}.In("or ", " accepts the difference"))
+}
+
+// keepAdvice is for records that only the target has. Its first choice keeps them.
+func keepAdvice(l model.Lane, topics []string) model.Advice {
+	return model.Command{Line: AcknowledgeCommand(l.Link, topics)}.In("", " keeps the records on the target").
+		And(model.CmdRebuild.On(l).In("or ", " exports and deletes them, and copies the partition again"))
 }
 
 // laneKey is the key of one of a lane's records. A position has no id.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -98,6 +99,21 @@ func Unreported(f model.Foreign, known []Mismatch) model.Foreign {
 		}
 	}
 	return f
+}
+
+// Differences returns the records of the stored mismatches that only one cluster has, acknowledged or not. A changed record is one on
+// either side.
+func (r *Results) Differences() map[model.Lane]difference.List {
+	out := make(map[model.Lane]difference.List)
+	for _, m := range slices.DeleteFunc(r.stored(), r.void) {
+		for side, at := range map[model.Side]Range{model.SideSource: m.Source, model.SideTarget: m.Target} {
+			if at.Len() > 0 && m.Kind != Reordered && m.Kind != kindUnreadable {
+				out[m.Lane] = append(out[m.Lane], model.Difference{Topic: m.Lane.Topic, Partition: m.Lane.Partition, Side: side, Reason: model.DiffersByMismatch,
+					From: at.From, To: at.To, Tally: model.Tally{Records: min(m.Records, at.Len()), Count: model.CountAtMost}})
+			}
+		}
+	}
+	return out
 }
 
 // ByLane groups mismatches, and keeps their order.

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"lockstep/internal/base/pause"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -53,6 +54,8 @@ type Link struct {
 	Name           string
 	Source, Target Cluster
 	State          State
+	// Differences says which records a failback has left on one cluster. Optional.
+	Differences *difference.Log
 	// Selects reports whether the link copies a source topic.
 	Selects func(topic string) bool
 	// Rules are applied to the source's records before they are compared; nil leaves them as they are.
@@ -82,6 +85,7 @@ type run struct {
 	o        Options
 	src, dst *remote
 	codecs   *batch.Codecs
+	account  difference.Account
 	limiter  *rate.Limiter  // nil without a rate
 	own      map[int64]bool // the producer ids of the link's terms
 
@@ -113,7 +117,7 @@ func newRun(link Link, o Options) (*run, error) {
 	if o.Sample >= 1 {
 		o.Sample = 0
 	}
-	r := &run{link: link, o: o, src: &remote{Cluster: link.Source}, dst: &remote{Cluster: link.Target}, codecs: codecs,
+	r := &run{link: link, o: o, account: link.Differences.Account(), src: &remote{Cluster: link.Source}, dst: &remote{Cluster: link.Target}, codecs: codecs,
 		manySuspects: make(chan struct{}, 1), maxSuspects: maxSuspects}
 	if o.BytesPerSecond > 0 {
 		r.limiter = rate.NewLimiter(rate.Limit(o.BytesPerSecond), smallestFetch)

@@ -11,6 +11,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -59,6 +60,8 @@ type State struct {
 	Quotas  *quota.Journal
 	// Sinks stores which groups belong to Kafka Connect's sinks. Optional.
 	Sinks *connect.Sinks
+	// Differences gets the records that stay on one cluster only. Optional.
+	Differences *difference.Log
 }
 
 // Check validates an operator's options. It sends no request.
@@ -68,6 +71,8 @@ func Check(o model.FailoverOptions) error {
 		return errors.New("--topics recreates topics that are gone, and cannot be combined with other failback options")
 	case o.Tail != TailKeep && o.Tail != TailForward && o.Tail != TailRebuild:
 		return fmt.Errorf("--tail %s: want %s, %s or %s", o.Tail, TailKeep, TailForward, TailRebuild)
+	case o.DropUnsaved && o.Tail != TailRebuild:
+		return errors.New("--drop-unsaved needs --tail rebuild: no other failback deletes records")
 	case o.Quiet < 0:
 		return fmt.Errorf("--quiet %v: want a number of seconds", o.Quiet)
 	case o.Fence != "" && o.Fence != failover.FenceACL:
@@ -129,6 +134,7 @@ type job struct {
 	codecs       *batch.Codecs
 	sinks        connect.Found       // Kafka Connect's sinks, already applied to Back
 	unsearched   *connect.Unsearched // nil unless the search may have missed sinks
+	earlier      model.Tally         // what a plan has found to export besides the tail
 	hold         *failover.Hold      // the right to write to the run's journal; nil in a plan
 }
 

@@ -11,6 +11,7 @@ const (
 	keptFenced      = "barred"    // the topics to which the run adds a deny ACL
 	keptDivergences = "stands"    // where each lane's two logs diverge, once writes to the old source had stopped
 	keptExport      = "export"    // the offset at which the export of uncopied records starts in the tail topic
+	keptLeft        = "left"      // the differences of each lane, once they were exported
 	keptAttempts    = "appending" // the producer ids under which the run appends records; see appendAttempt
 )
 

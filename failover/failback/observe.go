@@ -14,9 +14,8 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/feature/cut"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
-	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -47,6 +46,8 @@ type lane struct {
 	recreated        bool       // the topic or its mirror was recreated since the copy
 	oldStart         int64      // log start offset on the old source
 	newStart, newEnd int64      // log start offset and high watermark on the new source
+	account          difference.Account
+	counted          difference.List // the tail, as it was read last
 	divergence
 }
 
@@ -63,25 +64,6 @@ type divergence struct {
 	Next int64 `json:"next"`
 	// Lost says that one of the logs has lost copied records from its end: the old source's, or the new source's if [lane.truncated].
 	Lost bool `json:"lost,omitempty"`
-}
-
-// tailOffsets counts the offsets of the tail that the old source still has.
-func (l *lane) tailOffsets() (n int64) {
-	for _, r := range l.tailRanges() {
-		n += r.To - r.From
-	}
-	return n
-}
-
-// tailRanges returns those offsets, in order. The transactions that a failover left out before its last copy belong to the tail too.
-func (l *lane) tailRanges() (ranges []cut.Range) {
-	if l.hasState && !l.logGone() {
-		for _, g := range pending.LeftOut(l.state) {
-			ranges = append(ranges, cut.Range{From: max(g.From, l.oldStart), To: min(g.To, l.From, l.End)})
-		}
-	}
-	ranges = append(ranges, cut.Range{From: max(l.From, l.oldStart), To: l.End})
-	return slices.DeleteFunc(ranges, func(r cut.Range) bool { return r.From >= r.To })
 }
 
 // truncated reports whether the new source has lost copied records from the end of its log, as in an unclean leader election.
@@ -158,8 +140,9 @@ func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {
 			}
 		}
 	}
+	account := j.Forth.Differences.Account()
 	for id := range ids {
-		l := &lane{Lane: id}
+		l := &lane{Lane: id, account: account}
 		l.T, l.P = id.Topic, id.Partition
 		l.state, l.hasState = j.Forth.View.Lane(id)
 		l.oldPart, l.onOldSource = partOf(oldMeta, id.Topic, id.Partition)
@@ -263,7 +246,11 @@ func (j *job) measureLanes(ctx context.Context, lanes []*lane) error {
 			return j.findDivergence(ctx, l, frozen)
 		})
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	j.countTails(ctx, lanes)
+	return nil
 }
 
 // findDivergence sets a lane's From, Next and Lost, comparing records on both clusters if both have the copied partition.

@@ -1,6 +1,7 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -9,11 +10,9 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
-	"lockstep/internal/kafka"
-	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -45,10 +44,15 @@ func (j *job) actions(h *failover.Hold) []failover.Action {
 		out = append(out, failover.Action{Name: StepFence, CanUndo: true, Do: j.fence, Undo: j.unfence,
 			Does: fmt.Sprintf("denies writes to %s of %s, except for super users", phrase.Count(len(j.oldTopics()), "topic"), oldSource)})
 	}
-	exports := "nothing: " + oldSource + " has no uncopied records"
+	exports := ""
 	if tail > 0 {
 		exports = fmt.Sprintf("saves the uncopied records of %s to %s and to topic %s of %s", phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), newSource)
 	}
+	if j.earlier.Records > 0 {
+		earlier := fmt.Sprintf("saves %s from before the failover to %s", difference.Text(j.earlier), j.exportPlace().Located(j.earlierFile("RUN")))
+		exports = phrase.Clauses(exports, earlier)
+	}
+	exports = cmp.Or(exports, "nothing: "+oldSource+" has no uncopied records")
 	return append(out,
 		failover.Action{Name: StepQuiet, CanUndo: true, Do: j.awaitQuiet, Does: fmt.Sprintf("waits until %s has had no writes for %s", oldSource, failover.QuietFor(j.choices))},
 		failover.Action{Name: StepExport, CanUndo: true, Do: j.export, Does: exports},
@@ -143,12 +147,14 @@ func (j *job) oldTopics() []string {
 func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	var f checks
 	j.checkState(ctx, &f)
+	j.checkEarlier(ctx, &f)
+	j.checkSplitBrain(ctx, &f)
 	j.checkTailTopic(ctx, &f)
 	j.notePartitions(&f)
 	j.noteKeptTail(ctx, &f)
 	j.checkNeeds(ctx, &f)
 	return f.judge(model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.choices, Excluded: j.scope().Excluded, At: j.observed.at.UTC(),
-		Steps: failover.Steps(j.actions(nil)), RPO: j.risks(ctx), Transactions: j.partialTransactions(ctx)})
+		Steps: failover.Steps(j.actions(nil)), RPO: j.risks(), Earlier: j.earlier, Transactions: j.partialTransactions(ctx)})
 }
 
 // checkState finds why the state of the links and lanes, or the choice of --tail, rules out a failback now.
@@ -276,27 +282,19 @@ func (j *job) notePartitions(f *checks) {
 	}
 }
 
-// risks counts the tail's records by topic. AtLeast marks the topics for which the count may be too low, because records are gone.
-func (j *job) risks(ctx context.Context) []model.TopicRisk {
-	ctx, done := waiting.Optional(ctx, sourceTimeout)
-	defer done()
-	withTail := xslices.Filter(j.observed.lanes, func(l *lane) bool { return l.tailOffsets() > 0 })
-	stable := j.Forth.Src.ListOffsets(ctx, xslices.Map(withTail, func(l *lane) kafka.Part { return l.oldPart }), kafka.AtEnd, true)
+// risks sums the tail's records by topic. AtLeast marks the topics for which the count may be too low, because records are gone.
+func (j *job) risks() []model.TopicRisk {
 	frozen := j.cursorsAtFailover()
 	endSeen := j.topicsWithKnownEnds()
 	out := []model.TopicRisk{}
-	for _, l := range j.observed.lanes {
-		if n := len(out); n == 0 || out[n-1].Topic != l.Topic {
-			out = append(out, model.TopicRisk{Topic: l.Topic, Records: new(int64), AsOf: j.observed.at.UTC()})
+	for lanes := range xslices.Runs(j.observed.lanes, func(l **lane) string { return (*l).Topic }) {
+		r := model.TopicRisk{Topic: lanes[0].Topic, AsOf: j.observed.at.UTC()}
+		var tail difference.List
+		for _, l := range lanes {
+			tail = append(tail, l.counted...)
+			r.AtLeast = r.AtLeast || l.mayHaveLostMore(frozen[l.Lane].Readable, j.copiesBack(l), endSeen[l.Topic])
 		}
-		log := logscan.Log{Cluster: j.Forth.Src, Part: l.oldPart, Isolation: logscan.IsolationOf(j.Forth.Link.Isolation != "read_uncommitted")}
-		for _, r := range l.tailRanges() {
-			decided := min(max(r.From, stable[l.oldPart].Offset), r.To) // a read would wait at an open transaction, whose offsets count as records
-			*out[len(out)-1].Records += log.Count(ctx, r.From, decided) + r.To - decided
-		}
-		if l.mayHaveLostMore(frozen[l.Lane].Readable, j.copiesBack(l), endSeen[l.Topic]) {
-			out[len(out)-1].AtLeast = true
-		}
+		out = append(out, r.Counted(tail.Sum()))
 	}
 	return out
 }

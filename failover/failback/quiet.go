@@ -34,7 +34,7 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 		return failover.Result{}, err
 	}
 	divergences := xslices.Map(j.observed.lanes, func(l *lane) divergence { return l.divergence })
-	run.Plan.RPO = j.risks(ctx)
+	run.Plan.RPO = j.risks()
 	if j.choices.Lossless && !run.Started(StepTail) && slices.ContainsFunc(run.Plan.RPO, model.TopicRisk.Lacks) {
 		return failover.Result{}, model.Refused(fmt.Errorf("%s has records that never reached %s", j.Forth.Src.Name(), j.Forth.Dst.Name()))
 	}
@@ -48,6 +48,21 @@ func (j *job) checkOpenTransactions(ctx context.Context, f *checks) {
 	if stable := j.pollOldSource(ctx).Open; len(stable) > 0 { // that step reports an error
 		open := opentxn.Describe(ctx, j.Forth.Src, stable)
 		f.Put(finding.TransactionOpenAtFailback.New(open.Detail, open.Advice))
+	}
+}
+
+// checkSplitBrain warns of a producer that has written to the old source since the failover. The quiet step waits for it.
+func (j *job) checkSplitBrain(ctx context.Context, f *checks) {
+	if j.state.Whole == nil || j.tailOffsets() == 0 {
+		return
+	}
+	ctx, done := waiting.Optional(ctx, noteTimeout)
+	defer done()
+	watch := failover.NewWatch(j.Forth.Src, j.Forth.View, j.Forth.Journal, j.Forth.Link.Name)
+	watch.Ignores = j.state.Excludes
+	if i, _ := watch.Look(ctx, j.state.Whole.Stop); i != nil {
+		f.Put(finding.SplitBrainAtFailback.About(i.String()+", after the failover", model.Say("if that producer still runs, stop it: the run waits until "+j.Forth.Src.Name()+" has no writes"),
+			model.OfPartition(i.Topic, i.Partition)))
 	}
 }
 

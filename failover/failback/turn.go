@@ -45,6 +45,9 @@ func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result
 	if err != nil {
 		return failover.Result{}, err
 	}
+	if err := j.carryDifferences(ctx, run, lanes); err != nil {
+		return failover.Result{}, err
+	}
 	if err := j.reverseState.Store.Turn(ctx, t, lanes); err != nil {
 		return failover.Result{}, err
 	}

@@ -86,7 +86,8 @@ type Batch struct {
 type Record struct {
 	batch.Record
 	Aborted   bool
-	LogAppend bool // the broker set the timestamp
+	LogAppend bool  // the broker set the timestamp
+	PID       int64 // the producer id
 }
 
 // Batches yields the batches that hold offsets of [from, to); the first and the last may hold others too. An error is yielded
@@ -179,25 +180,13 @@ func (l Log) Decode(got kmsg.FetchResponseTopicPartition, from int64, fn func(ba
 // errEnough ends the reading of a response or a batch.
 var errEnough = errors.New("no more records are wanted")
 
-// Count returns the number of records at offsets [from, to). Offsets that cannot be read count as records.
-func (l Log) Count(ctx context.Context, from, to int64) (n int64) {
-	for b, err := range l.Batches(ctx, from, to) {
-		if err != nil || b.Count < 0 { // an old compressed message has no count
-			return n + to - from
-		}
-		n += min(int64(b.Count), min(to, b.Next())-max(from, b.BaseOffset))
-		from = b.Next()
-	}
-	return n
-}
-
 // Records yields the records at offsets [from, to), as Batches does.
 func (l Log) Records(ctx context.Context, from, to int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for b, err := range l.Batches(ctx, from, to) {
 			if err == nil {
 				err = l.Codecs.Decode(b.Raw, func(r batch.Record) error {
-					if r.Offset >= to || r.Offset >= from && !yield(Record{r, b.Aborted, b.LogAppend()}, nil) {
+					if r.Offset >= to || r.Offset >= from && !yield(Record{r, b.Aborted, b.LogAppend(), b.PID}, nil) {
 						return errEnough
 					}
 					return nil

@@ -41,6 +41,7 @@ var (
 	CmdTakeOver      = usage("run --take-over")
 	CmdStatus        = usage("status")
 	CmdValidate      = usage("validate")
+	CmdGaps          = usage("gaps LINK")
 	CmdRefresh       = usage("links refresh LINK")
 	CmdRefreshTopic  = usage("links refresh LINK --topics TOPIC")
 	CmdShowLane      = usage("lanes show LANE")

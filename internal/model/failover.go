@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -44,6 +45,8 @@ type FailoverOptions struct {
 	Tail string `json:"tail,omitempty"`
 	// Lossless aborts a failback that finds such records.
 	Lossless bool `json:"lossless,omitempty"`
+	// DropUnsaved lets a discard, or a failback that rebuilds, delete records that only one cluster has without exporting them.
+	DropUnsaved bool `json:"drop_unsaved,omitempty"`
 	// Reverse is the link that copies the other way, in a failback.
 	Reverse string `json:"reverse,omitempty"`
 	// Discards is the id of the failover that a discard undoes.
@@ -84,7 +87,7 @@ type FailoverStep struct {
 // TopicRisk measures the records of a topic that the target lacks. An unknown value is null.
 type TopicRisk struct {
 	Topic   string   `json:"topic"`
-	Records *int64   `json:"records"` // source offsets that were not copied
+	Records *int64   `json:"records"` // that were not copied; Count says whether it includes other offsets
 	Bytes   *int64   `json:"bytes"`   // of them, estimated from the size of copied records
 	Seconds *float64 `json:"seconds"` // for how long the oldest of them had waited
 	// SecondsAtLeast is a lower bound of Seconds, where that is null.
@@ -94,6 +97,29 @@ type TopicRisk struct {
 	// AtLeast says that the target may lack more. In a failover, a transaction is open on the source. In a failback, the tail or the
 	// mirror was deleted.
 	AtLeast bool `json:"at_least,omitempty"`
+	// Count, First and Last are those of a [Tally]. Releases up to 0.5.0 do not set them.
+	Count CountKind `json:"count,omitempty"`
+	First time.Time `json:"first,omitzero"`
+	Last  time.Time `json:"last,omitzero"`
+}
+
+// Counted returns r with the numbers and times of a tally.
+func (r TopicRisk) Counted(t Tally) TopicRisk {
+	r.Records, r.Count, r.First, r.Last = &t.Records, t.Count, t.First, t.Last
+	return r
+}
+
+// Tally returns the records that are known to be missing.
+func (r TopicRisk) Tally() Tally {
+	return Tally{Records: *cmp.Or(r.Records, new(int64)), Count: r.Count, First: r.First, Last: r.Last}
+}
+
+// SumRisks returns the tally of all topics.
+func SumRisks(risks []TopicRisk) (sum Tally) {
+	for _, r := range risks {
+		sum = sum.Plus(r.Tally())
+	}
+	return sum
 }
 
 // Lacks reports whether the target lacks records of the topic, or may.
@@ -115,6 +141,9 @@ type FailoverPlan struct {
 	Steps    []FailoverStep `json:"steps"`
 	RPO      []TopicRisk    `json:"rpo"`
 	Groups   []GroupOutcome `json:"groups,omitempty"` // those that would not simply resume at their committed offsets
+	// Earlier counts the records that are not in RPO, and that the cluster which takes over lacks since before the last failback. In a
+	// failback it counts those that were written to the standby, and that the old source never gets.
+	Earlier Tally `json:"earlier,omitzero"`
 	// Causes explain the findings that an operator can act on, the worst first. A stored run does not keep them.
 	Causes []Cause `json:"causes,omitzero"`
 	// LinkState and Moves are set in a failover.

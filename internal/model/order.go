@@ -16,6 +16,8 @@ type Order struct {
 	Kinds []string `json:"kinds,omitempty"` // sync: partitions, configs, acls, quotas; empty is all of them
 	// Trim has a sync treat mirrors that Lockstep did not create like its own from now on, so that their old records are deleted.
 	Trim bool `json:"trim,omitempty"`
+	// DropUnsaved has a rebuild delete the records that only the target has without exporting them.
+	DropUnsaved bool `json:"drop_unsaved,omitempty"`
 	// Period has a refresh copy these times in place of the link's start and stop_at.
 	Period Period `json:"period,omitzero"`
 	// Confirm is the number of removals on the target that a sync may do; it does none if there are more.
@@ -74,6 +76,8 @@ type OrderStep struct {
 	// Match is set once an adopt has matched the lane. Matching says that the comparison is still running: send the same order again.
 	Match    *Match `json:"match,omitempty"`
 	Matching bool   `json:"matching,omitempty"`
+	// Saved says how many records a rebuild has exported, and names the file and its node.
+	Saved string `json:"saved,omitempty"`
 	// Unchecked says what an adopt could not check about other producers.
 	Unchecked string `json:"unchecked,omitempty"`
 	// Warning names a consequence of the step that may not be meant, and its remedy.

@@ -12,31 +12,45 @@ import (
 )
 
 func (a *app) gapsCommand() *cobra.Command {
+	var export string
 	c := &cobra.Command{
 		Use:   "gaps [LINK]",
-		Short: "List source offsets that could not be copied",
-		Long: `List the ranges of source offsets that could not be copied. It queries the running service, or
-else reads the state topic on the target.`,
-		Example: `  lockstep gaps`,
+		Short: "List gaps, and the records that only one cluster has",
+		Long: `List the ranges of source offsets that could not be copied, and then all records that only one
+cluster has. It queries the running service, or else reads the clusters. The CSV has only the gaps.
+Exit codes of --export: 0 done; 5 the source does not respond, and has more.`,
+		Example: `  lockstep gaps
+  lockstep gaps dr --export differences.jsonl`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			out := api.Gaps{Schema: api.Schema, Gaps: []api.Gap{}}
-			err := a.askTarget(cmd, command.Link(cmd), func(b api.Backend, name string) error {
-				gaps, err := b.Gaps(cmd.Context(), name)
-				out.Gaps = append(out.Gaps, gaps...)
-				return err
-			})
-			if err != nil {
-				return err
+			if cmd.Flags().Changed("export") {
+				return a.exportDifferences(cmd, export)
 			}
-			out.Total = len(out.Gaps)
-			if err := a.Print(out, a.gapsTable(out.Gaps)); err != nil || a.Output != "table" {
-				return err
-			}
-			a.gapRemedies(out.Gaps)
-			return nil
+			return a.listGaps(cmd)
 		},
 	}
+	c.Flags().StringVar(&export, "export", "", "write the records that only one cluster has to this file, as JSON lines")
 	return a.AnyLink(c)
+}
+
+func (a *app) listGaps(cmd *cobra.Command) error {
+	out := gapsAnswer{Gaps: api.Gaps{Schema: api.Schema, Gaps: []api.Gap{}}, Differences: []api.RecordDifference{}}
+	err := a.askTarget(cmd, command.Link(cmd), func(b api.Backend, name string) error {
+		gaps, err := b.Gaps(cmd.Context(), name)
+		out.Gaps.Gaps = append(out.Gaps.Gaps, gaps...)
+		if err == nil && a.Output != "csv" {
+			out.addDifferences(cmd.Context(), b, name)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	out.Total = len(out.Gaps.Gaps)
+	if err := a.Print(out, a.gapsTable(out.Gaps.Gaps)); err != nil || a.Output != "table" {
+		return err
+	}
+	a.gapRemedies(out.Gaps.Gaps)
+	return a.writeDifferences(out)
 }
 
 func (a *app) gapsTable(gaps []api.Gap) *ui.Table {

@@ -19,13 +19,13 @@ func (a *app) lanesRebuildCommand() *cobra.Command {
 	return a.lanesOrderCommand(model.OrderRebuild, "rebuild", "Empty the target partitions of lanes and copy them again",
 		"every lane stopped as target_lost, plan_lost, diverged or source_truncated",
 		"Copy stopped lanes again from the log start offset. The target partition's records are deleted first, and a missing target topic "+
-			"is recreated. Earlier offset translations become invalid. A running lane can be rebuilt only if lockstep verify found a mismatch in it, "+
+			"is recreated. Records that only the target has are exported to the node's data directory before that. Earlier offset translations become invalid. A running lane can be rebuilt only if lockstep verify found a mismatch in it, "+
 			"or the target has deleted records that the source still has.")
 }
 
 func (a *app) lanesOrderCommand(kind model.OrderKind, name, short, allHelp, long string) *cobra.Command {
 	var c ui.Consent
-	var all bool
+	var all, dropUnsaved bool
 	cmd := &cobra.Command{
 		Use:               name + " ([LINK:]TOPIC/PARTITION... | [LINK] --all)",
 		Example:           "  lockstep lanes " + name + " dr:orders/3\n  lockstep lanes " + name + " dr --all --dry-run",
@@ -38,8 +38,14 @@ func (a *app) lanesOrderCommand(kind model.OrderKind, name, short, allHelp, long
 			if err != nil {
 				return err
 			}
+			for i := range orders {
+				orders[i].order.DropUnsaved = dropUnsaved
+			}
 			return a.give(cmd, &c, orders...)
 		},
+	}
+	if kind == model.OrderRebuild {
+		cmd.Flags().BoolVar(&dropUnsaved, "drop-unsaved", false, "delete the records that only the target has without exporting them")
 	}
 	a.AddLinkFlag(cmd, "link of --all, and of names without LINK: (default: the only link)")
 	cmd.Flags().BoolVar(&all, "all", false, allHelp)

@@ -83,6 +83,17 @@ func (b *nodeBackend) Gaps(_ context.Context, name string) ([]api.Gap, error) {
 	return apiview.Gaps(l.View), nil
 }
 
+// Differences implements api.DifferenceReader.
+func (b *nodeBackend) Differences(ctx context.Context, name string) (api.Differences, error) {
+	l, err := b.link(name)
+	if err != nil {
+		return api.Differences{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	return l.ListDifferences(ctx, l.src, *l.selection.Load())
+}
+
 // Translate flushes the lanes' progress before it translates, because the offset map in the state topic is up to a second old.
 func (b *nodeBackend) Translate(ctx context.Context, name string, req api.TranslateRequest) ([]api.Offset, error) {
 	r, err := b.running(name)

@@ -77,6 +77,9 @@ func (w *lossWatch) countLosses(ctx context.Context, s *failover.Standby) {
 		if time.Since(loss.At) >= recountAfter(loss, loss.At.Sub(f.At)) {
 			if a, err := s.After(ctx, run); err == nil && (a.Known || loss.Records == nil) {
 				loss = standby.Loss(run.ID, a)
+				if err := s.StoreLoss(ctx, run.ID, a); err != nil {
+					w.log.Debug("store the count of a loss", "run", run.ID, "error", err)
+				}
 			}
 		}
 		losses = append(losses, loss)

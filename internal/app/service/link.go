@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/model"
+	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
 	"lockstep/internal/statelog"
 	"lockstep/replicator"
@@ -89,7 +90,7 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 		Limits: l.limits, Remake: l.remake, Refusal: l.refusal, Differs: l.Verified.Differs, Foreign: l.Verified.StoreForeign, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
 		SyncConfigs: func(ctx context.Context, topic string) error { return l.placement.SyncConfigs(ctx, topic) },
 		Adopting:    l.adopting(), TakeOver: how.TakeOver, Wait: how.Wait, Shared: n.member != nil, Staging: cfg.Staging(), MergeLimit: l.readers.Limit,
-		Cuts: l.cutter.followed,
+		Cuts: l.cutter.followed, Save: rebuildExport{&l.linkEnv, n.cfg.Node.DataDir, func() *rules.Set { return n.links.rulesOf(cfg.Name) }}.save,
 	})
 	if err != nil {
 		return nil, err

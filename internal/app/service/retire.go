@@ -65,7 +65,7 @@ func (r *retirement) Retire(ctx context.Context, lanes []model.Lane) error {
 	if err := r.manager.Superseded(); err != nil {
 		return err
 	}
-	if err := errors.Join(r.groups.Forget(ctx, keys), r.Configs.Forget(ctx, topics), r.liftStops(ctx, keys)); err != nil {
+	if err := errors.Join(r.groups.Forget(ctx, keys), r.Configs.Forget(ctx, topics), r.liftStops(ctx, keys), r.Differences.Forget(ctx, lanes)); err != nil {
 		return err
 	}
 	for _, id := range lanes {

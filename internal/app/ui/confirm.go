@@ -168,6 +168,11 @@ func (tty *Terminal) printResult(ch Change, planned, steps []model.OrderStep) er
 			return err
 		}
 	}
+	for _, s := range steps {
+		if s.Saved != "" {
+			Printf(tty.Stdout, "%s: exported %s\n", s.Subject, s.Saved)
+		}
+	}
 	if verdict(steps, false) == nil { // otherwise the error is the result
 		WriteResult(tty.Stdout, phrase.GroupedCount(len(steps), "step")+" done")
 		if ch.Next != "" {

@@ -17,6 +17,12 @@ var (
 	TransactionOpenAtFailback = Failback.add(Kind{Name: "transaction_open", Level: warning, Runbook: "failback#open-transactions",
 		Meaning: "A transaction is open on the old source. The run waits for it, or stops if it hangs.",
 		Action:  "Wait for its timeout. If it hangs, [save its records and abort it](failback.md#open-transactions)."})
+	SplitBrainAtFailback = Failback.add(Kind{Name: "split_brain", Level: warning, Runbook: "failover#afterwards",
+		Meaning: "A producer has written to the old source since the failover. Its records are part of the tail.",
+		Action:  "Stop it, or the run waits for it until its timeout."})
+	EarlierRecords = Failback.add(Kind{Name: "earlier_records", Level: warning, Runbook: "lanes#differences",
+		Meaning: "Records from before the failover are on one cluster only. Another producer wrote them to the standby, or `--tail rebuild` deletes them. The run exports them.",
+		Action:  "Keep the export. To get them to both clusters, produce them again."})
 	ReversePaused = Failback.add(Kind{Name: "reverse_paused", Level: warning, Runbook: "lanes#pauses",
 		Meaning: "The reverse link, or a topic of it, is still paused from when it last copied.",
 		Action:  "[Resume it](lanes.md#pauses) after the failback."})

@@ -158,6 +158,9 @@ var (
 	AdoptedUnmapped = Failover.add(Kind{Name: "adopted_unmapped", Level: note,
 		Meaning: "An adopted mirror has older records that another program copied and Lockstep has not compared.",
 		Action:  "Nothing if you trust that copy. Otherwise delete the mirror, and run `lockstep lanes rebuild`."})
+	RecordsLeft = Failover.add(Kind{Name: "records_left", Level: note, Runbook: "lanes#differences",
+		Meaning: "Only the source has these records, since before the last failback: a kept tail, or what another producer wrote to the standby.",
+		Action:  "`lockstep gaps` lists them, with their export. To get them to the target, produce them again."})
 	MismatchAcknowledged = Failover.add(Kind{Name: "mismatch_acknowledged", Level: note,
 		Meaning: "Records differ, and an operator has accepted that.",
 		Action:  "Nothing; the finding names who did, and why."})

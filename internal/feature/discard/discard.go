@@ -12,8 +12,8 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
-	"lockstep/internal/feature/tail"
 	"lockstep/internal/model"
 	"lockstep/topicsync/configs"
 )
@@ -33,7 +33,7 @@ const (
 type Options struct {
 	Standby *failover.Standby
 	Configs *configs.Journal
-	Export  tail.Place
+	Export  difference.Place
 }
 
 // job is one discard, planned or under way.
@@ -44,7 +44,8 @@ type job struct {
 	failover  model.FailoverRun // the one that is discarded
 	promoted  *failover.Job     // its job, with the currently observed state
 	parts     []partition
-	strangers []string // see findStrangers
+	only      []difference.Listed // the records to export, as the plan has counted them
+	strangers []string            // see findStrangers
 	hold      *failover.Hold
 }
 
@@ -57,7 +58,7 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 	if err != nil {
 		return nil, model.Refused(err)
 	}
-	j, err := o.newJob(ctx, model.FailoverOptions{Discards: run.ID, Topics: run.Plan.Options.Topics, Quiet: c.Quiet})
+	j, err := o.newJob(ctx, model.FailoverOptions{Discards: run.ID, Topics: run.Plan.Options.Topics, Quiet: c.Quiet, DropUnsaved: c.DropUnsaved})
 	if err != nil {
 		return nil, err
 	}
@@ -137,8 +138,11 @@ func (j *job) actions(h *failover.Hold) []failover.Action {
 	j.hold = h
 	dst, emptied := j.Dst.Name(), len(j.emptied())
 	exports := "nothing: no partition to empty has a client's records"
-	if n := j.written(); n > 0 {
-		exports = fmt.Sprintf("exports up to %s of %s to %s", phrase.Count(int(n), "record"), dst, j.o.Export.Located(j.o.Export.File("RUN")))
+	switch only := difference.Join(j.only).Sum(); {
+	case only.Records > 0 && j.chosen.DropUnsaved:
+		exports = fmt.Sprintf("nothing, because of --drop-unsaved: %s that only %s has will be lost", difference.Text(only), dst)
+	case only.Records > 0:
+		exports = fmt.Sprintf("exports %s of %s to %s", difference.Text(only), dst, j.o.Export.Located(j.o.Export.File("RUN")))
 	}
 	out := []failover.Action{
 		{Name: stepQuiet, CanUndo: true, Do: j.quiet, Does: fmt.Sprintf("checks for %s that no client writes to %s", failover.QuietFor(j.chosen), dst)},

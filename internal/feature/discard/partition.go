@@ -14,9 +14,10 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/opentxn"
-	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/quiet"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -65,13 +66,28 @@ func (j *job) emptied() []partition {
 	return xslices.Filter(j.parts, func(p partition) bool { return p.Empty && !p.Missing })
 }
 
-// written counts the offsets to export.
-func (j *job) written() (n int64) {
-	for _, p := range j.emptied() {
-		n += p.End - p.Written
-	}
-	return n
+// onlyCopies returns the records that only the partitions to empty have, apart from copies of those that the source has expired.
+func (j *job) onlyCopies() []difference.Listed {
+	account := j.Differences.Account()
+	return xslices.Map(j.emptied(), func(p partition) difference.Listed {
+		st, _ := j.View.Lane(j.lane(p))
+		l := account.Lane(j.lane(p), st)
+		l.Mirror, l.Ended, l.DstGone = p.Mirror, true, p.Replaced
+		l.DstStart, l.DstEnd = p.Start, p.End
+		return difference.Listed{Lane: l, List: l.OnlyCopies()}
+	})
 }
+
+// countOnlyCopies is onlyCopies with the numbers of records, as far as they can be read within a few seconds.
+func (j *job) countOnlyCopies(ctx context.Context) []difference.Listed {
+	ctx, done := waiting.Optional(ctx, countTimeout)
+	defer done()
+	lanes := j.onlyCopies()
+	j.Reader().Count(ctx, lanes)
+	return lanes
+}
+
+const countTimeout = 5 * time.Second
 
 // readAtOnce is how many logs are read at a time.
 const readAtOnce = 32
@@ -204,7 +220,7 @@ func (j *job) compare(ctx context.Context, p *partition, l *failover.Lane, froze
 	if err != nil {
 		return fmt.Errorf("read %s on cluster %s: %w", l.Part, j.Dst.Name(), err)
 	}
-	leftOut := slices.ContainsFunc(pending.LeftOut(st), func(g model.Gap) bool { return g.To > p.SrcStart }) // the lane has passed them
+	leftOut := slices.ContainsFunc(difference.Lane{State: st}.LeftOut(), func(d model.Difference) bool { return d.To > p.SrcStart }) // the lane has passed them
 	p.Empty = p.SrcStart >= 0 && (leftOut || p.Written < p.End || p.End < st.Cursor.Dst || p.Start > st.Cursor.Dst || j.lacksHead(*p, l, st))
 	if !p.Empty {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/model"
 )
 
@@ -41,6 +42,7 @@ func (j *job) judge(ctx context.Context, f *finding.List, watch time.Duration) e
 	} else if err != nil {
 		return err
 	}
+	j.only = j.countOnlyCopies(ctx)
 	j.judgePartitions(f)
 	j.judgeNeeds(ctx, f)
 	return j.judgeGroups(ctx, f)
@@ -56,8 +58,13 @@ func (j *job) judgePartitions(f *finding.List) {
 		"{count} without a known last copied offset", model.CmdResumeRun.With(string(model.KindFailover), j.Link.Name).In("", " determines it"))
 	f.Count(blocker("only_copy"), "partition", j.named(func(p partition) bool { return p.lost }),
 		"{count} with records that "+src+" has lost and only "+dst+" still has: fail back instead", nil)
-	f.Count(warning("written"), "partition", j.named(func(p partition) bool { return p.Empty && p.Written < p.End }),
-		"{count} written to on "+dst+": what clients wrote there is exported and deleted, and never reaches "+src, nil)
+	fate := "exported and deleted"
+	if j.chosen.DropUnsaved {
+		fate = "deleted without an export"
+	}
+	written := xslices.Filter(j.only, func(l difference.Listed) bool { return len(l.List) > 0 })
+	f.Count(warning("written"), "partition", xslices.Map(written, func(l difference.Listed) model.Subject { return model.OfPartition(l.Lane.Topic, l.Lane.Partition) }),
+		"{count} written to on "+dst+": what clients wrote there is "+fate+", and never reaches "+src, nil)
 	f.Count(warning("older_records"), "partition", j.named(func(p partition) bool { return p.older > 0 }),
 		"{count} with older records that "+src+" may no longer have: those are deleted without an export", nil)
 	f.Count(warning("not_copied"), "partition", j.named(func(p partition) bool { return p.SrcStart < 0 && !p.Empty && !p.Missing }),
@@ -93,7 +100,7 @@ func (j *job) judgeNeeds(ctx context.Context, f *finding.List) {
 	if err := emptier.Check(ctx); err != nil {
 		f.Fail(blocker("cannot_empty"), fmt.Errorf("the partitions cannot be emptied: %w; delete their topics on %s, and the discard creates them again", err, j.Dst.Name()))
 	}
-	if err := j.o.Export.Check(); err != nil && j.written() > 0 {
+	if err := j.o.Export.Check(); err != nil && len(difference.Join(j.only)) > 0 && !j.chosen.DropUnsaved {
 		f.Fail(blocker("export"), err)
 	}
 	j.needsDelete(ctx, f, grants.Topic, emptier.Topics, stepEmpty)

@@ -2,25 +2,20 @@ package discard
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"time"
 
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/recordjson"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/tail"
 	"lockstep/internal/kafka"
-	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
-	"lockstep/replicator/batch"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/drift"
 )
@@ -40,34 +35,15 @@ func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (failover.Result,
 }
 
 func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	if j.written() == 0 {
-		return failover.Result{Skipped: true}, nil
+	if j.chosen.DropUnsaved {
+		return failover.Result{Detail: "nothing, because of --drop-unsaved", Skipped: true}, nil
 	}
-	name, total := j.o.Export.File(run.ID), 0
-	if _, err := os.Stat(name); err == nil { // of an earlier attempt or discard, whose records may be deleted
-		name = tail.Further(name)
+	lanes := j.countOnlyCopies(ctx)
+	file, err := j.Reader().Save(ctx, j.o.Export, j.o.Export.File(run.ID), lanes)
+	if file == "" {
+		return failover.Result{Skipped: err == nil}, err
 	}
-	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
-	if err != nil {
-		return failover.Result{}, err
-	}
-	err = j.o.Export.Write(ctx, name, func(out io.Writer) error {
-		lines := json.NewEncoder(out)
-		for _, p := range j.emptied() {
-			log := logscan.Log{Cluster: j.Dst, Part: p.dst(), Codecs: codecs, Isolation: logscan.IsolationOf(true)}
-			for r, err := range log.Records(ctx, p.Written, p.End) {
-				if err == nil {
-					err = lines.Encode(recordjson.Of(p.Mirror, p.Partition, r.Record))
-				}
-				if err != nil {
-					return fmt.Errorf("export %s: %w", p.dst(), err)
-				}
-				total++
-			}
-		}
-		return ctx.Err()
-	})
-	return failover.Result{Detail: fmt.Sprintf("%s, in %s", phrase.Count(total, "record"), j.o.Export.Located(name))}, err
+	return failover.Result{Detail: fmt.Sprintf("%s, in %s", phrase.Count(difference.Join(lanes).Sum().Records, "record"), file)}, nil
 }
 
 func (j *job) emptier() tail.Emptier {

@@ -1,7 +1,6 @@
 package pending
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -210,13 +208,4 @@ func (w *walk) copied(h batch.Header) bool {
 	m := w.state.Map
 	start, _ := m.Start() // earlier copies are trimmed
 	return h.BaseOffset < max(start, w.From) || m.Records(m.Translate(h.BaseOffset).Offset, m.Translate(h.Next()).Offset) >= int64(h.Count)
-}
-
-// LeftOut returns the ranges below a lane's cursor that its last failover left out, in order.
-func LeftOut(st offsetsync.LaneState) []model.Gap {
-	gaps := xslices.Filter(st.CurrentGaps(), func(g model.Gap) bool {
-		return g.Reason == model.GapLeftOut && st.Turned.Src <= g.From && g.To <= st.Cursor.Src
-	})
-	slices.SortFunc(gaps, func(a, b model.Gap) int { return cmp.Compare(a.From, b.From) })
-	return gaps
 }

@@ -1,3 +1,5 @@
+// Package tail empties partitions whose logs end with records that the other cluster of a link does not have. A failback does that on the
+// old source, and a discard on the target.
 package tail
 
 import (

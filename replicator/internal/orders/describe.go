@@ -21,7 +21,8 @@ func (p *Snapshot) SrcPart() kafka.Part {
 	return kafka.Part{Topic: p.Lane.Topic, ID: p.Now.Src, Partition: p.Lane.Partition}
 }
 
-func (p *Snapshot) dstPart() kafka.Part {
+// DstPart is the lane's target partition.
+func (p *Snapshot) DstPart() kafka.Part {
 	return kafka.Part{Topic: p.Now.DstTopic, ID: p.dstID, Partition: p.Lane.Partition}
 }
 
@@ -73,7 +74,7 @@ func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind,
 			src = append(src, ps[i].SrcPart())
 		}
 		if ps[i].Dst.Err == nil {
-			dst = append(dst, ps[i].dstPart())
+			dst = append(dst, ps[i].DstPart())
 		}
 	}
 	srcBounds := logread.ListBounds(ctx, source, src)
@@ -85,10 +86,10 @@ func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind,
 			p.Src = srcBounds[p.SrcPart()]
 		}
 		if p.Dst.Err == nil {
-			p.Dst = dstBounds[p.dstPart()]
+			p.Dst = dstBounds[p.DstPart()]
 		}
 		if (kind == model.OrderRebuild || kind == model.OrderRefresh) && p.Dst.Err == nil && p.Dst.End > p.Dst.Start {
-			probe[p.dstPart()] = p.Dst.Start // deleting up to the log start offset removes nothing, but fails if deletion is not allowed
+			probe[p.DstPart()] = p.Dst.Start // deleting up to the log start offset removes nothing, but fails if deletion is not allowed
 		}
 	}
 	if len(probe) == 0 {
@@ -96,6 +97,6 @@ func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind,
 	}
 	allowed := target.DeleteRecords(ctx, probe)
 	for i := range ps {
-		ps[i].deleteErr = allowed[ps[i].dstPart()].Err
+		ps[i].deleteErr = allowed[ps[i].DstPart()].Err
 	}
 }

@@ -35,6 +35,7 @@ It moves no application. To return to the original primary later, run lockstep s
 func addFailbackOptions(cmd *cobra.Command, o *model.FailoverOptions) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.Tail, "tail", failback.TailKeep, "records that were never copied: keep them on the old source, forward them, or rebuild its topics")
+	flags.BoolVar(&o.DropUnsaved, "drop-unsaved", false, "with --tail rebuild: export only the tail, and delete earlier records that only the old source has")
 	flags.StringVar(&o.Fence, "fence", "", "acl: block producers on the old source")
 	flags.Var((*command.Patterns)(&o.Topics), "topics", "only restore these topics, which the source lost: names or regular expressions")
 	flags.Var((*command.Seconds)(&o.Quiet), "quiet", "how long the old source must be without writes (default 10s)")

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
 )
@@ -151,7 +152,6 @@ func writeFollowed(w io.Writer, run, next model.FailoverRun) {
 		return
 	}
 	writeRun(w, run)
-	records, _ := missing(next.Plan)
-	ui.WriteHanging(w, "", fmt.Sprintf("later, failback %s found %s on the old source that the link had not copied", next.ID, phrase.GroupedCount(records, "record")))
+	ui.WriteHanging(w, "", fmt.Sprintf("later, failback %s found %s on the old source that the link had not copied", next.ID, difference.TextWithSpan(model.SumRisks(next.Plan.RPO))))
 	writeTail(w, next)
 }

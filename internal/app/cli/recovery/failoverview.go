@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/failover/failback"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/model"
 )
 
@@ -50,10 +54,17 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 // If the source was unreachable at the check, its end offsets are older, and it may have accepted more records since.
 func writeRisks(w io.Writer, p model.FailoverPlan) {
 	rs, at := p.RPO, p.At
+	ran := p.Kind == model.KindFailback || slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failover.StepSettle && !s.Ended.IsZero() })
 	if len(rs) == 0 {
 		return
 	}
 	t := &ui.Table{Head: []string{"TOPIC", "MISSING RECORDS", "BYTES", "LAG"}}
+	if ran {
+		t.Head[3] = "TIME SPAN"
+	}
+	if forwarded(p) {
+		t.Head[1] = "FORWARDED RECORDS"
+	}
 	whole, last := 0, at
 	for _, r := range rs {
 		if r.Records != nil && *r.Records == 0 && !r.AtLeast {
@@ -66,8 +77,12 @@ func writeRisks(w io.Writer, p model.FailoverPlan) {
 		if len(t.Rows) == ui.MaxSteps {
 			t.Add("…", "", "", "")
 		}
+		when := ui.LagTime(cmp.Or(r.Seconds, r.SecondsAtLeast), r.Seconds == nil)
+		if ran {
+			when = cmp.Or(difference.SpanText(r.Tally()), "-")
+		}
 		if len(t.Rows) <= ui.MaxSteps {
-			t.Add(r.Topic, missingText(r), bytesOrUnknown(r.Bytes), ui.LagTime(cmp.Or(r.Seconds, r.SecondsAtLeast), r.Seconds == nil))
+			t.Add(r.Topic, missingText(r), bytesOrUnknown(r.Bytes), when)
 		}
 	}
 	noun := "topic"
@@ -85,6 +100,12 @@ func writeRisks(w io.Writer, p model.FailoverPlan) {
 	fmt.Fprintln(w)
 }
 
+// forwarded reports whether a failback has appended its tail to the new source.
+func forwarded(p model.FailoverPlan) bool {
+	return p.Options.Tail == failback.TailForward &&
+		slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failback.StepTail && s.State == model.RunDone })
+}
+
 func writeUncounted(w io.Writer, p model.FailoverPlan) {
 	if open := xslices.Filter(p.RPO, func(r model.TopicRisk) bool { return r.AtLeast }); len(open) > 0 && p.Kind == model.KindFailover {
 		ui.WriteHanging(w, "", "not counted: records in or behind an open transaction in "+phrase.List(xslices.Map(open, func(r model.TopicRisk) string { return r.Topic })))
@@ -98,7 +119,7 @@ func missingText(r model.TopicRisk) string {
 	case r.AtLeast:
 		return "at least " + phrase.Grouped(*r.Records)
 	}
-	return phrase.Grouped(*r.Records)
+	return difference.Qualifier(r.Tally()) + phrase.Grouped(*r.Records)
 }
 
 func bytesOrUnknown(n *int64) string {

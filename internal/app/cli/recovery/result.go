@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/model"
 )
 
@@ -56,18 +57,14 @@ func planSummary(p model.FailoverPlan) string {
 	case len(undercounted(p)) > 0:
 		return text + "; how many records never reached the target is not known"
 	case p.Kind == model.KindFailback:
-		records, _ := missing(p)
-		return text + "; " + phrase.GroupedCount(records, "record") + " never reached the target"
+		return text + "; " + difference.Text(model.SumRisks(p.RPO)) + " never reached the target"
 	}
 	return text + "; " + lossText("it would lose", p)
 }
 
 // missing counts the records that are not on the target. A source that is down may have more than it last reported.
 func missing(p model.FailoverPlan) (records int64, known bool) {
-	for _, r := range p.RPO {
-		records += *cmp.Or(r.Records, new(int64))
-	}
-	return records, len(p.RPO) > 0 && !slices.ContainsFunc(p.RPO, func(r model.TopicRisk) bool {
+	return model.SumRisks(p.RPO).Records, len(p.RPO) > 0 && !slices.ContainsFunc(p.RPO, func(r model.TopicRisk) bool {
 		return r.Records == nil || r.AtLeast || !r.AsOf.IsZero() && r.AsOf.Before(p.At)
 	})
 }
@@ -82,7 +79,7 @@ func undercounted(p model.FailoverPlan) []string {
 func lossText(clause string, p model.FailoverPlan) string {
 	records, known := missing(p)
 	if known {
-		return clause + " " + phrase.GroupedCount(records, "record")
+		return clause + " " + difference.TextWithSpan(model.SumRisks(p.RPO))
 	}
 	return "what " + clause + " " + diagnosis.NotKnownYet(records)
 }
@@ -93,11 +90,14 @@ func writeTail(w io.Writer, run model.FailoverRun) {
 		ui.WriteHanging(w, "  ", "the target may lack records of "+phrase.List(topics)+" that are not counted or exported")
 	}
 	export, tail := run.Step(failback.StepExport), run.Step(failback.StepTail)
-	if records, _ := missing(run.Plan); records == 0 || export == nil || tail == nil {
+	records, _ := missing(run.Plan)
+	if records+run.Plan.Earlier.Records == 0 || export == nil || tail == nil {
 		return
 	}
 	ui.WriteHanging(w, "  export: ", cmp.Or(export.Detail, export.Does))
-	ui.WriteHanging(w, "  --tail "+run.Plan.Options.Tail+": ", cmp.Or(tail.Detail, tail.Does))
+	if records > 0 {
+		ui.WriteHanging(w, "  --tail "+run.Plan.Options.Tail+": ", cmp.Or(tail.Detail, tail.Does))
+	}
 }
 
 // writePlanNext ends a plan. flags are the options that it was made with.
@@ -168,6 +168,9 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 		what, clients = " "+phrase.GroupedCount(n, "topic"), "their clients"
 	}
 	ui.Printf(w, "  %s has taken over%s, with no standby; %s\n", l.Target, what, lossText("it lacks", p))
+	if p.Earlier.Records > 0 {
+		ui.WriteHanging(w, "  ", fmt.Sprintf("it also lacks %s from before the last failback, which %s lists", difference.Text(p.Earlier), a.Line("gaps", p.Link)))
+	}
 	partly := func(step string) bool {
 		return slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == step && s.State == model.RunPartly })
 	}

@@ -104,6 +104,8 @@ func (p shortPlan) cost() string {
 		return "At least " + count + verb
 	case exact && records == 0 && p.Kind == model.KindFailover:
 		return "The copy is up to date."
+	case exact && records > 0 && model.SumRisks(p.RPO).Count == model.CountAtMost:
+		return "Up to " + count + verb
 	case exact:
 		return count + verb
 	case records == 0:

@@ -18,7 +18,7 @@ func (d *diagnosis) losses() {
 				c.Severity = model.SeverityWarning
 			}
 		case *loss.Records > 0:
-			c := d.add(finding.RecordsLost, model.Cause{Summary: "failover " + loss.Run + " lost " + phrase.GroupedCount(*loss.Records, "record"),
+			c := d.add(finding.RecordsLost, model.Cause{Summary: "failover " + loss.Run + " lost " + lostText(loss),
 				Cost: "they are not on " + l.Target + "; a failback exports them while " + l.Source + " has them"})
 			if l.State == api.LinkStateFailedOver && d.Run == nil { // a wave cannot fail back alone
 				c.Next = model.CmdFailbackPlan.With(l.Name).In("--tail keep leaves them there, --tail forward appends them to "+l.Target+
@@ -26,6 +26,14 @@ func (d *diagnosis) losses() {
 			}
 		}
 	}
+}
+
+// lostText names a known loss.
+func lostText(loss api.Loss) string {
+	if loss.AtMost {
+		return "up to " + phrase.GroupedCount(*loss.Records, "record")
+	}
+	return phrase.GroupedCount(*loss.Records, "record")
 }
 
 // NotKnownYet ends a sentence about a loss. Its lower bound is in offsets, since some may be markers.

@@ -17,8 +17,8 @@ import (
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/discard"
-	"lockstep/internal/feature/tail"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
@@ -171,7 +171,7 @@ func (r *Runner) discarder(ctx context.Context, s *failover.Standby) (planner, e
 	if err != nil {
 		return nil, err
 	}
-	return discard.Options{Standby: s, Configs: state.Configs, Export: tail.Place{Name: cmp.Or(r.Export, ExportName), Fallback: r.Fallback, Node: r.Node}}, nil
+	return discard.Options{Standby: s, Configs: state.Configs, Export: difference.Place{Name: cmp.Or(r.Export, ExportName), Fallback: r.Fallback, Node: r.Node}}, nil
 }
 
 // Failover implements api.FailoverKeeper.
@@ -273,7 +273,7 @@ func (s *State) Standby(link config.Link) *failover.Standby {
 		return r.Source
 	}
 	return &failover.Standby{Link: s.Sinks.Apply(link), Sinks: s.Sinks, Dst: s.Dst, View: s.View, Bases: s.Bases, Journal: s.Runs, Seen: s.Seen, Inventory: s.Inventory, Shifts: s.Shifts,
-		Stable: s.Stable, Cuts: s.Cuts, Expires: s.Configs.Expires, Copies: s.Configs.Copies, Claimed: s.Claims.Held, Settings: settings, Applications: s.Applications, Verified: s.Verified, Problems: ClaimFindings(s.Claims)}
+		Stable: s.Stable, Cuts: s.Cuts, Expires: s.Configs.Expires, Copies: s.Configs.Copies, Claimed: s.Claims.Held, Settings: settings, Applications: s.Applications, Verified: s.Verified, Differences: s.Differences, Problems: ClaimFindings(s.Claims)}
 }
 
 // rulesIfAny returns a link's rules, or nil if they cannot be opened: that must not prevent a failover.
@@ -320,7 +320,8 @@ func (o *Offline) openReverseState(ctx context.Context, link config.Link, create
 	if err != nil {
 		return nil, err
 	}
-	return &failback.State{View: state.View, Store: state.NewStore(), Bases: state.Bases, Made: state.Configs, Configs: state.Configs, ACLs: state.acls, Quotas: state.quotas, Sinks: state.Sinks}, nil
+	return &failback.State{View: state.View, Store: state.NewStore(), Bases: state.Bases, Made: state.Configs, Configs: state.Configs, ACLs: state.acls, Quotas: state.quotas, Sinks: state.Sinks,
+		Differences: state.Differences}, nil
 }
 
 // ClaimFindings names the state topics of other links that could not be read.

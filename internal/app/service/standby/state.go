@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/repartition"
@@ -60,6 +61,7 @@ type State struct {
 	Sinks     *connect.Sinks
 	Shifts    *shifts.Log
 
+	Differences   *difference.Log
 	Repartitioned *repartition.Journal
 	Truncated     *statelog.Table[statelog.Only, Truncation]
 
@@ -81,7 +83,8 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
 		Stable: atrisk.NewLog(view, log), Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
 		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log),
-		Shifts: shifts.NewLog(view, log), Cuts: pending.NewLog(view, log), Truncated: newTruncations(view)}
+		Shifts: shifts.NewLog(view, log), Cuts: pending.NewLog(view, log), Truncated: newTruncations(view), Differences: difference.NewLog(view, log)}
+	s.Differences.Found = s.Verified.Differences
 	s.Verified.SourceStarts = func() map[model.Lane]int64 {
 		starts := make(map[model.Lane]int64)
 		for l, seen := range s.Seen.All(link) {

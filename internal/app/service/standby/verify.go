@@ -14,7 +14,7 @@ import (
 
 // Verify compares the records of a link's source and target. The caller runs View.
 func (s *State) Verify(ctx context.Context, src *kafka.Cluster, link config.Link, set *rules.Set, o verify.Options) (verify.Report, error) {
-	return verify.Run(ctx, verify.Link{Name: link.Name, Source: kafka.Bulk{Cluster: src}, Target: kafka.Bulk{Cluster: s.Dst}, State: s.View, Rules: set,
+	return verify.Run(ctx, verify.Link{Name: link.Name, Source: kafka.Bulk{Cluster: src}, Target: kafka.Bulk{Cluster: s.Dst}, State: s.View, Differences: s.Differences, Rules: set,
 		Uncommitted: link.Isolation == "read_uncommitted", Staging: link.Staging(),
 		Slice: func(topic string) (startsEarliest, stops bool) {
 			own := s.SliceOf(link, topic)

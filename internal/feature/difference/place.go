@@ -1,6 +1,4 @@
-// Package tail exports and deletes the records at the end of a cluster's logs that the other cluster of a link does not have. A
-// failback does that on the old source, and a discard on the target.
-package tail
+package difference
 
 import (
 	"bufio"

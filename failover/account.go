@@ -1,0 +1,194 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/difference"
+	"lockstep/internal/feature/linkstate"
+	"lockstep/internal/feature/pending"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/replicator"
+)
+
+// Account is a link's differences.
+type Account struct {
+	// Source says why the source cannot be read; nil if it can. It may then have later records than those that are listed.
+	Source error
+	lanes  []difference.Listed
+}
+
+// List returns the differences by lane, side and offset. Close neighbours are merged if a lane has many.
+func (a Account) List() (all []model.Difference) {
+	for _, l := range a.lanes {
+		all = append(all, l.List.Bounded()...)
+	}
+	return all
+}
+
+// CountDifferences lists the records that only one cluster has, and counts them for a few seconds. An idle link has none: the link
+// in the other direction lists them.
+func (s *Standby) CountDifferences(ctx context.Context) (Account, error) {
+	a, r, err := s.listDifferences(ctx)
+	if err == nil {
+		ctx, done := waiting.Optional(ctx, countInList)
+		defer done()
+		r.Count(ctx, a.lanes)
+	}
+	return a, err
+}
+
+// ExportDifferences writes those records as lines of JSON, apart from those that the link is about to copy. It returns what it has
+// written, and what it could not write because the source does not respond.
+func (s *Standby) ExportDifferences(ctx context.Context, out io.Writer) (written Account, left model.Tally, _ error) {
+	a, r, err := s.listDifferences(ctx)
+	if err != nil {
+		return a, left, err
+	}
+	var unread []difference.Listed
+	for i, l := range a.lanes {
+		l.List = l.List.Where(func(d model.Difference) bool { return d.Reason != model.DiffersByLag || a.Source != nil })
+		if a.Source != nil {
+			unread = append(unread, difference.Listed{Lane: l.Lane, List: l.List.On(model.SideSource)})
+			left = left.Plus(l.List.On(model.SideSource).Sum())
+			l.List = l.List.On(model.SideTarget)
+		}
+		a.lanes[i] = l
+	}
+	r.Count(ctx, a.lanes) // side by side, so that the export need not read each mirror's markers
+	if err := r.Export(ctx, out, a.lanes); err != nil || left.Records == 0 || !s.hasCuts() {
+		return a, left, err
+	}
+	err = difference.ExportFrom(pending.Batches(ctx, s.Dst, s.Link.Name), s.Src.Name(), out, unread)
+	a.lanes = append(a.lanes, unread...)
+	left.Records = max(0, left.Records-difference.Join(unread).Sum().Records)
+	return a, left, err
+}
+
+func (s *Standby) hasCuts() bool {
+	c, _ := s.Cuts.Newest()
+	return c != nil || s.Link.KeepsTransactions()
+}
+
+// listDifferences reads the offsets of both clusters, and the mirrors beyond the stored cursors.
+func (s *Standby) listDifferences(ctx context.Context) (Account, difference.Reader, error) {
+	r := s.Reader()
+	if err := s.View.Barrier(ctx); err != nil {
+		return Account{}, r, err
+	}
+	state := s.State()
+	if state.Rests() {
+		return Account{}, r, nil
+	}
+	p := Picture{At: time.Now(), scope: s.newScope(nil), account: s.Differences.Account()}
+	parts, meta, err := s.mirrorPartitions(ctx, p.scope)
+	if err != nil {
+		return Account{}, r, err
+	}
+	p.Lanes = s.buildLanes(parts, meta)
+	s.advanceOpenLanes(ctx, p.Lanes)
+	s.readTargetStarts(ctx, p.Lanes)
+	dstEnds := s.listUncheckedEnds(ctx, p.Lanes)
+	s.readSourceLogs(ctx, &p)
+	if p.Source != nil {
+		r.Src = nil
+		s.raiseEnds(ctx, &p, state)
+	}
+	a := Account{Source: p.Source, lanes: make([]difference.Listed, len(p.Lanes))}
+	counted := s.storedLosses(state)
+	for i := range p.Lanes {
+		l := p.accounted(&p.Lanes[i])
+		l.DstEnd = dstEnds[p.Lanes[i].Part].Offset
+		if p.Source != nil {
+			l.Counted = counted[l.Lane]
+		}
+		if seen := p.Lanes[i]; seen.Missing() < 0 && seen.Readable >= 0 { // a stopped lane has no lag, but may lack all that follows its cursor
+			l.Uncopied = model.OffsetRange{From: l.FirstUncopied(), To: seen.Readable}
+		}
+		a.lanes[i] = difference.Listed{Lane: l, List: l.All()}
+	}
+	return a, r, ctx.Err()
+}
+
+// listUncheckedEnds lists the high watermarks of the mirrors whose ends advanceOpenLanes has not read.
+func (s *Standby) listUncheckedEnds(ctx context.Context, lanes []Lane) map[kafka.Part]kafka.Offset {
+	unchecked := xslices.Filter(lanes, func(l Lane) bool {
+		return l.Led && (!l.Found || replicator.Ended(l.State) || l.Seen.State == model.StateStopped)
+	})
+	if len(unchecked) == 0 {
+		return nil
+	}
+	return s.Dst.ListOffsets(ctx, xslices.Map(unchecked, func(l Lane) kafka.Part { return l.Part }), kafka.AtEnd, false)
+}
+
+// readSourceLogs sets p.Source and, if the source responds, the offsets of its logs. It adds the partitions that have no mirror.
+func (s *Standby) readSourceLogs(ctx context.Context, p *Picture) {
+	s.listSourceEnds(ctx, p, nil)
+	if p.Source != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*watchTimeout)
+	defer cancel()
+	if p.Source = s.addUnmirrored(ctx, p); p.Source != nil {
+		return
+	}
+	s.markRecreatedSources(ctx, p)
+	parts := sourceParts(p.Lanes)
+	starts, ends := s.Src.ListOffsets(ctx, parts, kafka.AtStart, false), s.listSourceEnds(ctx, p, parts)
+	for i, part := range parts {
+		l := &p.Lanes[i]
+		start, end := starts[part], ends[part]
+		switch {
+		case p.Source != nil:
+		case errors.Is(end.Err, kerr.UnknownTopicOrPartition):
+			l.Seen.Reason, l.Readable = model.ReasonSourceDeleted, -1
+		case start.Err == nil && end.Err == nil:
+			l.Seen.Start, l.Seen.StartKnown = start.Offset, true
+			l.Readable, l.AsOf = end.Offset, p.At
+		}
+	}
+}
+
+// raiseEnds raises the source's last reported end offsets to those that failovers have seen, and to those of the pending records.
+func (s *Standby) raiseEnds(ctx context.Context, p *Picture, state linkstate.State) {
+	ends := make(map[model.Lane]int64)
+	for _, f := range state.Failovers {
+		for id, frozen := range s.Journal.Frozen(s.Link.Name, f.ID) {
+			ends[id] = max(ends[id], frozen.Readable)
+		}
+	}
+	if s.hasCuts() {
+		ctx, done := waiting.Optional(ctx, pendingTimeout)
+		defer done()
+		for b, err := range pending.Batches(ctx, s.Dst, s.Link.Name) {
+			if err == nil && !b.TopicID.Differs(s.View.Mapped(b.Lane).Identity.Src) {
+				ends[b.Lane] = max(ends[b.Lane], b.Next())
+			}
+		}
+	}
+	for i := range p.Lanes {
+		if l := &p.Lanes[i]; ends[l.Lane] > max(l.Readable, 0) {
+			l.Readable = ends[l.Lane]
+		}
+	}
+}
+
+// storedLosses returns the counted losses of the failovers in effect, by lane.
+func (s *Standby) storedLosses(state linkstate.State) map[model.Lane][]model.Difference {
+	out := make(map[model.Lane][]model.Difference)
+	for _, f := range state.Failovers {
+		loss, _ := s.Differences.Loss(f.ID)
+		maps.Copy(out, xslices.Group(loss.List, func(d model.Difference) model.Lane {
+			return model.Lane{Link: s.Link.Name, Topic: d.Topic, Partition: d.Partition}
+		}))
+	}
+	return out
+}

@@ -1,0 +1,96 @@
+package failover
+
+import (
+	"context"
+	"time"
+
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/feature/difference"
+	"lockstep/internal/model"
+	"lockstep/replicator"
+)
+
+// How long records are read to count them. What is not read by then stays a bound.
+const (
+	countInRun  = time.Second
+	countInList = 5 * time.Second
+)
+
+// outdated reports whether the source may have accepted records since a lane's end offset was read.
+func (p *Picture) outdated(l *Lane) bool {
+	return !l.deleted() && (p.Source != nil || l.AsOf.Before(p.At))
+}
+
+// accounted returns what the account of differences needs of a lane.
+func (p *Picture) accounted(l *Lane) difference.Lane {
+	d := p.account.Lane(l.Lane, l.State)
+	d.Mirror, d.Ended, d.Expires = l.Part.Topic, replicator.Ended(l.State), l.Expires
+	d.SrcStart, d.DstStart = l.Seen.Start, l.TargetStart
+	d.SrcGone = l.deleted() || l.Seen.Reason == model.ReasonRecreated || l.Seen.Reason == model.ReasonSourceReplaced
+	d.DstGone = l.Seen.Reason == model.ReasonTargetLost
+	if n := l.Missing(); n > 0 {
+		d.Uncopied = model.OffsetRange{From: l.Readable - n, To: l.Readable}
+	}
+	if p.outdated(l) {
+		d.Estimate = new(model.Tally)
+		if l.Lag >= 0 && !l.AsOf.IsZero() {
+			d.Estimate.Last = l.AsOf.UTC().Truncate(time.Millisecond)
+			d.Estimate.First = d.Estimate.Last.Add(-time.Duration(l.Lag*1000) * time.Millisecond)
+		}
+	}
+	return d
+}
+
+// losses returns what each lane loses in a failover.
+func (p *Picture) losses() []difference.Listed {
+	out := make([]difference.Listed, len(p.Lanes))
+	for i := range p.Lanes {
+		l := p.accounted(&p.Lanes[i])
+		out[i] = difference.Listed{Lane: l, List: l.Loss()}
+	}
+	return out
+}
+
+// Reader returns the reader of the link's differences.
+func (s *Standby) Reader() difference.Reader {
+	return difference.Reader{Src: s.Src, Dst: s.Dst, Uncommitted: s.Link.Isolation == "read_uncommitted", Producers: s.Producers()}
+}
+
+// countedLosses is Picture.losses in records, as far as the source returns them within a time.
+func (s *Standby) countedLosses(ctx context.Context, p *Picture, limit time.Duration) []difference.Listed {
+	losses := p.losses()
+	if p.Source == nil {
+		ctx, done := waiting.Optional(ctx, limit)
+		defer done()
+		s.Reader().Count(ctx, losses)
+	}
+	return losses
+}
+
+// earlier returns the records of a lane that the target lacks since before the last failback.
+func (p *Picture) earlier(l *Lane) difference.List {
+	return p.accounted(l).Carried().Where(func(d model.Difference) bool {
+		return d.Side == model.SideSource && d.Reason != model.DiffersUnknown && d.Reason != model.DiffersBeforeStart && d.Reason != model.DiffersByDeletion
+	})
+}
+
+// sumEarlier returns the tally of all lanes' earlier records, or the zero value.
+func (p *Picture) sumEarlier() (sum model.Tally) {
+	for i := range p.Lanes {
+		for _, d := range p.earlier(&p.Lanes[i]) {
+			sum = sum.Plus(d.Tally)
+		}
+	}
+	return sum
+}
+
+// checkEarlier names those records.
+func (v *verdict) checkEarlier(l *Lane) {
+	if sum := v.earlier(l).Sum(); sum.Records > 0 {
+		s := l.subject()
+		s.Records = sum.Records
+		v.Add(finding.Draft{Kind: finding.RecordsLeft, Text: "with records from before the last failback that only the source has",
+			Remedy: model.CmdGaps.With(v.link).In("", " lists them, with their export")}, s.Saying("("+difference.Text(sum)+")"))
+	}
+}
