@@ -44,6 +44,7 @@ func requestsByRoute() map[string][]request {
 		"GET " + link + "/topics":                    {{dr + "/topics", "", RoleViewer}},
 		"GET " + link + "/diff":                      {{dr + "/diff", "", RoleViewer}},
 		"GET " + link + "/gaps":                      {{dr + "/gaps", "", RoleViewer}},
+		"GET " + link + "/differences":               {{dr + "/differences", "", RoleViewer}},
 		"GET " + link + "/lag":                       {{dr + "/lag", "", RoleViewer}},
 		"GET " + link + "/failover":                  {{dr + "/failover", "", RoleViewer}},
 		"GET " + v1 + "/cluster":                     {{v1 + "/cluster", "", RoleViewer}},
@@ -124,6 +125,10 @@ func (b wholeBackend) Discards() FailoverKeeper  { return b }
 
 func (wholeBackend) Overview(context.Context) ([]LinkOverview, time.Time, error) {
 	return nil, since, nil
+}
+
+func (wholeBackend) Differences(context.Context, string) (Differences, error) {
+	return Differences{}, nil
 }
 
 func (wholeBackend) Traffic(context.Context, string) ([]Traffic, error) { return nil, nil }

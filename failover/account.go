@@ -137,17 +137,17 @@ func (s *Standby) readSourceLogs(ctx context.Context, p *Picture) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*watchTimeout)
 	defer cancel()
-	if p.Source = s.addUnmirrored(ctx, p); p.Source != nil {
+	p.Source = s.addUnmirrored(ctx, p)
+	if p.Source != nil {
 		return
 	}
 	s.markRecreatedSources(ctx, p)
 	parts := sourceParts(p.Lanes)
-	starts, ends := s.Src.ListOffsets(ctx, parts, kafka.AtStart, false), s.listSourceEnds(ctx, p, parts)
+	starts, ends := s.Src.ListOffsets(ctx, parts, kafka.AtStart, false), s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false) // committed records may be behind an open transaction
 	for i, part := range parts {
 		l := &p.Lanes[i]
 		start, end := starts[part], ends[part]
 		switch {
-		case p.Source != nil:
 		case errors.Is(end.Err, kerr.UnknownTopicOrPartition):
 			l.Seen.Reason, l.Readable = model.ReasonSourceDeleted, -1
 		case start.Err == nil && end.Err == nil:

@@ -130,7 +130,7 @@ func (s *Standby) StoreLoss(ctx context.Context, run string, a Aftermath) error 
 func (a *Aftermath) raiseTo(ofRun []model.TopicRisk) {
 	own := risksByTopic(ofRun)
 	for i, r := range a.Risks {
-		if own[r.Topic].Tally().Records > r.Tally().Records {
+		if r.Records != nil && own[r.Topic].Tally().Records > *r.Records {
 			a.Risks[i] = own[r.Topic]
 		}
 	}

@@ -170,7 +170,7 @@ func TestGolden_JournalAndSightings(t *testing.T) {
 	run := aRun("e0e7dc9f", r.actions())
 	run.State, run.By, run.Host, run.Unsealed = model.RunPartly, "ada", "n1:77", []string{"orders/3"}
 	run.Plan.Options = model.FailoverOptions{Topics: []string{"orders"}, Suspect: "hold"}
-	run.Plan.RPO = risks(picture(lane("orders", 0)))
+	run.Plan.RPO = []model.TopicRisk{{Topic: "orders", Records: new(int64(10)), Bytes: new(int64(500)), Seconds: new(2.5), AsOf: t0}}
 	frozen := []Frozen{{Topic: "orders", Partition: 3, Src: 90, Dst: 88, Readable: 100}}
 	j := NewJournal(l.reader(), l)
 	put := func(key string, v any) {

@@ -107,10 +107,11 @@ func TestRisks_SumUpEachTopic(t *testing.T) {
 		lane("waits", 0, func(l *Lane) { l.Lag = -1 }),
 	))
 	want := []model.TopicRisk{
-		{Topic: "orders", Records: number(20), Bytes: number(1000), Seconds: seconds(4), AsOf: t0.Add(-time.Second)},
-		{Topic: "payments", Records: number(0), Bytes: number(0), Seconds: seconds(0), AsOf: t0},
+		{Topic: "orders", Records: number(20), Bytes: number(1000), Seconds: seconds(4), AsOf: t0.Add(-time.Second),
+			Count: model.CountEstimate, First: t0.Add(-5 * time.Second), Last: t0},
+		{Topic: "payments", Records: number(0), Bytes: number(0), Seconds: seconds(0), AsOf: t0, Count: model.CountEstimate},
 		{Topic: "unseen", AsOf: t0},
-		{Topic: "waits", Records: number(10), Bytes: number(500), AsOf: t0},
+		{Topic: "waits", Records: number(10), Bytes: number(500), AsOf: t0, Count: model.CountEstimate},
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)

@@ -66,7 +66,7 @@ func (j *job) countTails(ctx context.Context, lanes []*lane) {
 	j.Forth.Reader().Count(ctx, tails)
 	for i, l := range lanes {
 		l.counted = tails[i].List
-		if len(l.counted) == 0 && !l.Lost {
+		if len(l.counted) == 0 && !l.Lost && l.oldStart <= l.From {
 			l.From = max(l.From, l.End)
 		}
 	}

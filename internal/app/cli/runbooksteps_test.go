@@ -171,7 +171,7 @@ func (o *operator) sourceDown() {
 	}
 
 	o.startPrimary()
-	o.run("failover status", "MISSING RECORDS BYTES LAG orders 3 ")
+	o.run("failover status", "MISSING RECORDS BYTES TIME SPAN orders about 3 ")
 	o.run("failback run")
 	o.run("switchover", "primary is active, and backup is its standby")
 	o.copies(o.primary, o.backup)
@@ -182,7 +182,7 @@ func (o *operator) cutOff() {
 	o.writeUncopied()
 	o.sh("lockstep failover run dr")
 	o.startPrimary()
-	o.run("failover status", "MISSING RECORDS BYTES LAG orders 3 ")
+	o.run("failover status", "MISSING RECORDS BYTES TIME SPAN orders 3 ")
 }
 
 func (o *operator) exercise() {

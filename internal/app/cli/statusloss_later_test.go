@@ -160,7 +160,7 @@ func TestLoss_InAFailbackPlanWithAnOpenTransaction(t *testing.T) {
 		s.transact(2)
 		s.failOver("")
 		s.run(ui.ExitOK, "failover status dr", "until a transaction on the old source ends")
-		s.run(ui.ExitOK, "failback plan dr", "; 2 records never reached")
+		s.run(ui.ExitOK, "failback plan dr", "; up to 2 records never reached")
 	})
 }
 

@@ -76,6 +76,7 @@ type Aftermath struct {
 	Loss       *struct {
 		Records *int64
 		AtLeast int64 `json:"offsets_at_least"`
+		AtMost  bool  `json:"at_most"`
 	}
 }
 

@@ -30,6 +30,8 @@ const (
 	RemediesWork
 	// Runs and alarms neither touch, wait for nor report a topic that the link has left, or a group that reads only such topics.
 	RunsKeepTheirScope
+	// Every committed record of a selected topic is on both clusters, or in exactly one difference, whose count is true.
+	DifferencesAreListed
 )
 
 // Violation is one way in which a history broke a rule.
@@ -75,8 +77,7 @@ type Moment struct {
 	Offsets [2]map[string]Offsets          // by consumer
 
 	Source     Cluster // of the active link
-	SlowSource bool
-	SourceDown bool // for Lockstep
+	SourceDown bool    // for Lockstep
 	Topics     map[string]Topic
 	Consumers  map[string]Cluster // where they run
 	Producers  [2][]string        // the topics that are being written
@@ -119,6 +120,7 @@ type record struct {
 	acked   time.Time // zero until then, and if it is aborted
 	offset  [2]int64  // where each cluster had it last; -1 if never
 	present [2]bool
+	was     [2]bool // present, at the moment before
 
 	expired  bool // by retention, on either cluster
 	exported bool

@@ -45,6 +45,7 @@ func (o *Oracle) locate() (vanished [2][]*record) {
 			if offset, has := offsets[r.id]; has {
 				r.offset[c] = offset
 			}
+			r.was[c] = r.present[c]
 			_, r.present[c] = offsets[r.id]
 		}
 		for _, r := range vanished[c] {
@@ -166,7 +167,7 @@ func (o *Oracle) lacking(c Cluster, topics []string) []*record {
 // saysLacking reports whether a finding can mean that the target lacks records of a lane.
 func saysLacking(p Plan, l Lane) bool {
 	return anyBut(p.aboutLane(l), "transactional_topics", "foreign_records", "mismatch_acknowledged", "more_partitions", "offsets_shifted",
-		"offsets_equal_from", "reserve_short", "partial_failover", "left_behind")
+		"offsets_equal_from", "reserve_short", "partial_failover", "left_behind", "records_left")
 }
 
 // Counted judges the loss of a failover, once failover status says that it is known. The count may include records that the
@@ -186,11 +187,8 @@ func (o *Oracle) Counted(f Failover) {
 		o.Report(Violation{RunsKeepTheirScope, "the loss of a failover includes a topic that is not selected", f.After.Lost[i].Topic})
 		return
 	}
-	var least, most, shared int64
+	var least, most int64
 	for _, r := range o.records {
-		if r.present[source.Other()] && !o.now.Topics[r.lane.Topic].Selected && covered(f.After.Lost, r, source) {
-			shared++
-		}
 		if r.acked.IsZero() || r.present[source.Other()] || !covered(f.After.Lost, r, source) {
 			continue
 		}
@@ -199,18 +197,8 @@ func (o *Oracle) Counted(f Failover) {
 			least++
 		}
 	}
-	if n := *f.After.Loss.Records; n < least || n > most {
-		kind := "the exact count of a loss is wrong"
-		if n > most && n <= most+shared {
-			kind = "the exact count of a loss includes records of an excluded topic that the target has"
-		}
-		if n > most && o.now.SlowSource {
-			kind = "the exact count of a loss is too high, while the old source is slow"
-		}
-		if n < least && f.After.Run.Plan.Options.Planned && o.now.SourceDown {
-			kind = "the exact count of a planned failover's loss is too low, while the old source is down"
-		}
-		o.Report(Violation{RecordsArrive, kind, fmt.Sprintf("it is %d, and the logs give %d to %d", n, least, most)})
+	if n := *f.After.Loss.Records; n < least || n > most && !f.After.Loss.AtMost {
+		o.Report(Violation{RecordsArrive, "the exact count of a loss is wrong", fmt.Sprintf("it is %d, and the logs give %d to %d", n, least, most)})
 	}
 }
 
@@ -225,7 +213,7 @@ func (o *Oracle) Shown(causes []Cause) {
 func (o *Oracle) unreported(p Plan) []Violation {
 	missing := o.acknowledged(func(r *record) bool {
 		t := o.now.Topics[r.lane.Topic]
-		return t.Selected && !r.present[t.Home] && !r.exported && !r.reported && !anyBut(p.aboutLane(r.lane), "transactional_topics")
+		return t.Selected && !r.present[t.Home] && !r.exported && !r.reported && !anyBut(p.aboutLane(r.lane), "transactional_topics", "records_left")
 	})
 	return byOrigin(RecordsArrive, "nothing reports that the active cluster lacks", "records", missing)
 }

@@ -68,14 +68,15 @@ func (s *simulation) plan(line string) (oracle.Plan, bool) {
 	return got.Plan, ok
 }
 
-func (s *simulation) gaps() []oracle.Range {
-	got, _ := query[struct{ Gaps []oracle.Range }](s, "gaps --link "+s.link)
-	return got.Gaps
+func (s *simulation) gaps() (oracle.Account, bool) {
+	return query[oracle.Account](s, "gaps --link "+s.link)
 }
 
-// readExports shows the oracle the records in the complete files of failbacks and discards.
+// readExports shows the oracle the records in the complete files of failbacks, discards and rebuilds.
 func (s *simulation) readExports() {
 	files, err := filepath.Glob(filepath.Join(s.exports, "*"))
+	ofNode, _ := filepath.Glob(filepath.Join(filepath.Dir(s.node.File), "lockstep-rebuild-*"))
+	files = append(files, ofNode...)
 	s.sites[oracle.A].check(err)
 	for _, file := range xslices.Filter(files, func(f string) bool { return !strings.HasSuffix(f, ".part") }) {
 		text, err := os.ReadFile(file)

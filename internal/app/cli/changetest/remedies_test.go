@@ -38,10 +38,19 @@ func (s *simulation) look() {
 	}
 	s.advice = adviceOf(link.Causes)
 	s.oracle.Shown(link.Causes)
+	var account oracle.Account
+	var listed bool
+	if settled {
+		account, listed = s.gaps()
+	}
 	if hasPlan {
-		gaps := s.gaps()
-		s.oracle.Planned(plan, gaps)
-		s.oracle.Lag(link, gaps)
+		s.oracle.Planned(plan, account.Reported(plan, s.source))
+		s.oracle.Lag(link, account.Gaps)
+	}
+	if listed {
+		s.logf("differences: %s %q", asJSON(account.Differences), account.Incomplete)
+		s.observe()
+		s.oracle.Accounted(account)
 	}
 	if settled && s.responds(s.source) && s.lastFailover != "" {
 		s.oracle.Counted(s.aftermath(s.lastFailover))

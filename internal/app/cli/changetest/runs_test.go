@@ -195,7 +195,8 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 // aftermath reads what the commands say of a failover now.
 func (s *simulation) aftermath(id string) oracle.Failover {
 	note := s.runs[id]
-	f := oracle.Failover{Topics: topicsOf(note.apps), Began: note.began, Plan: note.plan, Gaps: s.gaps()}
+	account, _ := s.gaps()
+	f := oracle.Failover{Topics: topicsOf(note.apps), Began: note.began, Plan: note.plan, Gaps: account.Reported(note.plan, s.source)}
 	f.After, _ = query[oracle.Aftermath](s, "failover status "+s.link+" "+id)
 	s.logf("failover status: loss %s in %s", asJSON(f.After.Loss), asJSON(f.After.Lost))
 	s.observe()

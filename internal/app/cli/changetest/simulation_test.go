@@ -218,7 +218,6 @@ func (s *simulation) during(f func(), meanwhile func(time.Duration)) {
 // observe shows the oracle both clusters, whatever Lockstep can reach of them.
 func (s *simulation) observe() {
 	m := oracle.Moment{At: time.Now(), Source: s.source, Topics: map[string]oracle.Topic{}, Consumers: map[string]oracle.Cluster{}}
-	m.SlowSource = s.sites[s.source].fault == slowed
 	m.SourceDown = !s.responds(s.source)
 	for _, a := range s.apps {
 		for _, topic := range a.topics {

@@ -59,7 +59,7 @@ func planSummary(p model.FailoverPlan) string {
 	case p.Kind == model.KindFailback:
 		return text + "; " + difference.Text(model.SumRisks(p.RPO)) + " never reached the target"
 	}
-	return text + "; " + lossText("it would lose", p)
+	return text + "; " + lossText("it would lose", p, difference.Text)
 }
 
 // missing counts the records that are not on the target. A source that is down may have more than it last reported.
@@ -76,10 +76,10 @@ func undercounted(p model.FailoverPlan) []string {
 }
 
 // lossText completes a clause such as "it lacks".
-func lossText(clause string, p model.FailoverPlan) string {
+func lossText(clause string, p model.FailoverPlan, count func(model.Tally) string) string {
 	records, known := missing(p)
 	if known {
-		return clause + " " + difference.TextWithSpan(model.SumRisks(p.RPO))
+		return clause + " " + count(model.SumRisks(p.RPO))
 	}
 	return "what " + clause + " " + diagnosis.NotKnownYet(records)
 }
@@ -167,7 +167,7 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	if n := len(p.Options.Topics); n > 0 {
 		what, clients = " "+phrase.GroupedCount(n, "topic"), "their clients"
 	}
-	ui.Printf(w, "  %s has taken over%s, with no standby; %s\n", l.Target, what, lossText("it lacks", p))
+	ui.Printf(w, "  %s has taken over%s, with no standby; %s\n", l.Target, what, lossText("it lacks", p, difference.TextWithSpan))
 	if p.Earlier.Records > 0 {
 		ui.WriteHanging(w, "  ", fmt.Sprintf("it also lacks %s from before the last failback, which %s lists", difference.Text(p.Earlier), a.Line("gaps", p.Link)))
 	}
