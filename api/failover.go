@@ -39,7 +39,7 @@ type Loss struct {
 	At      time.Time `json:"at"`
 	// AtMost says that Records includes offsets which could not be read in time.
 	AtMost bool `json:"at_most,omitempty"`
-	// SpanSeconds is the time from the first lost record to the last, by their timestamps. It is an estimate while Records is null.
+	// SpanSeconds is the time from the first lost record to the last, by their timestamps. It is an estimate unless the count is exact.
 	SpanSeconds *float64 `json:"span_seconds,omitempty"`
 	// MirrorUnreadable says that a topic has no count because its mirror was deleted or cannot be read.
 	MirrorUnreadable bool `json:"mirror_unreadable,omitempty"`

@@ -16,7 +16,6 @@ import (
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/replicator"
 )
 
 // Account is a link's differences.
@@ -94,9 +93,10 @@ func (s *Standby) listDifferences(ctx context.Context) (Account, difference.Read
 		return Account{}, r, err
 	}
 	p.Lanes = s.buildLanes(parts, meta)
+	led := xslices.Map(xslices.Filter(p.Lanes, func(l Lane) bool { return l.Led }), func(l Lane) kafka.Part { return l.Part })
+	dstEnds := s.Dst.ListOffsets(ctx, led, kafka.AtEnd, false) // before the cursors, so that no copy lies between them and these ends
 	s.advanceOpenLanes(ctx, p.Lanes)
 	s.readTargetStarts(ctx, p.Lanes)
-	dstEnds := s.listUncheckedEnds(ctx, p.Lanes)
 	s.readSourceLogs(ctx, &p)
 	if p.Source != nil {
 		r.Src = nil
@@ -116,17 +116,6 @@ func (s *Standby) listDifferences(ctx context.Context) (Account, difference.Read
 		a.lanes[i] = difference.Listed{Lane: l, List: l.All()}
 	}
 	return a, r, ctx.Err()
-}
-
-// listUncheckedEnds lists the high watermarks of the mirrors whose ends advanceOpenLanes has not read.
-func (s *Standby) listUncheckedEnds(ctx context.Context, lanes []Lane) map[kafka.Part]kafka.Offset {
-	unchecked := xslices.Filter(lanes, func(l Lane) bool {
-		return l.Led && (!l.Found || replicator.Ended(l.State) || l.Seen.State == model.StateStopped)
-	})
-	if len(unchecked) == 0 {
-		return nil
-	}
-	return s.Dst.ListOffsets(ctx, xslices.Map(unchecked, func(l Lane) kafka.Part { return l.Part }), kafka.AtEnd, false)
 }
 
 // readSourceLogs sets p.Source and, if the source responds, the offsets of its logs. It adds the partitions that have no mirror.

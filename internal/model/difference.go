@@ -1,7 +1,6 @@
 package model
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -65,7 +64,7 @@ const (
 type Tally struct {
 	Records int64     `json:"records"`
 	Count   CountKind `json:"count"`
-	// First and Last are the lowest and the highest timestamp. They are zero if the records were not read, and approximate in an estimate.
+	// First and Last are the lowest and the highest timestamp. They are approximate unless the count is exact, and zero if not known.
 	First time.Time `json:"first,omitzero"`
 	Last  time.Time `json:"last,omitzero"`
 }
@@ -88,7 +87,7 @@ func (t Tally) Plus(o Tally) Tally {
 		t.Count = o.Count
 	}
 	t.Records += o.Records
-	if !o.First.IsZero() && o.First.Before(cmp.Or(t.First, o.First.Add(1))) {
+	if t.First.IsZero() || !o.First.IsZero() && o.First.Before(t.First) {
 		t.First = o.First
 	}
 	if o.Last.After(t.Last) {
@@ -97,7 +96,5 @@ func (t Tally) Plus(o Tally) Tally {
 	return t
 }
 
-// Span returns the time from the first record to the last, and whether that is known. A bound lacks the times of some records.
-func (t Tally) Span() (time.Duration, bool) {
-	return t.Last.Sub(t.First), !t.First.IsZero() && t.Count != CountAtMost
-}
+// Span returns the time from the first record to the last, and whether that is known.
+func (t Tally) Span() (time.Duration, bool) { return t.Last.Sub(t.First), !t.First.IsZero() }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -194,4 +195,23 @@ func TestLoss_InAFailbackToASourceWithoutItsTopic(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLoss_HasItsTimeSpanAndSurvivesARestart(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.transact(3)(kgo.TryCommit)
+		<-time.After(1400 * time.Millisecond)
+		s.transact(2)(kgo.TryCommit)
+		<-time.After(time.Minute)
+		s.run(ui.ExitOK, "failover run dr --yes --force")
+		s.run(ui.ExitOK, "failover status dr", "lost 5 records, written within 1.4s")
+		p := s.start()
+		awaitService(s.T, p, "status -o json", `"span_seconds": 1.4`)
+		p.Stop()
+
+		s.sourceDown.Store(true)
+		s.run(ui.ExitOK, "failover status dr", "lost 5 records, written within 1.4s")
+		awaitService(s.T, s.start(), "status", "lost 5 records")
+	})
 }

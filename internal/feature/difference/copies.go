@@ -20,6 +20,11 @@ func (l Lane) mappedTo(side model.Side) int64 {
 	return l.State.Map.SpanFrom(*l.Common).Dst
 }
 
+// outdatesMap reports whether the map has copies of a difference's records that the other cluster does not.
+func outdatesMap(d model.Difference) bool {
+	return d.Reason == model.DiffersByMismatch || d.Reason == model.DiffersByDeletion
+}
+
 // copiesWithin counts the records in a difference's range that both clusters have in the same order.
 func (l Lane) copiesWithin(d model.Difference) int64 {
 	m, to := l.State.Map, min(d.To, l.mappedTo(d.Side))
@@ -32,10 +37,10 @@ func (l Lane) copiesWithin(d model.Difference) int64 {
 	return m.Records(d.From, to)
 }
 
-// hasCopy reports whether both clusters have the record at an offset of a difference's range. The map is wrong about a mismatch.
+// hasCopy reports whether both clusters have the record at an offset of a difference's range.
 func (l Lane) hasCopy(d model.Difference, offset int64) (copied bool) {
 	switch {
-	case offset >= l.mappedTo(d.Side) || d.Reason == model.DiffersByMismatch:
+	case offset >= l.mappedTo(d.Side) || outdatesMap(d):
 	case d.Side == model.SideSource:
 		_, copied = l.State.Map.Copy(offset)
 	default:

@@ -111,7 +111,7 @@ func (l Lane) kept(candidates List) (list List) {
 // add adds the parts of d that the list does not cover, and that may hold a record without a copy.
 func (l Lane) add(list List, d model.Difference) List {
 	for _, part := range list.uncovered(d) {
-		if part.Count == model.CountAtMost && part.Reason != model.DiffersByMismatch {
+		if part.Count == model.CountAtMost && !outdatesMap(part) {
 			part.Records = min(part.Records, part.To-part.From-l.copiesWithin(part))
 		}
 		if part.Records > 0 {

@@ -83,7 +83,10 @@ func narrowed(d model.Difference, from, to int64) model.Difference {
 		return d
 	}
 	d.From, d.To = max(d.From, from), min(d.To, to)
-	d.Tally = model.Tally{Records: min(d.Records, d.To-d.From)}.Plus(model.Tally{Count: model.CountAtMost}).Plus(model.Tally{Count: d.Count})
+	d.Tally = model.Tally{Records: min(d.Records, d.To-d.From), Count: d.Count}
+	if d.Count == model.CountExact {
+		d.Count = model.CountAtMost
+	}
 	return d
 }
 
@@ -175,7 +178,7 @@ func SpanText(t model.Tally) string {
 	case span >= time.Second:
 		span = span.Round(100 * time.Millisecond)
 	}
-	if t.Count == model.CountEstimate {
+	if t.Count != model.CountExact {
 		return "about " + span.String()
 	}
 	return max(span, time.Millisecond).String()

@@ -17,6 +17,9 @@ const (
 	readAtOnce = 32
 	// After seekAfter copied records in a row, a read skips the following ones with a new fetch.
 	seekAfter = 500
+	// Of a difference with more than countAtMost records, only the first and the last offsets are read, for their times.
+	countAtMost = 200_000
+	sampled     = 100
 )
 
 // Reader reads the records of differences.
@@ -130,6 +133,12 @@ func (r Reader) needsCount(d model.Difference) bool {
 // count reads a difference up to the last stable offset, at which a read would wait.
 func (r Reader) count(ctx context.Context, codecs *batch.Codecs, l Lane, d model.Difference, stable int64) model.Difference {
 	read, readTo := List{d}.Unread(), max(d.From, min(d.To, stable))
+	if d.Records > countAtMost {
+		first, last := narrowed(d, d.From, d.From+sampled), narrowed(d, readTo-sampled, readTo)
+		ends := r.count(ctx, codecs, l, first, stable).Plus(r.count(ctx, codecs, l, last, stable).Tally)
+		d.First, d.Last = ends.First, ends.Last
+		return d
+	}
 	next := d.From
 	for rec, err := range r.Records(ctx, codecs, l, narrowed(d, d.From, readTo)) {
 		if err != nil {

@@ -45,7 +45,7 @@ func (o *Oracle) Accounted(a Account) {
 			switch n := len(slices.DeleteFunc(slices.Clone(a.Differences), func(d Difference) bool { return !d.has(r, c) })); {
 			case n > 1:
 				twice = append(twice, r)
-			case n == 0 && t.Selected && (len(a.Incomplete) == 0 || c != o.now.Source):
+			case n == 0 && t.Selected && !t.Joining && (len(a.Incomplete) == 0 || c != o.now.Source):
 				unlisted = append(unlisted, r)
 			}
 		}

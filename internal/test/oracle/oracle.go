@@ -89,6 +89,8 @@ type Topic struct {
 	Selected bool
 	// Leaving says that it is no longer selected, and that no node may have applied that yet.
 	Leaving bool
+	// Joining says that it was selected during an outage, which delays a node's reload, and has no mirror yet.
+	Joining bool
 	// Retention is the retention.ms on both clusters, which a promotion and a failback change; "" without the topic.
 	Retention [2]string
 }
@@ -125,7 +127,7 @@ type record struct {
 	expired  bool // by retention, on either cluster
 	exported bool
 	reported bool // as missing on the active cluster
-	// leftBehind says that a failback has taken effect while the new source lacked it.
+	// leftBehind says that a failback has taken effect while the new source lacked it, or has exported it from there.
 	leftBehind bool
 }
 

@@ -157,6 +157,9 @@ func (o *Oracle) FailedBack(topics []string, began time.Time, ofSwitchover bool)
 		r.leftBehind = true
 	}
 	o.Report(byOrigin(RecordsArrive, "a switchover fails back without", "records", others)...)
+	for _, r := range o.lacking(o.now.Source, topics) {
+		r.leftBehind = r.leftBehind || r.Origin == OnStandby && r.exported
+	}
 }
 
 // lacking returns the records of some topics that a cluster lacks.

@@ -71,7 +71,8 @@ func (o *Oracle) Lag(l Link, gaps []Range) {
 	o.Checks[ReportsAreTrue]++
 	overdue := slices.DeleteFunc(o.lacking(o.now.Source.Other(), o.now.Copied()), func(r *record) bool {
 		named := slices.ContainsFunc(l.Causes, func(c Cause) bool { return mention(c.Items, r.lane.Topic, r.lane.String()) })
-		return r.Origin != Ordinary || !r.present[o.now.Source] || o.now.At.Sub(r.acked) < lagGrace || covered(gaps, r, o.now.Source) || named
+		return r.Origin != Ordinary || !r.present[o.now.Source] || o.now.At.Sub(r.acked) < lagGrace || covered(gaps, r, o.now.Source) || named ||
+			o.now.Topics[r.lane.Topic].Joining
 	})
 	if int64(len(overdue)) > *l.RPO.Records {
 		o.Report(byOrigin(ReportsAreTrue, "the lag in status does not count", fmt.Sprintf("it is %d, and the target lacks", *l.RPO.Records), overdue)...)

@@ -26,7 +26,7 @@ func TestCuts_FailoverNeedsNeitherSourceNorNode(t *testing.T) {
 		w.interleave()
 		w.crash()
 		w.source.Close()
-		w.prints("failover plan dr", "transactions: whole;", "appends 1 pending record, up to the cut", "t.credits 1")
+		w.prints("failover plan dr", "transactions: whole;", "appends 1 pending record, up to the cut", "t.credits about 1")
 		w.prints("failover run dr --yes", "transactions are whole")
 		w.wantMirrors("0 kept", "0 kept")
 		w.wantUnread(2)

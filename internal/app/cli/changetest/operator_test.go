@@ -77,6 +77,10 @@ func (s *simulation) readExports() {
 	files, err := filepath.Glob(filepath.Join(s.exports, "*"))
 	ofNode, _ := filepath.Glob(filepath.Join(filepath.Dir(s.node.File), "lockstep-rebuild-*"))
 	files = append(files, ofNode...)
+	for id := range s.runs { // a resumed discard exports to the working directory
+		resumed, _ := filepath.Glob("lockstep-tail-" + id + "*")
+		files = append(files, resumed...)
+	}
 	s.sites[oracle.A].check(err)
 	for _, file := range xslices.Filter(files, func(f string) bool { return !strings.HasSuffix(f, ".part") }) {
 		text, err := os.ReadFile(file)

@@ -26,7 +26,8 @@ type app struct {
 	topics   []string
 	programs []*program
 	selected bool
-	leaving  bool           // see oracle.Topic
+	leaving  bool // see oracle.Topic
+	joining  bool
 	home     oracle.Cluster // where its programs belong
 }
 

@@ -165,7 +165,7 @@ func (s *simulation) take(a *action, next step, noted func()) {
 		applies := s.appliesEdits()
 		s.pass(3 * time.Second)
 		for _, a := range s.apps {
-			a.leaving = a.leaving && !applies
+			a.leaving, a.joining = a.leaving && !applies, a.joining && !applies
 		}
 		s.look()
 	}
@@ -221,7 +221,7 @@ func (s *simulation) observe() {
 	m.SourceDown = !s.responds(s.source)
 	for _, a := range s.apps {
 		for _, topic := range a.topics {
-			m.Topics[topic] = oracle.Topic{Home: a.home, Selected: a.selected, Leaving: a.leaving}
+			m.Topics[topic] = oracle.Topic{Home: a.home, Selected: a.selected, Leaving: a.leaving, Joining: a.joining && !s.nodeDead && s.sites[s.target()].topics()[topic] == 0}
 		}
 	}
 	for c, site := range s.sites {

@@ -94,7 +94,7 @@ func (s *simulation) upkeepActions() []*action {
 		if a.home == s.source {
 			verb := map[bool]string{true: "exclude", false: "select"}[a.selected]
 			edit.add(verb+" "+strings.Join(a.topics, " and "), func() {
-				a.leaving = a.selected
+				a.leaving, a.joining = a.selected, !a.selected
 				a.selected = !a.selected
 				s.reconfigure()
 			})

@@ -1,0 +1,195 @@
+package changetest
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/api"
+	"lockstep/internal/test/kafkatest"
+)
+
+// writeEarly writes a record to the standby, and waits until the link has copied past it.
+func (w *world) writeEarly(value string) {
+	kafkatest.Produce(w.t, w.dst.Target, orders, 0, []*kgo.Record{kgo.StringRecord(value)})
+	later := kafkatest.Nonce(8)
+	kafkatest.Produce(w.t, w.src.Target, orders, 0, []*kgo.Record{kgo.StringRecord(later)})
+	w.await(func() error {
+		if !slices.Contains(w.dst.values(orders, 0, 0), later) {
+			return fmt.Errorf("%s is not copied", later)
+		}
+		return nil
+	}, w.statusHas("another producer"))
+}
+
+// wantDifferences checks the list of lockstep gaps, apart from the lag. It returns the last difference.
+func (w *world) wantDifferences(want ...string) (last api.RecordDifference) {
+	w.t.Helper()
+	var answer struct {
+		Total       int
+		Differences []api.RecordDifference
+	}
+	out, _, _ := w.lockstep().Run("gaps", "-o", "json")
+	w.src.check(json.Unmarshal([]byte(out), &answer))
+	var got []string
+	for _, d := range answer.Differences {
+		if d.Reason != "lag" {
+			got = append(got, fmt.Sprintf("%s on %s: %d %s, %s", d.Link, d.Cluster, d.Records, d.Reason, d.Count))
+			last = d
+		}
+	}
+	if !slices.Equal(got, want) || answer.Total != 0 {
+		w.t.Errorf("%d gaps, and the differences %q; want none, and %q", answer.Total, got, want)
+	}
+	return last
+}
+
+func (w *world) wantInFiles(pattern string, values ...string) {
+	w.t.Helper()
+	files, err := filepath.Glob(pattern)
+	w.src.check(err)
+	var got []string
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		w.src.check(err)
+		for line := range strings.Lines(string(text)) {
+			var r struct{ Value string }
+			w.src.check(json.Unmarshal([]byte(line), &r))
+			got = append(got, r.Value)
+		}
+	}
+	if !slices.Equal(got, values) {
+		w.t.Errorf("%s has %q, want %q", pattern, got, values)
+	}
+}
+
+func (w *world) rebuildExports() string {
+	return filepath.Join(filepath.Dir(w.node.File), "lockstep-rebuild-*")
+}
+
+// failBackTo fails over and back, and returns the failback's plan and result.
+func (w *world) failBackTo(dir string) string {
+	w.t.Helper()
+	w.await(w.statusHas("copying"), w.lagIsKnown)
+	w.failOver("--force")
+	out := w.must("failback", "plan", w.link) + w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", dir)
+	w.turn()
+	return out
+}
+
+func TestDifferences_SurviveARoundTripUntilARebuildExportsThem(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.writeEarly("early")
+		w.must("verify", w.link, "--acknowledge", "--reason", "moved early", "--yes")
+		w.wantDifferences("dr on b: 1 other_producer, exact")
+		dir := w.t.TempDir()
+		w.must("gaps", w.link, "--export", filepath.Join(dir, "by-hand"))
+		w.wantInFiles(filepath.Join(dir, "by-hand"), "early")
+
+		w.says(w.failBackTo(dir), "1 record that another producer wrote", "export: 1 record from before the failover, in "+dir)
+		w.wantInFiles(filepath.Join(dir, "*.jsonl"), "early")
+		w.restart()
+		w.wantInFiles(w.wantDifferences(w.link+" on b: 1 other_producer, exact").Saved, "early")
+
+		w.await(w.statusHas("copying"), w.lagIsKnown)
+		w.says(w.must("failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes"), "it also lacks 1 record from before the last failback")
+		emptied := w.t.TempDir()
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", emptied, "--tail", "rebuild")
+		w.wantInFiles(filepath.Join(emptied, "*.earlier.jsonl"), "early")
+		w.turn()
+		w.await(w.statusHas("copying"), w.lagIsKnown)
+		w.wantDifferences()
+	}, orders)
+}
+
+func TestRebuild_DeletesNoOnlyCopyUnsaved(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		rebuild := []string{"lanes", "rebuild", w.link + ":" + orders + "/0", "--yes"}
+		w.writeEarly("saved")
+		w.says(w.must(append(rebuild, "--dry-run")...), "1 record that only the target has")
+		w.wantInFiles(w.rebuildExports())
+		w.says(w.must(rebuild...), "exported 1 record, in "+filepath.Dir(w.node.File), "on node")
+		w.wantInFiles(w.rebuildExports(), "saved")
+
+		w.await(w.copied)
+		w.writeEarly("dropped")
+		w.says(w.must(append(rebuild, "--drop-unsaved", "--dry-run")...), "without an export")
+		w.must(append(rebuild, "--drop-unsaved")...)
+		w.wantInFiles(w.rebuildExports(), "saved")
+		w.await(w.copied)
+		w.wantDifferences()
+	}, orders)
+}
+
+func TestRebuild_DeletesNothingIfTheExportFails(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.writeEarly("early")
+		open := kafkatest.NewClient(w.t, w.dst.Target, kgo.TransactionalID("early"), kgo.DefaultProduceTopic(orders), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		w.dst.check(open.BeginTransaction(), open.ProduceSync(w.t.Context(), kgo.StringRecord("undecided")).FirstErr())
+		out, err := w.run("lanes", "rebuild", w.link+":"+orders+"/0", "--yes")
+		w.says(fmt.Sprint(out, err), "nothing is deleted", "a transaction is open", "--drop-unsaved")
+		w.wantInFiles(w.rebuildExports())
+		if got := w.dst.values(orders, 0, 0); !slices.Contains(got, "early") {
+			w.t.Errorf("the mirror has %q", got)
+		}
+	}, orders)
+}
+
+func TestRebuild_StopsAtARecordAfterItsExport(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.writeEarly("early")
+		w.node.Dst.ControlKey(int16(kmsg.WriteTxnMarkers), func(kmsg.Request) (kmsg.Response, error, bool) {
+			w.node.Dst.DropControl()
+			w.node.Dst.SleepControl(func() { kafkatest.Produce(w.t, w.dst.Target, orders, 0, []*kgo.Record{kgo.StringRecord("late")}) })
+			return nil, nil, false
+		})
+		out, err := w.run("lanes", "rebuild", w.link+":"+orders+"/0", "--yes")
+		w.says(fmt.Sprint(out, err), "another producer still writes to the mirror")
+		w.writeEarly("latest")
+		if got := w.dst.values(orders, 0, 0); !slices.Contains(got, "early") || !slices.Contains(got, "late") {
+			w.t.Errorf("the mirror has %q", got)
+		}
+	}, orders)
+}
+
+func TestDiscard_ExportsWhatWasWrittenBeforeTheFailover(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.writeEarly("early")
+		w.must("failover", "run", w.link, "--yes", "--force")
+		kafkatest.Produce(w.t, w.dst.Target, orders, 0, []*kgo.Record{kgo.StringRecord("test-order")})
+		w.says(w.must(w.discardFailover("--dry-run", "--drop-unsaved")...), "2 records that only b has will be lost")
+		w.must(w.discardFailover()...)
+		w.wantInFiles(filepath.Join(filepath.Dir(w.node.File), "export"), "early", "test-order")
+	}, orders)
+}
+
+func TestDifferences_AForwardedTailIsNone(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.must("failover", "run", w.link, "--yes")
+		kafkatest.Produce(w.t, w.src.Target, orders, 0, []*kgo.Record{kgo.StringRecord("tail")})
+		kafkatest.Produce(w.t, w.dst.Target, orders, 0, []*kgo.Record{kgo.StringRecord("new")})
+		w.wantDifferences("dr on a: 1 tail, exact", "dr on b: 1 since_failover, exact")
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", w.t.TempDir(), "--tail", "forward")
+		w.prints("failback status dr", "FORWARDED RECORDS")
+		w.turn()
+		w.failBackTo(w.t.TempDir())
+		w.await(w.statusHas("copying"), w.lagIsKnown)
+		w.wantDifferences()
+		if out := w.must("verify", w.link, "-o", "json"); strings.Contains(out, "left there") || !strings.Contains(out, "has forwarded") {
+			w.t.Errorf("verify says:\n%s", out)
+		}
+	}, orders)
+}
