@@ -1,14 +1,17 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
@@ -16,12 +19,15 @@ import (
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/replicator/term"
 )
 
 // Account is a link's differences.
 type Account struct {
 	// Source says why the source cannot be read; nil if it can. It may then have later records than those that are listed.
 	Source error
+	// Unread says why the list lacks a partition's records, or why an export lacks listed ones; nil if it lacks none.
+	Unread error
 	lanes  []difference.Listed
 }
 
@@ -36,7 +42,7 @@ func (a Account) List() (all []model.Difference) {
 // CountDifferences lists the records that only one cluster has, and counts them for a few seconds. An idle link has none: the link
 // in the other direction lists them.
 func (s *Standby) CountDifferences(ctx context.Context) (Account, error) {
-	a, r, err := s.listDifferences(ctx)
+	a, r, err := s.listDifferences(ctx, countInList)
 	if err == nil {
 		ctx, done := waiting.Optional(ctx, countInList)
 		defer done()
@@ -45,31 +51,34 @@ func (s *Standby) CountDifferences(ctx context.Context) (Account, error) {
 	return a, err
 }
 
-// ExportDifferences writes those records as lines of JSON, apart from those that the link is about to copy. It returns what it has
-// written, and what it could not write because the source does not respond.
-func (s *Standby) ExportDifferences(ctx context.Context, out io.Writer) (written Account, left model.Tally, _ error) {
-	a, r, err := s.listDifferences(ctx)
+// ExportDifferences writes those records as lines of JSON, apart from those that the link is about to copy. It returns what it has written.
+func (s *Standby) ExportDifferences(ctx context.Context, out io.Writer) (Account, error) {
+	a, r, err := s.listDifferences(ctx, compareInExport)
 	if err != nil {
-		return a, left, err
+		return a, err
 	}
 	var unread []difference.Listed
 	for i, l := range a.lanes {
-		l.List = l.List.Where(func(d model.Difference) bool { return d.Reason != model.DiffersByLag || a.Source != nil })
 		if a.Source != nil {
 			unread = append(unread, difference.Listed{Lane: l.Lane, List: l.List.On(model.SideSource)})
-			left = left.Plus(l.List.On(model.SideSource).Sum())
 			l.List = l.List.On(model.SideTarget)
 		}
-		a.lanes[i] = l
+		a.lanes[i].List = l.List.Where(func(d model.Difference) bool { return d.Reason != model.DiffersByLag })
 	}
 	r.Count(ctx, a.lanes) // side by side, so that the export need not read each mirror's markers
-	if err := r.Export(ctx, out, a.lanes); err != nil || left.Records == 0 || !s.hasCuts() {
-		return a, left, err
+	if err := r.Export(ctx, out, a.lanes); err != nil {
+		return a, err
 	}
-	err = difference.ExportFrom(pending.Batches(ctx, s.Dst, s.Link.Name), s.Src.Name(), out, unread)
-	a.lanes = append(a.lanes, unread...)
-	left.Records = max(0, left.Records-difference.Join(unread).Sum().Records)
-	return a, left, err
+	left := difference.Join(unread).Sum().Records
+	if left > 0 && s.hasCuts() {
+		err = difference.ExportFrom(pending.Batches(ctx, s.Dst, s.Link.Name), s.Src.Name(), out, unread)
+		a.lanes = append(a.lanes, unread...)
+		left -= difference.Join(unread).Sum().Records
+	}
+	if left > 0 {
+		a.Unread = errors.Join(a.Unread, fmt.Errorf("%s of the source are not exported", phrase.GroupedCount(left, "more offset")))
+	}
+	return a, err
 }
 
 func (s *Standby) hasCuts() bool {
@@ -77,8 +86,9 @@ func (s *Standby) hasCuts() bool {
 	return c != nil || s.Link.KeepsTransactions()
 }
 
-// listDifferences reads the offsets of both clusters, and the mirrors beyond the stored cursors.
-func (s *Standby) listDifferences(ctx context.Context) (Account, difference.Reader, error) {
+// listDifferences reads the offsets of both clusters, and the mirrors beyond the stored cursors. Within a limit, it compares the logs
+// of the lanes that no node watches.
+func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Account, difference.Reader, error) {
 	r := s.Reader()
 	if err := s.View.Barrier(ctx); err != nil {
 		return Account{}, r, err
@@ -97,38 +107,69 @@ func (s *Standby) listDifferences(ctx context.Context) (Account, difference.Read
 	dstEnds := s.Dst.ListOffsets(ctx, led, kafka.AtEnd, false) // before the cursors, so that no copy lies between them and these ends
 	s.advanceOpenLanes(ctx, p.Lanes)
 	s.readTargetStarts(ctx, p.Lanes)
-	s.readSourceLogs(ctx, &p)
+	srcErr := s.readSourceLogs(ctx, &p)
+	a := Account{Source: p.Source, Unread: cmp.Or(p.unreadMirror(dstEnds), srcErr), lanes: make([]difference.Listed, len(p.Lanes))}
+	var counted map[model.Lane][]model.Difference
 	if p.Source != nil {
 		r.Src = nil
 		s.raiseEnds(ctx, &p, state)
+		counted = s.storedLosses(state)
 	}
-	a := Account{Source: p.Source, lanes: make([]difference.Listed, len(p.Lanes))}
-	counted := s.storedLosses(state)
-	for i := range p.Lanes {
-		l := p.accounted(&p.Lanes[i])
-		l.DstEnd = dstEnds[p.Lanes[i].Part].Offset
-		if p.Source != nil {
-			l.Counted = counted[l.Lane]
+	var unwatched []*difference.Lane
+	for i, seen := range p.Lanes {
+		l := &a.lanes[i].Lane
+		*l = p.accounted(&seen)
+		l.SrcEnd, l.DstEnd, l.Counted = seen.Readable, dstEnds[seen.Part].Offset, counted[l.Lane]
+		if !p.outdated(&seen) && seen.Led && dstEnds[seen.Part].Err == nil && (l.Ended || seen.Seen.Reason.HidesLag() || l.SrcEnd < l.State.Cursor.Src) {
+			unwatched = append(unwatched, l)
 		}
-		if seen := p.Lanes[i]; seen.Missing() < 0 && seen.Readable >= 0 { // a stopped lane has no lag, but may lack all that follows its cursor
+	}
+	comparing, done := waiting.Optional(ctx, limit)
+	defer done()
+	if err := r.Compare(comparing, unwatched); a.Unread == nil {
+		a.Unread = err
+	}
+	for i, seen := range p.Lanes {
+		l := &a.lanes[i].Lane
+		if l.Common != nil || seen.Missing() < 0 && seen.Readable >= 0 { // a stopped lane has no lag, but may lack all that follows its last copy
 			l.Uncopied = model.OffsetRange{From: l.FirstUncopied(), To: seen.Readable}
 		}
-		a.lanes[i] = difference.Listed{Lane: l, List: l.All()}
+		a.lanes[i].List = l.All()
+		if l.Common != nil {
+			a.lanes[i].List = a.lanes[i].List.Below(model.SideTarget, l.DstEnd)
+		}
 	}
 	return a, r, ctx.Err()
 }
 
+// unreadMirror returns why the first mirror partition could not be read; nil if all were.
+func (p *Picture) unreadMirror(ends map[kafka.Part]kafka.Offset) error {
+	for _, l := range p.Lanes {
+		err := ends[l.Part].Err
+		if !l.Led && l.Part.Topic != "" {
+			err = term.ErrNoLeader
+		} else if !l.Seen.Reason.HidesLag() {
+			err = cmp.Or(err, l.Err)
+		}
+		if err != nil {
+			return fmt.Errorf("read %s on the target: %w", l.Part, err)
+		}
+	}
+	return nil
+}
+
 // readSourceLogs sets p.Source and, if the source responds, the offsets of its logs. It adds the partitions that have no mirror.
-func (s *Standby) readSourceLogs(ctx context.Context, p *Picture) {
+// It returns why the first partition could not be read.
+func (s *Standby) readSourceLogs(ctx context.Context, p *Picture) (unread error) {
 	s.listSourceEnds(ctx, p, nil)
 	if p.Source != nil {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*watchTimeout)
 	defer cancel()
 	p.Source = s.addUnmirrored(ctx, p)
 	if p.Source != nil {
-		return
+		return nil
 	}
 	s.markRecreatedSources(ctx, p)
 	parts := sourceParts(p.Lanes)
@@ -142,8 +183,11 @@ func (s *Standby) readSourceLogs(ctx context.Context, p *Picture) {
 		case start.Err == nil && end.Err == nil:
 			l.Seen.Start, l.Seen.StartKnown = start.Offset, true
 			l.Readable, l.AsOf = end.Offset, p.At
+		case unread == nil:
+			unread = fmt.Errorf("read %s on the source: %w", part, cmp.Or(start.Err, end.Err))
 		}
 	}
+	return unread
 }
 
 // raiseEnds raises the source's last reported end offsets to those that failovers have seen, and to those of the pending records.

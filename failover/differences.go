@@ -17,6 +17,9 @@ const (
 	countInList = 5 * time.Second
 )
 
+// compareInExport bounds how long an export compares the ends of logs.
+const compareInExport = 5 * time.Minute
+
 // outdated reports whether the source may have accepted records since a lane's end offset was read.
 func (p *Picture) outdated(l *Lane) bool {
 	return !l.deleted() && (p.Source != nil || l.AsOf.Before(p.At))
@@ -27,7 +30,7 @@ func (p *Picture) accounted(l *Lane) difference.Lane {
 	d := p.account.Lane(l.Lane, l.State)
 	d.Mirror, d.Ended, d.Expires = l.Part.Topic, replicator.Ended(l.State), l.Expires
 	d.SrcStart, d.DstStart = l.Seen.Start, l.TargetStart
-	d.SrcGone = l.deleted() || l.Seen.Reason == model.ReasonRecreated || l.Seen.Reason == model.ReasonSourceReplaced
+	d.SrcGone = l.deleted() || l.Seen.Reason == model.ReasonRecreated || l.Seen.Reason == model.ReasonSourceReplaced && p.Source != nil
 	d.DstGone = l.Seen.Reason == model.ReasonTargetLost
 	if n := l.Missing(); n > 0 {
 		d.Uncopied = model.OffsetRange{From: l.Readable - n, To: l.Readable}
@@ -54,7 +57,7 @@ func (p *Picture) losses() []difference.Listed {
 
 // Reader returns the reader of the link's differences.
 func (s *Standby) Reader() difference.Reader {
-	return difference.Reader{Src: s.Src, Dst: s.Dst, Uncommitted: s.Link.Isolation == "read_uncommitted", Producers: s.Producers()}
+	return difference.Reader{Src: s.Src, Dst: s.Dst, Uncommitted: s.Link.Isolation == "read_uncommitted", Producers: s.Producers(), Rules: s.Rules}
 }
 
 // countedLosses is Picture.losses in records, as far as the source returns them within a time.

@@ -100,19 +100,19 @@ func (a *app) exportDifferences(cmd *cobra.Command, file string) error {
 	clusters := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "warn"}))
 	defer clusters.Close()
 	var written api.Differences
-	var left model.Tally
+	var partial bool
 	defer waiting.BeginUnlimited(cmd.Context(), "the export").End(cmd.Context())
 	err = difference.Place{}.Write(cmd.Context(), file, func(out io.Writer) (err error) {
-		written, left, err = clusters.ExportDifferences(cmd.Context(), link, out)
+		written, partial, err = clusters.ExportDifferences(cmd.Context(), link, out)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return a.showExport(file, written, left)
+	return a.showExport(file, written, partial)
 }
 
-func (a *app) showExport(file string, written api.Differences, left model.Tally) error {
+func (a *app) showExport(file string, written api.Differences, partial bool) error {
 	var sum model.Tally
 	for _, d := range written.Differences {
 		sum = sum.Plus(d.Tally)
@@ -122,8 +122,8 @@ func (a *app) showExport(file string, written api.Differences, left model.Tally)
 	} else if err := a.Print(written, nil); err != nil {
 		return err
 	}
-	if left.Records > 0 {
-		return ui.WithExitCode(ui.ExitPartial, fmt.Errorf("%s of the source are not exported: %s", phrase.GroupedCount(left.Records, "more offset"), written.Incomplete))
+	if partial {
+		return ui.WithExitCode(ui.ExitPartial, fmt.Errorf("the export is incomplete: %s", written.Incomplete))
 	}
 	if written.Incomplete != "" {
 		ui.WriteHanging(a.Stderr, "note: ", written.Incomplete)

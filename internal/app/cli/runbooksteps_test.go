@@ -171,7 +171,7 @@ func (o *operator) sourceDown() {
 	}
 
 	o.startPrimary()
-	o.run("failover status", "MISSING RECORDS BYTES TIME SPAN orders about 3 ")
+	o.watch("failover status", "MISSING RECORDS BYTES TIME SPAN orders 3 ")
 	o.run("failback run")
 	o.run("switchover", "primary is active, and backup is its standby")
 	o.copies(o.primary, o.backup)
@@ -182,7 +182,7 @@ func (o *operator) cutOff() {
 	o.writeUncopied()
 	o.sh("lockstep failover run dr")
 	o.startPrimary()
-	o.run("failover status", "MISSING RECORDS BYTES TIME SPAN orders 3 ")
+	o.watch("failover status", "MISSING RECORDS BYTES TIME SPAN orders 3 ")
 }
 
 func (o *operator) exercise() {
@@ -390,6 +390,7 @@ func (o *operator) restoreFromBackup() (newer []string) {
 func (o *operator) keepNewerRecords() {
 	o.orders = append(o.orders, o.restoreFromBackup()...)
 	o.run("offsets list", "billing")
+	o.awaitMatch("lockstep gaps", `(?s)orders +0 +backup +20 +23 +3 +source_truncated.*payments +0 +backup +\d+ +\d+ +3 +source_truncated`)
 	o.run("failover run", "backup has taken over")
 	awaitAt(o.t, o.backup, "billing", "orders", 22)
 	o.run("failback run")

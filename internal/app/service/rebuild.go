@@ -7,21 +7,18 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"golang.org/x/sync/errgroup"
 
+	"lockstep/failover"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/replicator"
-	"lockstep/replicator/batch"
 )
 
-const (
-	// countBeforeRebuild bounds how long a rebuild counts the records that only the target has. Its export reads the rest.
-	countBeforeRebuild = 3 * time.Second
-	comparedAtOnce     = 32
-)
+// countBeforeRebuild bounds how long a rebuild counts the records that only the target has. Its export reads the rest.
+const countBeforeRebuild = 3 * time.Second
 
 // rebuildExport saves the records that only the target has, before a rebuild deletes them.
 type rebuildExport struct {
@@ -32,12 +29,12 @@ type rebuildExport struct {
 
 // save is replicator.Options.Save.
 func (r rebuildExport) save(ctx context.Context, o model.Order, lanes []replicator.Rebuilding) error {
-	only, err := r.onlyCopies(ctx, lanes)
+	s := r.Standby(r.cfg)
+	s.Src, s.Rules = r.src, r.rules()
+	only, err := onlyCopies(ctx, s, lanes)
 	if err != nil && !o.DropUnsaved {
 		return err
 	}
-	s := r.Standby(r.cfg)
-	s.Src = r.src
 	counting, done := waiting.Optional(ctx, countBeforeRebuild)
 	s.Reader().Count(counting, only)
 	done()
@@ -64,31 +61,16 @@ func (r rebuildExport) save(ctx context.Context, o model.Order, lanes []replicat
 	return nil
 }
 
-// onlyCopies compares the ends of the logs, since a stopped lane has not recorded what its source has lost.
-func (r rebuildExport) onlyCopies(ctx context.Context, lanes []replicator.Rebuilding) ([]difference.Listed, error) {
-	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
-	if err != nil {
-		return nil, err
-	}
-	account, only := r.Differences.Account(), make([]difference.Listed, len(lanes))
-	var g errgroup.Group
-	g.SetLimit(comparedAtOnce)
-	for i, at := range lanes {
-		g.Go(func() error {
-			l, was := account.Lane(at.Lane, at.State), at.State.Opening.Identity
-			l.Mirror, l.DstStart, l.DstEnd = at.Dst.Topic, at.Dst.Start, at.Dst.End
-			l.SrcGone, l.DstGone = was.Src.Differs(at.Src.ID), was.Dst.Differs(at.Dst.ID) || at.MirrorLost
-			if st := at.State; st.Map != nil && !l.SrcGone && !l.DstGone {
-				st.Cursor.Src = min(st.Cursor.Src, st.Map.Invert(at.Dst.End).Offset) // the mirror may have lost its end
-				common, err := replicator.CommonUnder(ctx, r.rules(), r.src, r.Dst, codecs, at.Src.Part, at.Dst.Part, st, at.Src.Start, at.Src.End)
-				if err != nil {
-					return fmt.Errorf("compare %s on both clusters: %w", at.Src.Part, err)
-				}
-				l.Common = &common
-			}
-			only[i] = difference.Listed{Lane: l, List: l.OnlyCopies()}
-			return nil
-		})
-	}
-	return only, g.Wait()
+// onlyCopies returns the records that the rebuild of each lane would leave on neither cluster.
+func onlyCopies(ctx context.Context, s *failover.Standby, lanes []replicator.Rebuilding) ([]difference.Listed, error) {
+	account := s.Differences.Account()
+	known := xslices.Map(lanes, func(at replicator.Rebuilding) *difference.Lane {
+		l, was := account.Lane(at.Lane, at.State), at.State.Opening.Identity
+		l.SrcStart, l.SrcEnd = at.Src.Start, at.Src.End
+		l.Mirror, l.DstStart, l.DstEnd = at.Dst.Topic, at.Dst.Start, at.Dst.End
+		l.SrcGone, l.DstGone = was.Src.Differs(at.Src.ID), was.Dst.Differs(at.Dst.ID) || at.MirrorLost
+		return &l
+	})
+	err := s.Reader().Compare(ctx, known)
+	return xslices.Map(known, func(l *difference.Lane) difference.Listed { return difference.Listed{Lane: *l, List: l.OnlyCopies()} }), err
 }

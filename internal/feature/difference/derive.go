@@ -17,6 +17,7 @@ type Lane struct {
 
 	SrcStart, DstStart int64 // the log start offsets; 0 if not known
 	DstEnd             int64 // the mirror's high watermark, if the offsets after the cursor are to be listed
+	SrcEnd             int64 // the source's high watermark, for [Reader.Compare]
 	// Uncopied is the source offsets from the cursor to the source's end. Estimate has their times if that end is an old one.
 	Uncopied model.OffsetRange
 	Estimate *model.Tally
@@ -35,12 +36,15 @@ type Lane struct {
 	found   func() map[model.Lane]List // optional
 }
 
-// FirstUncopied returns the source offset after the last record that the mirror has.
+// FirstUncopied returns the source offset after the last record that the mirror has, or had before it was deleted.
 func (l Lane) FirstUncopied() int64 {
-	if !l.describes() {
+	switch {
+	case l.State.Map == nil || l.SrcGone:
 		return l.SrcStart
+	case l.DstGone:
+		return l.State.Cursor.Src
 	}
-	return l.State.Cursor.Src
+	return min(l.State.Cursor.Src, l.mappedTo(model.SideSource))
 }
 
 // Loss returns the records that a failover loses, or has lost. It includes those that the source has deleted since.

@@ -3,6 +3,7 @@ package difference
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -10,6 +11,8 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
+	"lockstep/internal/rules"
+	"lockstep/replicator"
 	"lockstep/replicator/batch"
 )
 
@@ -27,6 +30,7 @@ type Reader struct {
 	Src, Dst    *kafka.Cluster // Src is nil while the source does not respond
 	Uncommitted bool           // the link copies aborted records too
 	Producers   []int64        // the ids under which the link writes
+	Rules       *rules.Set     // optional; without them, changed copies are not compared
 }
 
 // Listed is a lane with some of its differences.
@@ -48,6 +52,31 @@ func (r Reader) logOf(l Lane, side model.Side) logscan.Log {
 		return logscan.Log{Cluster: r.Src, Part: kafka.Part{Topic: l.Topic, Partition: l.Partition}, Isolation: logscan.IsolationOf(!r.Uncommitted)}
 	}
 	return logscan.Log{Cluster: r.Dst, Part: kafka.Part{Topic: l.Mirror, Partition: l.Partition}, Isolation: logscan.IsolationOf(!r.Uncommitted)}
+}
+
+// Compare sets Common in lanes whose stored state may be outdated: a stopped lane has not recorded what a cluster has lost.
+// It returns the first error, and leaves the lanes that have one unchanged.
+func (r Reader) Compare(ctx context.Context, lanes []*Lane) error {
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
+	if err != nil {
+		return err
+	}
+	errs := make([]error, len(lanes))
+	parallel.For(len(lanes), readAtOnce, func(i int) {
+		l := lanes[i]
+		if !l.describes() {
+			return
+		}
+		st, src, dst := l.State, r.logOf(*l, model.SideSource).Part, r.logOf(*l, model.SideTarget).Part
+		st.Cursor.Src = min(st.Cursor.Src, st.Map.Invert(l.DstEnd).Offset) // the mirror may have lost its end
+		common, err := replicator.CommonUnder(ctx, r.Rules, r.Src, r.Dst, codecs, src, dst, st, l.SrcStart, l.SrcEnd)
+		if err != nil {
+			errs[i] = fmt.Errorf("compare %s on both clusters: %w", src, err)
+			return
+		}
+		l.Common = &common
+	})
+	return cmp.Or(errs...)
 }
 
 // Records yields the records of a difference. Their bytes stay valid. An error is yielded last.

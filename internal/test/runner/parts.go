@@ -45,7 +45,7 @@ func parts() []part {
 		{"failover", `e2e/Failover_*`},
 		{"transactions", `e2e/Transactions_*`},
 		{"failback", `e2e/Failback_* e2e/Switchover_* e2e/Drill_* e2e/Verdict* failover/* failover/*/* internal/app/cli/Failback_*`},
-		{"verify", `e2e/Verify* e2e/Planted_* e2e/Rules_* e2e/Schemas_* e2e/Slice_* e2e/Staging_* internal/rules/*/* internal/schemas/*`},
+		{"verify", `e2e/Verify* e2e/Differences_* e2e/Planted_* e2e/Rules_* e2e/Schemas_* e2e/Slice_* e2e/Staging_* internal/rules/*/* internal/schemas/*`},
 		{"archive", `e2e/Archive_* internal/feature/archive/* internal/feature/archive/*/* internal/base/bucket/* internal/app/restore/* internal/app/cli/archives/*`},
 		{"cuts", `e2e/Cuts_*`},
 		{"exact", `e2e/Exact_*`},

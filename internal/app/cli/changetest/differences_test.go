@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -191,5 +192,40 @@ func TestDifferences_AForwardedTailIsNone(t *testing.T) {
 		if out := w.must("verify", w.link, "-o", "json"); strings.Contains(out, "left there") || !strings.Contains(out, "has forwarded") {
 			w.t.Errorf("verify says:\n%s", out)
 		}
+	}, orders)
+}
+
+func TestDifferences_ADeletedMirrorLeavesAllOnTheSource(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		var want []string
+		for p := range w.src.topics()[orders] {
+			want = append(want, fmt.Sprintf("dr on a: %d copy_deleted, exact", len(w.src.values(orders, p, 0))))
+		}
+		w.dst.remove(orders)
+		w.await(w.statusHas("target_lost"))
+		w.wantDifferences(want...)
+	}, orders)
+}
+
+func TestDifferences_NameAPartitionThatCannotBeRead(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.node.Dst.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			w.node.Dst.KeepControl()
+			req := r.(*kmsg.ListOffsetsRequest)
+			if req.Topics[0].Topic != orders {
+				return nil, nil, false
+			}
+			resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+			resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: orders}}
+			for _, p := range req.Topics[0].Partitions {
+				resp.Topics[0].Partitions = append(resp.Topics[0].Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.TopicAuthorizationFailed.Code})
+			}
+			return resp, nil, true
+		})
+		w.says(w.must("gaps", "-o", "json"), "differences_incomplete", "read "+orders+"/0 on the target")
+		out, err := w.run("gaps", w.link, "--export", filepath.Join(w.t.TempDir(), "records"))
+		w.says(fmt.Sprint(out, err), "the export is incomplete: read "+orders+"/0 on the target")
 	}, orders)
 }

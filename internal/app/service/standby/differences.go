@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"lockstep/api"
 	"lockstep/config"
@@ -31,9 +32,14 @@ func differencesOf(link config.Link, account failover.Account) api.Differences {
 		out.Differences = append(out.Differences, api.RecordDifference{Link: link.Name, Cluster: clusters[d.Side], Difference: d})
 	}
 	out.Total = len(out.Differences)
-	if account.Source != nil {
-		out.Incomplete = fmt.Sprintf("cluster %s may have later records, since it cannot be read: %v", link.Source, account.Source)
+	var causes []string
+	if account.Unread != nil {
+		causes = strings.Split(account.Unread.Error(), "\n")
 	}
+	if account.Source != nil {
+		causes = append(causes, fmt.Sprintf("cluster %s may have later records, since it cannot be read: %v", link.Source, account.Source))
+	}
+	out.Incomplete = strings.Join(causes, "; ")
 	return out
 }
 
@@ -46,12 +52,12 @@ func (o *Offline) Differences(ctx context.Context, name string) (api.Differences
 	return state.ListDifferences(ctx, src, o.LinkConfig(name))
 }
 
-// ExportDifferences writes the records that only one cluster of a link has. It returns them, and those that it could not read.
-func (o *Offline) ExportDifferences(ctx context.Context, name string, out io.Writer) (written api.Differences, left model.Tally, _ error) {
+// ExportDifferences writes the records that only one cluster of a link has, and returns them. partial says that it could not read some.
+func (o *Offline) ExportDifferences(ctx context.Context, name string, out io.Writer) (written api.Differences, partial bool, _ error) {
 	state, src, err := o.openWithSource(ctx, name)
 	if err != nil {
-		return written, left, err
+		return written, false, err
 	}
-	account, left, err := state.withSource(src, o.LinkConfig(name)).ExportDifferences(ctx, out)
-	return differencesOf(o.LinkConfig(name), account), left, err
+	account, err := state.withSource(src, o.LinkConfig(name)).ExportDifferences(ctx, out)
+	return differencesOf(o.LinkConfig(name), account), account.Unread != nil, err
 }
