@@ -78,7 +78,7 @@ func writeToStandby(t *testing.T, n int) (r *round, written []*kgo.Record, remed
 	kafkatest.Eventually(t, copyPatience, func() (bool, string) {
 		status := r.s.command("status", "--verbose").stdout
 		remedy = regexp.MustCompile(`lockstep (verify|lanes) .*`).FindString(status)
-		return strings.Contains(status, fmt.Sprintf("differs from the source in %d records", n)), status
+		return strings.Contains(status, fmt.Sprintf("differs from the source in %d records", n+1)), status // the alarm counts the aborted record too
 	})
 	r.s.command("status").show(t)
 	return r, readSettled(t, dst, r.topic)[20:], remedy
