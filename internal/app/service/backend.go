@@ -75,23 +75,47 @@ func (b *nodeBackend) Lane(_ context.Context, name, topic string, partition int3
 	return api.LaneDetail{}, api.NotFound("lockstep lanes list shows the lanes", "no lane %s:%s/%d", name, topic, partition)
 }
 
-func (b *nodeBackend) Gaps(_ context.Context, name string) ([]api.Gap, error) {
+// Gaps returns what the node remembers if the state topic cannot be read quickly.
+func (b *nodeBackend) Gaps(ctx context.Context, name string) ([]api.Gap, error) {
 	l, err := b.link(name)
 	if err != nil {
 		return nil, err
 	}
-	return apiview.Gaps(l.View), nil
+	gaps := apiview.Gaps(l.View)
+	if r, err := b.running(name); err == nil && !l.followed.Load() && r.target.outage.Load() == nil {
+		ctx, cancel := context.WithTimeout(ctx, optionalStateWait)
+		defer cancel()
+		_ = b.withState(ctx, r, func(s *standby.State) error {
+			gaps = apiview.Gaps(s.View)
+			return nil
+		})
+	}
+	return gaps, nil
 }
 
 // Differences implements api.DifferenceReader.
-func (b *nodeBackend) Differences(ctx context.Context, name string) (api.Differences, error) {
-	l, err := b.link(name)
+func (b *nodeBackend) Differences(ctx context.Context, name string) (found api.Differences, _ error) {
+	r, err := b.running(name)
 	if err != nil {
-		return api.Differences{}, err
+		return found, err
 	}
+	if r.target.outage.Load() != nil {
+		return found, api.Refused("lockstep status shows more", "cluster %s does not respond", r.cfg.Target)
+	}
+	all := b.n.links.config()
+	cfg, _ := all.Link(name)
+	src, err := b.n.clients.Take(all.Clusters[r.cfg.Source])
+	if err != nil {
+		return found, err
+	}
+	defer b.n.clients.Give(src)
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
-	return l.ListDifferences(ctx, l.src, *l.selection.Load())
+	err = b.withState(ctx, r, func(s *standby.State) (err error) {
+		found, err = s.ListDifferences(ctx, src, cfg)
+		return err
+	})
+	return found, err
 }
 
 // Translate flushes the lanes' progress before it translates, because the offset map in the state topic is up to a second old.

@@ -129,8 +129,8 @@ func (k runKeeper) FailoverRuns(ctx context.Context, link string) (runs []model.
 	return runs, err
 }
 
-// storedRunsWait is how long the audit log waits for the state topic of a link that does not run.
-const storedRunsWait = 2 * time.Second
+// optionalStateWait is how long the audit log and the list of gaps wait for the state topic of a link that does not run.
+const optionalStateWait = 2 * time.Second
 
 // StoredRuns returns the runs of all links, for the audit log. While a target is down, it returns those that were read before.
 func (b *nodeBackend) StoredRuns(ctx context.Context) (all []model.FailoverRun) {
@@ -147,7 +147,7 @@ func (b *nodeBackend) StoredRuns(ctx context.Context) (all []model.FailoverRun) 
 			}()
 			select {
 			case runs = <-read:
-			case <-time.After(storedRunsWait):
+			case <-time.After(optionalStateWait):
 			}
 		}
 		all = append(all, runs...)

@@ -39,7 +39,7 @@ func plants() []plant {
 		{"the plan counts half the lag", oracle.ReportsAreTrue, "failover/risks.go",
 			"losses = losses[len(lanes):]", "lost.Records /= 2"},
 		{"a rebuild exports nothing", oracle.NothingIsHarmed, "internal/app/service/rebuild.go",
-			"only, err := r.onlyCopies(ctx, lanes)", "return nil"},
+			"only, err := onlyCopies(ctx, s, lanes)", "return nil"},
 		{"a failback hands over no differences", oracle.DifferencesAreListed, "failover/failback/differences.go",
 			"left := make(map[model.Lane]difference.List)", "clear(lists)"},
 		{"status ignores its findings", oracle.ReportsAgree, "internal/app/service/safety.go",
