@@ -285,6 +285,7 @@ func fieldNotes() map[string]string {
 			"- `adopt`: copies `topics` after the records that the target already has. It takes `from` and `match`; repeat it while a step is `matching`.\n" +
 			"- `sync`: syncs partition counts, topic configs, ACLs and quotas of the link or `topics` now. It takes `kinds` and `confirm`.",
 		"Order.drop_unsaved":           "For `rebuild`: deletes the records that only the target has without exporting them.",
+		"OrderStep.checked":            "A rebuild has looked for records that only the target has. A node of release 0.5.0 does not.",
 		"OrderStep.saved":              "How many records a rebuild has exported, with the file and its node.",
 		"FailoverOptions.drop_unsaved": "For a discard, or `tail: rebuild`: deletes records that only one cluster has without exporting them. A failback still exports its tail.",
 		"Differences.total":            total,

@@ -123,7 +123,7 @@ func TestDifferences_StayListedThereAndBack(t *testing.T) {
 	listed(file)
 	r.write(r.dst, 0, 10)
 	back.settled(r.dst, r.topic)
-	r.turns("failover", "run", back.link(), "--planned", "--quiet", "0.5").says(t, "it also lacks 30 records from before the last failback")
+	r.turns("failover", "run", back.link(), "--planned", "--quiet", "0.5").says(t, "it also lacks 30 older records")
 	listed(file)
 	r.turns("failback", "run", back.link(), "--quiet", "0.5", "--export", filepath.Join(exports, "back.jsonl"))
 	listed(file)

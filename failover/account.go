@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
@@ -109,10 +110,11 @@ func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Acc
 	s.readTargetStarts(ctx, p.Lanes)
 	srcErr := s.readSourceLogs(ctx, &p)
 	a := Account{Source: p.Source, Unread: cmp.Or(p.unreadMirror(dstEnds), srcErr), lanes: make([]difference.Listed, len(p.Lanes))}
+	frozen := s.Journal.FrozenIn(s.Link.Name, state)
 	var counted map[model.Lane][]model.Difference
 	if p.Source != nil {
 		r.Src = nil
-		s.raiseEnds(ctx, &p, state)
+		s.raiseEnds(ctx, &p, frozen)
 		counted = s.storedLosses(state)
 	}
 	var unwatched []*difference.Lane
@@ -120,6 +122,7 @@ func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Acc
 		l := &a.lanes[i].Lane
 		*l = p.accounted(&seen)
 		l.SrcEnd, l.DstEnd, l.Counted = seen.Readable, dstEnds[seen.Part].Offset, counted[l.Lane]
+		l.DeletedAtFailover = frozen[l.Lane].DeletedBelow
 		if !p.outdated(&seen) && seen.Led && dstEnds[seen.Part].Err == nil && (l.Ended || seen.Seen.Reason.HidesLag() || l.SrcEnd < l.State.Cursor.Src) {
 			unwatched = append(unwatched, l)
 		}
@@ -171,12 +174,15 @@ func (s *Standby) readSourceLogs(ctx context.Context, p *Picture) (unread error)
 	if p.Source != nil {
 		return nil
 	}
-	s.markRecreatedSources(ctx, p)
+	recreated, unread := s.recreatedKeys(ctx, p.Lanes)
 	parts := sourceParts(p.Lanes)
 	starts, ends := s.Src.ListOffsets(ctx, parts, kafka.AtStart, false), s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false) // committed records may be behind an open transaction
 	for i, part := range parts {
 		l := &p.Lanes[i]
 		start, end := starts[part], ends[part]
+		if recreated[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] {
+			l.markStopped(model.ReasonRecreated)
+		}
 		switch {
 		case errors.Is(end.Err, kerr.UnknownTopicOrPartition):
 			l.Seen.Reason, l.Readable = model.ReasonSourceDeleted, -1
@@ -191,12 +197,10 @@ func (s *Standby) readSourceLogs(ctx context.Context, p *Picture) (unread error)
 }
 
 // raiseEnds raises the source's last reported end offsets to those that failovers have seen, and to those of the pending records.
-func (s *Standby) raiseEnds(ctx context.Context, p *Picture, state linkstate.State) {
+func (s *Standby) raiseEnds(ctx context.Context, p *Picture, frozen map[model.Lane]Frozen) {
 	ends := make(map[model.Lane]int64)
-	for _, f := range state.Failovers {
-		for id, frozen := range s.Journal.Frozen(s.Link.Name, f.ID) {
-			ends[id] = max(ends[id], frozen.Readable)
-		}
+	for id, f := range frozen {
+		ends[id] = f.Readable
 	}
 	if s.hasCuts() {
 		ctx, done := waiting.Optional(ctx, pendingTimeout)

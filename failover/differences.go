@@ -31,7 +31,7 @@ func (p *Picture) accounted(l *Lane) difference.Lane {
 	d.Mirror, d.Ended, d.Expires = l.Part.Topic, replicator.Ended(l.State), l.Expires
 	d.SrcStart, d.DstStart = l.Seen.Start, l.TargetStart
 	d.SrcGone = l.deleted() || l.Seen.Reason == model.ReasonRecreated || l.Seen.Reason == model.ReasonSourceReplaced && p.Source != nil
-	d.DstGone = l.Seen.Reason == model.ReasonTargetLost
+	d.DstGone = l.Seen.Reason == model.ReasonTargetLost || l.Part.Topic == ""
 	if n := l.Missing(); n > 0 {
 		d.Uncopied = model.OffsetRange{From: l.Readable - n, To: l.Readable}
 	}
@@ -71,26 +71,27 @@ func (s *Standby) countedLosses(ctx context.Context, p *Picture, limit time.Dura
 	return losses
 }
 
-// earlier returns the records of a lane that the target lacks since before the last failback.
-func (p *Picture) earlier(l *Lane) difference.List {
-	return p.accounted(l).Carried().Where(func(d model.Difference) bool {
-		return d.Side == model.SideSource && d.Reason != model.DiffersUnknown && d.Reason != model.DiffersBeforeStart && d.Reason != model.DiffersByDeletion
-	})
+// leftByFailback reports whether the target lacks a difference since before the last failback. The verdict has other findings for the start of a log.
+func leftByFailback(d model.Difference) bool {
+	return d.Earlier && d.Side == model.SideSource && d.Reason != model.DiffersUnknown && d.Reason != model.DiffersBeforeStart
 }
 
-// sumEarlier returns the tally of all lanes' earlier records, or the zero value.
+// sumEarlier returns the tally of the older records that the target lacks besides the loss, or the zero value.
 func (p *Picture) sumEarlier() (sum model.Tally) {
 	for i := range p.Lanes {
-		for _, d := range p.earlier(&p.Lanes[i]) {
-			sum = sum.Plus(d.Tally)
+		l := &p.Lanes[i]
+		for _, d := range p.accounted(l).All() {
+			if leftByFailback(d) || d.Side == model.SideSource && d.Reason == model.DiffersByDeletion && l.Seen.StartKnown {
+				sum = sum.Plus(d.Tally)
+			}
 		}
 	}
 	return sum
 }
 
-// checkEarlier names those records.
+// checkEarlier names the records that the last failback has left on the source.
 func (v *verdict) checkEarlier(l *Lane) {
-	if sum := v.earlier(l).Sum(); sum.Records > 0 {
+	if sum := v.accounted(l).Carried().Where(leftByFailback).Sum(); sum.Records > 0 {
 		s := l.subject()
 		s.Records = sum.Records
 		v.Add(finding.Draft{Kind: finding.RecordsLeft, Text: "with records from before the last failback that only the source has",

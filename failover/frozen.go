@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -22,6 +23,8 @@ type Frozen struct {
 	Src       int64  `json:"src"`      // the next source offset to copy
 	Dst       int64  `json:"dst"`      // the next offset on the target
 	Readable  int64  `json:"readable"` // the source's end offset at the link's isolation level; -1 if not known
+	// DeletedBelow is the source offset below which the standby's copies were deleted, although the source had the records.
+	DeletedBelow int64 `json:"deleted_below,omitempty"`
 }
 
 // Frozen returns the cursors that a run's freeze step recorded. The map is empty if the run has not reached that step, or
@@ -31,6 +34,26 @@ func (j *Journal) Frozen(link, run string) map[model.Lane]Frozen {
 	out := make(map[model.Lane]Frozen, len(all))
 	for _, f := range all {
 		out[model.Lane{Link: link, Topic: f.Topic, Partition: f.Partition}] = f
+	}
+	return out
+}
+
+// FrozenIn returns each lane's cursor and source end offset as its failover recorded them, just before the stop.
+// Applications may have written to the mirror from that cursor on, so the earliest failover that is still in effect counts.
+// The highest end offset shows whether the old source has lost uncopied records since.
+func (j *Journal) FrozenIn(link string, state linkstate.State) map[model.Lane]Frozen {
+	out := make(map[model.Lane]Frozen)
+	for _, s := range state.Failovers {
+		for id, f := range j.Frozen(link, s.ID) {
+			if was, ok := out[id]; ok { // a wave has failed the topic over earlier
+				end := max(was.Readable, f.Readable)
+				if was.Dst <= f.Dst {
+					f = was
+				}
+				f.Readable = end
+			}
+			out[id] = f
+		}
 	}
 	return out
 }

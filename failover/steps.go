@@ -133,7 +133,8 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 		if l.Moved && l.Seen.Reason.HidesLag() {
 			l.Readable = -1 // the source may have a new topic of that name
 		}
-		all = append(all, Frozen{Topic: l.Topic, Partition: l.Partition, Src: l.State.Cursor.Src, Dst: l.State.Cursor.Dst, Readable: l.Readable})
+		all = append(all, Frozen{Topic: l.Topic, Partition: l.Partition, Src: l.State.Cursor.Src, Dst: l.State.Cursor.Dst, Readable: l.Readable,
+			DeletedBelow: j.observed.accounted(&l).DeletedBelow()})
 	}
 	return Result{Detail: phrase.Count(len(all), "lane")}, KeepAll(ctx, j.hold, keptFrozen, all)
 }

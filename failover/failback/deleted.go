@@ -43,10 +43,9 @@ func (j *job) checkDeletedRecords(f *checks) {
 		case !l.hasState, !l.onOldSource, l.recreated:
 		case l.truncated():
 			truncated = append(truncated, l.subject())
-		case j.choices.Tail == TailRebuild:
-		case l.newStart > l.Next:
+		case l.newStart > l.Next && j.choices.Tail != TailRebuild:
 			missed = append(missed, l.subject())
-		case m.Records(m.Translate(l.oldStart).Offset, l.newStart) > 0:
+		case m.Records(m.Translate(max(l.oldStart, l.deletedBelow)).Offset, l.newStart) > 0:
 			kept = append(kept, l.subject())
 		}
 	}
@@ -57,7 +56,11 @@ func (j *job) checkDeletedRecords(f *checks) {
 	f.Count(finding.RecordsTruncated, "partition", truncated, "in {count}, "+newSource+" has lost copied records from the end of the log: they count as never copied", nil)
 	f.Count(finding.RecordsMissed, "partition", missed, "in {count}, "+newSource+" has deleted records that were written since the failover: link "+j.Back.Name+" records a gap",
 		model.Say("with on_gap: pause, resume those lanes afterwards"))
-	f.Count(finding.RecordsKept, "partition", kept, "in {count}, "+newSource+" has deleted records that "+oldSource+" keeps until its own retention deletes them", nil)
+	fate := " keeps until its own retention deletes them"
+	if j.choices.Tail == TailRebuild {
+		fate = " still has: the run deletes them there too, without an export"
+	}
+	f.Count(finding.RecordsKept, "partition", kept, "in {count}, "+newSource+" has deleted records that "+oldSource+fate, nil)
 }
 
 // tailDeleted reports whether uncopied offsets are gone from the old source. endAtFailover is its last known readable end

@@ -29,7 +29,7 @@ func (l *lane) accounted() difference.Lane {
 	}
 	d := l.account.Lane(l.Lane, st)
 	d.Mirror, d.Ended, d.Expires = l.newPart.Topic, true, true
-	d.SrcStart, d.DstStart = l.oldStart, l.newStart
+	d.SrcStart, d.DstStart, d.DeletedAtFailover = l.oldStart, l.newStart, l.deletedBelow
 	d.Uncopied = model.OffsetRange{From: max(l.From, l.oldStart), To: l.End}
 	if l.Lost {
 		d.Common = &l.From

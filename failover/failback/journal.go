@@ -15,24 +15,8 @@ const (
 	keptAttempts    = "appending" // the producer ids under which the run appends records; see appendAttempt
 )
 
-// cursorsAtFailover returns each lane's cursor and source end offset as its failover recorded them, just before the stop.
-// Applications may have written to the mirror from that cursor on, so the earliest failover that is still in effect counts.
-// The highest end offset shows whether the old source has lost uncopied records since.
 func (j *job) cursorsAtFailover() map[model.Lane]failover.Frozen {
-	out := make(map[model.Lane]failover.Frozen)
-	for _, s := range j.state.Failovers {
-		for id, f := range j.Forth.Journal.Frozen(j.Forth.Link.Name, s.ID) {
-			if was, ok := out[id]; ok { // a wave has failed the topic over earlier
-				end := max(was.Readable, f.Readable)
-				if was.Dst <= f.Dst {
-					f = was
-				}
-				f.Readable = end
-			}
-			out[id] = f
-		}
-	}
-	return out
+	return j.Forth.Journal.FrozenIn(j.Forth.Link.Name, j.state)
 }
 
 // loadDivergences restores where each lane's logs diverged when writes to the old source had stopped (StepQuiet). A newer

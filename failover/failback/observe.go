@@ -47,6 +47,7 @@ type lane struct {
 	oldStart         int64      // log start offset on the old source
 	newStart, newEnd int64      // log start offset and high watermark on the new source
 	account          difference.Account
+	deletedBelow     int64           // see [failover.Frozen]
 	counted          difference.List // the tail, as it was read last
 	divergence
 }
@@ -140,9 +141,9 @@ func (j *job) collectLanes(oldMeta, newMeta kafka.Meta) (lanes []*lane) {
 			}
 		}
 	}
-	account := j.Forth.Differences.Account()
+	account, frozen := j.Forth.Differences.Account(), j.cursorsAtFailover()
 	for id := range ids {
-		l := &lane{Lane: id, account: account}
+		l := &lane{Lane: id, account: account, deletedBelow: frozen[id].DeletedBelow}
 		l.T, l.P = id.Topic, id.Partition
 		l.state, l.hasState = j.Forth.View.Lane(id)
 		l.oldPart, l.onOldSource = partOf(oldMeta, id.Topic, id.Partition)

@@ -78,6 +78,8 @@ type OrderStep struct {
 	Matching bool   `json:"matching,omitempty"`
 	// Saved says how many records a rebuild has exported, and names the file and its node.
 	Saved string `json:"saved,omitempty"`
+	// Checked says that a rebuild has looked for records that only the target has. A node of release 0.5.0 does not.
+	Checked bool `json:"checked,omitempty"`
 	// Unchecked says what an adopt could not check about other producers.
 	Unchecked string `json:"unchecked,omitempty"`
 	// Warning names a consequence of the step that may not be meant, and its remedy.

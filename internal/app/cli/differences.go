@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"strconv"
 	"time"
@@ -46,6 +47,10 @@ func (g *gapsAnswer) add(link string, found api.Differences, err error) {
 func (g *gapsAnswer) addDifferences(ctx context.Context, b api.Backend, link string) {
 	if reader, ok := b.(api.DifferenceReader); ok {
 		found, err := reader.Differences(ctx, link)
+		_, offline := b.(*standby.Offline)
+		if refusal, ok := errors.AsType[*api.Error](err); ok && !offline && refusal.Status == http.StatusNotFound {
+			err = errors.New("the service is of an earlier release: upgrade it")
+		}
 		g.add(link, found, err)
 	}
 }
@@ -93,7 +98,7 @@ func (a *app) exportDifferences(cmd *cobra.Command, file string) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := a.DirectLink(cmd, link)
+	cfg, err := a.DirectLink(cmd, "gaps --export")
 	if err != nil {
 		return err
 	}

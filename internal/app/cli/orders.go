@@ -56,9 +56,21 @@ func giveAll(ctx context.Context, to api.Carer, orders []linkOrder, dryRun bool)
 		if err != nil {
 			steps = []model.OrderStep{{Subject: o.link, Does: string(o.order.Kind), Error: err.Error()}}
 		}
+		if o.order.Kind == model.OrderRebuild {
+			warnOfUnchecked(steps, o.link)
+		}
 		out = append(out, steps...)
 	}
 	return out, nil
+}
+
+// warnOfUnchecked marks the steps of a rebuild that an earlier release has planned.
+func warnOfUnchecked(steps []model.OrderStep, link string) {
+	for i, s := range steps {
+		if s.Deletes > 0 && !s.Checked && s.Refused == "" && s.Warning == "" {
+			steps[i].Warning = s.Subject + " is on a node of an earlier release, which exports nothing: upgrade it, or first run lockstep gaps " + link + " --export FILE"
+		}
+	}
 }
 
 // laneOrders makes one order per link out of lane names.

@@ -82,7 +82,7 @@ func (b *nodeBackend) Gaps(ctx context.Context, name string) ([]api.Gap, error) 
 		return nil, err
 	}
 	gaps := apiview.Gaps(l.View)
-	if r, err := b.running(name); err == nil && !l.followed.Load() && r.target.outage.Load() == nil {
+	if r, err := b.running(name); err == nil && !l.followed.Load() && !r.unusedReverse() && r.target.outage.Load() == nil {
 		ctx, cancel := context.WithTimeout(ctx, optionalStateWait)
 		defer cancel()
 		_ = b.withState(ctx, r, func(s *standby.State) error {
@@ -98,6 +98,9 @@ func (b *nodeBackend) Differences(ctx context.Context, name string) (found api.D
 	r, err := b.running(name)
 	if err != nil {
 		return found, err
+	}
+	if r.idle() || r.presumedIdle() || r.unusedReverse() {
+		return api.Differences{Schema: api.Schema, Differences: []api.RecordDifference{}}, nil
 	}
 	if r.target.outage.Load() != nil {
 		return found, api.Refused("lockstep status shows more", "cluster %s does not respond", r.cfg.Target)

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
@@ -47,15 +49,23 @@ func (r rebuildExport) save(ctx context.Context, o model.Order, lanes []replicat
 	}
 	for i, l := range only {
 		step, records := lanes[i].Step, difference.Text(l.List.Sum())
+		step.Checked = true
+		var has []string
 		switch {
 		case len(l.List) == 0:
 		case o.DropUnsaved:
-			step.Warning = fmt.Sprintf("%s has %s that only the target has: --drop-unsaved deletes them without an export", step.Subject, records)
+			has = append(has, records+" that only the target has: --drop-unsaved deletes them without an export")
 		case o.DryRun:
-			step.Warning = fmt.Sprintf("%s has %s that only the target has: they are exported to %s, and then deleted", step.Subject, records, file)
+			has = append(has, records+" that only the target has: they are exported to "+file+", and then deleted")
 		default:
 			step.Saved = records + ", in " + file
 			r.log.Info("exported records before a rebuild", "topic", l.Lane.Topic, "partition", l.Lane.Partition, "records", l.List.Sum().Records, "file", file)
+		}
+		if n := l.Lane.ExpiredCopies(); n > 0 {
+			has = append(has, phrase.GroupedCount(n, "older record")+" that the source no longer has: they are deleted without an export")
+		}
+		if len(has) > 0 {
+			step.Warning = step.Subject + " has " + strings.Join(has, "; and ")
 		}
 	}
 	return nil

@@ -31,6 +31,8 @@ type Lane struct {
 	Common *int64
 	// Expires says that the mirror has a retention of its own.
 	Expires bool
+	// DeletedAtFailover is [Lane.DeletedBelow] as it was before a promotion gave the mirror a retention.
+	DeletedAtFailover int64
 
 	carried *carried
 	found   func() map[model.Lane]List // optional
@@ -80,12 +82,38 @@ func (l Lane) LeftOut() (list List) {
 
 // All returns the lane's differences. Where two reasons cover the same offsets, the one that knows more about them counts.
 func (l Lane) All() List {
-	return l.kept(slices.Concat(l.Counted, l.Loss(), l.earlier(), l.recorded(), l.verified(), l.ends(), l.heads(), l.unchecked()))
+	return l.kept(slices.Concat(l.Counted, l.Loss(), l.earlier(), l.recorded(), l.deletedHead(), l.verified(), l.ends(), l.heads(), l.unchecked()))
 }
 
 // OnlyCopies returns what is lost if the mirror is emptied up to DstEnd.
 func (l Lane) OnlyCopies() List {
 	return l.All().On(model.SideTarget).Below(model.SideTarget, l.DstEnd)
+}
+
+// ExpiredCopies counts the mirror's copies of records that the source has deleted from the start of its log. They are no difference.
+func (l Lane) ExpiredCopies() int64 {
+	if !l.describes() {
+		return 0
+	}
+	return l.State.Map.Records(l.DstStart, min(l.State.Map.Translate(l.SrcStart).Offset, l.mappedTo(model.SideTarget)))
+}
+
+// DeletedBelow returns the source offset below which copies were deleted from a mirror that was to keep them; 0 if none were.
+func (l Lane) DeletedBelow() int64 {
+	if l.describes() && !l.Expires {
+		if head, known := l.State.Head(l.DstStart, false); known && head.Deleted && !head.AsSource && head.From > l.SrcStart {
+			return max(head.From, l.DeletedAtFailover)
+		}
+	}
+	return l.DeletedAtFailover
+}
+
+// deletedHead returns the source's records below that offset.
+func (l Lane) deletedHead() List {
+	if !l.describes() {
+		return nil
+	}
+	return l.kept(List{l.between(model.SideSource, model.DiffersByDeletion, 0, l.DeletedBelow())})
 }
 
 // RetainedLoss returns the part of the loss that the source still has.
@@ -242,7 +270,7 @@ func (l Lane) unchecked() List {
 	return List{l.between(model.SideTarget, model.DiffersUnchecked, max(first, st.Turned.Dst, st.AdoptedTo), st.Cursor.Dst)}
 }
 
-// heads returns what either cluster has before the first copy. Records that the other cluster has expired are no difference.
+// heads returns what either cluster has from before the first copy.
 func (l Lane) heads() (list List) {
 	if !l.describes() {
 		return nil
@@ -252,8 +280,6 @@ func (l Lane) heads() (list List) {
 	switch {
 	case !known:
 		return nil
-	case head.Deleted && !head.AsSource && !l.Expires:
-		list = List{l.between(model.SideSource, model.DiffersByDeletion, 0, head.From)}
 	case !head.Deleted && l.carried == nil:
 		list = List{l.between(model.SideSource, model.DiffersBeforeStart, 0, head.From)}
 	}

@@ -225,7 +225,7 @@ func (j *job) compare(ctx context.Context, p *partition, l *failover.Lane, froze
 	if !p.Empty {
 		return nil
 	}
-	p.older = st.Map.Records(p.Start, st.Map.Translate(p.SrcStart).Offset)
+	p.older = difference.Lane{State: st, SrcStart: p.SrcStart, DstStart: p.Start}.ExpiredCopies()
 	if st.Map.Unmapped(st.Map.Invert(p.Start)) {
 		p.older = max(p.older, 1)
 	}

@@ -269,7 +269,7 @@ func whyUndeletable(p Snapshot) string {
 	case p.deleteErr == nil:
 		return ""
 	case errors.Is(p.deleteErr, kerr.PolicyViolation):
-		return fmt.Sprintf("target topic %s is compacted only, and Kafka deletes no records of such a topic on demand: delete it on the target, and rebuild its lanes once they show target_lost", p.Now.DstTopic)
+		return fmt.Sprintf("target topic %s is compacted only, and Kafka deletes no records of such a topic on demand: delete it on the target, and rebuild its lanes once they show target_lost; lockstep gaps --export first saves what only it has", p.Now.DstTopic)
 	case kafka.Unsupported(p.deleteErr):
 		return fmt.Sprintf("the target's records cannot be deleted: %v; delete topic %s on the target, then run this command again", p.deleteErr, p.Now.DstTopic)
 	}

@@ -101,7 +101,7 @@ func TestDifferences_SurviveARoundTripUntilARebuildExportsThem(t *testing.T) {
 		w.wantInFiles(w.wantDifferences(w.link+" on b: 1 other_producer, exact").Saved, "early")
 
 		w.await(w.statusHas("copying"), w.lagIsKnown)
-		w.says(w.must("failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes"), "it also lacks 1 record from before the last failback")
+		w.says(w.must("failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes"), "it also lacks 1 older record")
 		emptied := w.t.TempDir()
 		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", emptied, "--tail", "rebuild")
 		w.wantInFiles(filepath.Join(emptied, "*.earlier.jsonl"), "early")
@@ -227,5 +227,51 @@ func TestDifferences_NameAPartitionThatCannotBeRead(t *testing.T) {
 		w.says(w.must("gaps", "-o", "json"), "differences_incomplete", "read "+orders+"/0 on the target")
 		out, err := w.run("gaps", w.link, "--export", filepath.Join(w.t.TempDir(), "records"))
 		w.says(fmt.Sprint(out, err), "the export is incomplete: read "+orders+"/0 on the target")
+	}, orders)
+}
+
+func TestDifferences_CopiesDeletedOnTheStandbyOutlastItsPromotion(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		first := w.src.values(orders, 0, 0)[0]
+		w.dst.deleteRecords(orders, 1)
+		w.await(w.statusHas("deleted from the mirror"))
+		w.wantDifferences("dr on a: 1 copy_deleted, exact")
+		_, _ = w.run("verify", w.link)
+		w.wantDifferences("dr on a: 1 copy_deleted, exact")
+		w.says(w.must("failover", "run", w.link, "--yes", "--force"), "it also lacks up to 1 older record")
+		w.dst.deleteRecords(orders, 2) // as retention would
+		w.wantDifferences("dr on a: 1 copy_deleted, exact")
+
+		dir := w.t.TempDir()
+		w.says(w.must("failback", "plan", w.link, "--tail", "rebuild"), "b has deleted records that a still has: the run deletes them there too, without an export")
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", dir, "--tail", "rebuild")
+		w.wantInFiles(filepath.Join(dir, "*.earlier.jsonl"), first)
+	}, orders)
+}
+
+func TestDifferences_OfATopicDeletedAfterTheFailover(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*world){
+		"dr on a: 3 copy_deleted, exact":   func(w *world) { w.dst.remove(orders) },
+		"dr on b: 3 source_deleted, exact": func(w *world) { w.src.remove(orders); w.src.create(orders, 2) },
+	} {
+		t.Run(want, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.synced()
+				w.must("failover", "run", w.link, "--yes")
+				change(w)
+				w.wantDifferences(want, want)
+			}, orders)
+		})
+	}
+}
+
+func TestRebuild_WarnsOfCopiesThatTheSourceHasExpired(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.writeEarly("early")
+		w.src.deleteRecords(orders, 2)
+		w.says(w.must("lanes", "rebuild", w.link+":"+orders+"/0", "--dry-run"), "1 record that only the target has", "2 older records that the source no longer has")
 	}, orders)
 }

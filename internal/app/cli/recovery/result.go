@@ -169,7 +169,7 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	}
 	ui.Printf(w, "  %s has taken over%s, with no standby; %s\n", l.Target, what, lossText("it lacks", p, difference.TextWithSpan))
 	if p.Earlier.Records > 0 {
-		ui.WriteHanging(w, "  ", fmt.Sprintf("it also lacks %s from before the last failback, which %s lists", difference.Text(p.Earlier), a.Line("gaps", p.Link)))
+		ui.WriteHanging(w, "  ", fmt.Sprintf("it also lacks %s%s, which %s lists", difference.Qualifier(p.Earlier), phrase.GroupedCount(p.Earlier.Records, "older record"), a.Line("gaps", p.Link)))
 	}
 	partly := func(step string) bool {
 		return slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == step && s.State == model.RunPartly })

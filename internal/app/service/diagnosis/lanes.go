@@ -148,7 +148,7 @@ func uncopiedText(lanes []*api.Lane) string {
 	if records == 0 {
 		return "new records do not reach the target"
 	}
-	return "the target lacks " + phrase.GroupedCount(records, "record") + " so far"
+	return "the target lacks up to " + phrase.GroupedCount(records, "record") + " so far"
 }
 
 func (d *diagnosis) bottlenecks() {
