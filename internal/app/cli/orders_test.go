@@ -112,11 +112,20 @@ func isFailed(s *model.OrderStep)  { s.Error = "no leader answers" }
 func isRefused(s *model.OrderStep) { s.Refused = "it copies" }
 func isPending(*model.OrderStep)   {}
 
+func TestRebuild_WarnsOfANodeThatExportsNothing(t *testing.T) {
+	t.Parallel()
+	url := (&orderBackend{steps: []model.OrderStep{{Subject: "dr:orders/2", Deletes: 5, Done: true}}}).serve(t)
+	_, shown, code := lockstep(t).Run("lanes", "rebuild", "dr:orders/2", "--yes", "--server", url)
+	if code != ui.ExitOK || !strings.Contains(shown, "dr:orders/2 is on a node of an earlier release, which exports nothing") {
+		t.Errorf("exit code %d:\n%s", code, shown)
+	}
+}
+
 //lockstep:race
 func TestChange_PlanAndResult(t *testing.T) {
 	t.Parallel()
 	rebuild := model.OrderStep{Subject: "dr:orders/2", State: "stopped: diverged", Does: "deletes what the target partition holds and copies from source offset 0",
-		Deletes: 1_234_567, Done: true}
+		Deletes: 1_234_567, Checked: true, Done: true}
 	url := (&orderBackend{steps: []model.OrderStep{skipStep(isDone), rebuild, skipStep(isRefused)}}).serve(t)
 	args := []string{"lanes", "rebuild", "--link", "dr", "--all", "--width", "80", "--server", url}
 	plan, _, code := lockstep(t).Run(append(args, "--dry-run")...)
