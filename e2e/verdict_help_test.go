@@ -65,7 +65,7 @@ func (s *service) awaitVerdicts(safe string, texts ...string) {
 	}{{"status", s.statusVerdict}, {"the plan without the source", func() judged { return s.planWith(gone) }}, {"the plan", func() judged { return s.verdict() }}} {
 		kafkatest.Eventually(s.t, groupPatience, func() (bool, string) {
 			j := ask.get()
-			return j.safe == safe && j.names(texts...), fmt.Sprintf("%s should be %q and name %q:\n%s", ask.name, safe, texts, j)
+			return j.safe == safe && (len(texts) == 0 || j.names(texts...)), fmt.Sprintf("%s should be %q and name %q:\n%s", ask.name, safe, texts, j)
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/feature/difference"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 )
@@ -71,6 +72,26 @@ func (s *Standby) countedLosses(ctx context.Context, p *Picture, limit time.Dura
 	return losses
 }
 
+// rewrittenLogs returns the lanes with a loss whose source has other records before the cursor than were copied, as after a restore.
+// A comparison that fails is no evidence of that.
+func (s *Standby) rewrittenLogs(ctx context.Context, p *Picture, starts, ends map[kafka.Part]kafka.Offset) map[model.Lane]bool {
+	var lanes []*difference.Lane
+	for i, part := range sourceParts(p.Lanes) {
+		if l := p.accounted(&p.Lanes[i]); p.Lanes[i].Missing() > 0 && starts[part].Err == nil && ends[part].Err == nil {
+			l.SrcStart, l.SrcEnd, l.DstEnd = starts[part].Offset, ends[part].Offset, l.State.Cursor.Dst
+			lanes = append(lanes, &l)
+		}
+	}
+	ctx, done := waiting.Optional(ctx, countInRun)
+	defer done()
+	_ = s.Reader().Compare(ctx, lanes)
+	rewritten := make(map[model.Lane]bool)
+	for _, l := range lanes {
+		rewritten[l.Lane] = l.Common != nil && *l.Common < l.State.Cursor.Src
+	}
+	return rewritten
+}
+
 // leftByFailback reports whether the target lacks a difference since before the last failback. The verdict has other findings for the start of a log.
 func leftByFailback(d model.Difference) bool {
 	return d.Earlier && d.Side == model.SideSource && d.Reason != model.DiffersUnknown && d.Reason != model.DiffersBeforeStart
@@ -81,7 +102,8 @@ func (p *Picture) sumEarlier() (sum model.Tally) {
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		for _, d := range p.accounted(l).All() {
-			if leftByFailback(d) || d.Side == model.SideSource && d.Reason == model.DiffersByDeletion && l.Seen.StartKnown {
+			dropped := d.Side == model.SideSource && (d.Reason == model.DiffersByDeletion || d.Reason == model.DiffersBySkip)
+			if leftByFailback(d) || dropped && l.Seen.StartKnown {
 				sum = sum.Plus(d.Tally)
 			}
 		}

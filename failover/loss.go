@@ -255,7 +255,7 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 	ends := capEnds(s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false), since)
 	readable := s.listSourceEnds(ctx, p, parts)
 	s.applySourceEnds(ctx, p, capEnds(readable, since))
-	uncertain := make(map[model.Lane]uncertainty)
+	uncertain, rewritten := make(map[model.Lane]uncertainty), s.rewrittenLogs(ctx, p, starts, ends)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
@@ -271,7 +271,7 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 		case l.deleted() && moved && (wave.lacking || l.Missing() > 0):
 			uncertain[l.Lane] = tailExpired
 		case l.deleted():
-		case recreated[key] || end.Err != nil || end.Offset < l.State.Cursor.Src:
+		case recreated[key] || end.Err != nil || end.Offset < l.State.Cursor.Src || rewritten[l.Lane]:
 			uncertain[l.Lane] = logDiffers
 		case end.Offset > l.Readable: // the high watermark is above the last stable offset
 			uncertain[l.Lane] = openTransaction

@@ -72,12 +72,10 @@ func (j *job) countTails(ctx context.Context, lanes []*lane) {
 	}
 }
 
-// savesBeforeDeleting reports whether the run empties the old source, and has to export all that only it has.
-func (j *job) savesBeforeDeleting() bool {
-	return j.choices.Tail == TailRebuild && !j.choices.DropUnsaved
-}
+// dropsUnsaved reports whether the run empties the old source, and exports only its tail.
+func (j *job) dropsUnsaved() bool { return j.choices.Tail == TailRebuild && j.choices.DropUnsaved }
 
-// countEarlier returns, for each lane, the differences besides its tail: those that the run exports, and the others. The new source's records
+// countEarlier returns, for each lane, the differences besides its tail: those that the run exports or drops, and the others. The new source's records
 // from Next on are copied back.
 func (j *job) countEarlier(ctx context.Context, limit time.Duration) (exported, others []difference.Listed) {
 	for _, l := range j.observed.lanes {
@@ -88,7 +86,7 @@ func (j *job) countEarlier(ctx context.Context, limit time.Duration) (exported, 
 		}
 		exports := func(d model.Difference) bool {
 			if j.choices.Tail == TailRebuild {
-				return j.savesBeforeDeleting() && d.Side == model.SideSource && j.copiesBack(l)
+				return d.Side == model.SideSource && j.copiesBack(l)
 			}
 			return difference.OfOtherProducer(d) && d.Saved == ""
 		}
@@ -112,8 +110,11 @@ func (j *job) checkEarlier(ctx context.Context, f *checks) {
 		}
 	}
 	text, remedy := "that another producer wrote to a standby, and that the other cluster never gets", model.Say("the run exports them")
-	if j.savesBeforeDeleting() {
+	if j.choices.Tail == TailRebuild {
 		text, remedy = "from before the failover that only "+j.Forth.Src.Name()+" has", model.Say("the run exports them before it deletes them, unless you add --drop-unsaved")
+	}
+	if j.dropsUnsaved() {
+		remedy = model.Say("--drop-unsaved deletes them without an export")
 	}
 	f.Count(finding.EarlierRecords, "partition", lanes, "{count} with "+difference.Text(j.earlier)+" "+text, remedy)
 }
@@ -134,10 +135,13 @@ type leftInLane struct {
 // exportEarlier exports the differences besides the tail, and stores all with the run. Only a run that deletes them depends on that export.
 func (j *job) exportEarlier(ctx context.Context, run *model.FailoverRun) (detail string, _ error) {
 	exported, others := j.countEarlier(ctx, countInRun)
+	if j.dropsUnsaved() {
+		exported = xslices.Map(exported, func(l difference.Listed) difference.Listed { return difference.Listed{Lane: l.Lane} })
+	}
 	file, err := j.Forth.Reader().Save(ctx, j.exportPlace(), j.earlierFile(run.ID), exported)
 	run.Plan.Earlier = model.Tally{}
 	switch sum := difference.Join(exported).Sum(); {
-	case err != nil && j.savesBeforeDeleting():
+	case err != nil && j.choices.Tail == TailRebuild:
 		return "", fmt.Errorf("%w; nothing was deleted: resume, or abort the run and repeat it with --drop-unsaved", err)
 	case err != nil:
 		detail = run.Warn("other producers' records are not exported: " + err.Error())

@@ -136,7 +136,7 @@ func (j *job) checkNeeds(ctx context.Context, f *checks) {
 		f.require(ctx, j.Forth.Dst, grantsOn(grants.Topic, topics, StepTail, grants.Write)...)
 	}
 	f.require(ctx, j.Forth.Src, onOldSource...)
-	if j.tailOffsets() > 0 || j.savesBeforeDeleting() && j.earlier.Records > 0 {
+	if j.tailOffsets() > 0 || j.choices.Tail == TailRebuild && !j.choices.DropUnsaved && j.earlier.Records > 0 {
 		f.Fail(blocker("export"), j.exportPlace().Check())
 		f.recommend(ctx, j.Forth.Dst, "the uncopied records cannot be exported", grantsOn(grants.Topic, []string{j.tailTopic()}, StepExport, grants.Write)...)
 	}

@@ -142,7 +142,7 @@ type FailoverPlan struct {
 	RPO      []TopicRisk    `json:"rpo"`
 	Groups   []GroupOutcome `json:"groups,omitempty"` // those that would not simply resume at their committed offsets
 	// Earlier counts the records that are not in RPO, and that the cluster which takes over lacks: since before the last failback,
-	// or because their copies were deleted. In a failback it counts those that were written to the standby, and that the old source never gets.
+	// or because they were skipped or their copies deleted. In a failback it counts those that were written to the standby, and that the old source never gets.
 	Earlier Tally `json:"earlier,omitzero"`
 	// Causes explain the findings that an operator can act on, the worst first. A stored run does not keep them.
 	Causes []Cause `json:"causes,omitzero"`

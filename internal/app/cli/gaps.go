@@ -18,7 +18,7 @@ func (a *app) gapsCommand() *cobra.Command {
 		Short: "List gaps, and the records that only one cluster has",
 		Long: `List the ranges of source offsets that could not be copied, and then all records that only one
 cluster has. It queries the running service, or else reads the clusters. The CSV has only the gaps.
-Exit codes of --export: 0 done; 5 some records cannot be read, as while the source is down.`,
+Exit codes of --export: 0 done; 5 some listed records or partitions cannot be read.`,
 		Example: `  lockstep gaps
   lockstep gaps dr --export differences.jsonl`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

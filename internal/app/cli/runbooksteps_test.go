@@ -369,8 +369,17 @@ func (o *operator) awaitMatch(line, expr string) (match []string) {
 // restoreFromBackup gives primary an earlier copy of its disk, and returns the orders that only backup has then.
 func (o *operator) restoreFromBackup() (newer []string) {
 	o.t.Helper()
+	earlier, newer := o.backUpAndWrite()
+	o.restore(earlier)
+	o.await("lockstep status", "source_replaced")
+	return newer
+}
+
+// backUpAndWrite returns a copy of primary's disk, and the orders that were written and copied after it.
+func (o *operator) backUpAndWrite() (earlier string, newer []string) {
+	o.t.Helper()
 	o.primary.Close()
-	earlier := o.t.TempDir()
+	earlier = o.t.TempDir()
 	if err := os.CopyFS(earlier, os.DirFS(o.disk)); err != nil {
 		o.t.Fatal(err)
 	}
@@ -380,11 +389,33 @@ func (o *operator) restoreFromBackup() (newer []string) {
 	commitOne(o.t, o.primary, "billing", "orders", 22)
 	holds(o.t, o.backup, "orders", slices.Concat(o.orders, newer)...)
 	awaitAt(o.t, o.backup, "billing", "orders", 22)
+	return earlier, newer
+}
+
+func (o *operator) restore(disk string) {
+	o.t.Helper()
 	o.primary.Close()
-	o.disk = earlier
+	o.disk = disk
 	o.startPrimary()
-	o.await("lockstep status", "source_replaced")
-	return newer
+}
+
+// The end offsets alone would give 2 lost records.
+func TestLoss_IsNotCountedInARestoredLog(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t, "")
+	earlier, _ := o.backUpAndWrite()
+	o.sh("lockstep failover run dr")
+	o.stop()
+	o.restore(earlier)
+	records, _ := numbered("other", 5)
+	for _, r := range records {
+		r.Timestamp = time.Now().Add(-time.Minute)
+	}
+	kafkatest.Produce(o.t, o.primary, "orders", 0, records)
+	o.awaitMatch("lockstep gaps dr", `orders +0 +primary +20 +25 +5 +tail`)
+	if out := o.sh("lockstep failover status dr"); !saysAll(out, []string{"orders, payments", "differs from what was copied"}) {
+		t.Errorf("the loss of both topics should be unknown:\n%s", out)
+	}
 }
 
 func (o *operator) keepNewerRecords() {

@@ -102,7 +102,7 @@ func (b *nodeBackend) Differences(ctx context.Context, name string) (found api.D
 	if r.idle() || r.presumedIdle() || r.unusedReverse() {
 		return api.Differences{Schema: api.Schema, Differences: []api.RecordDifference{}}, nil
 	}
-	if r.target.outage.Load() != nil {
+	if !r.targetResponds(ctx) {
 		return found, api.Refused("lockstep status shows more", "cluster %s does not respond", r.cfg.Target)
 	}
 	all := b.n.links.config()
@@ -119,6 +119,13 @@ func (b *nodeBackend) Differences(ctx context.Context, name string) (found api.D
 		return err
 	})
 	return found, err
+}
+
+// targetResponds asks the target, unless it is known to be down. The probes notice an outage only after some seconds.
+func (r *running) targetResponds(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, optionalStateWait)
+	defer cancel()
+	return r.target.outage.Load() == nil && (r.link == nil || r.link.Dst.Reachable(ctx) == nil || r.link.View.Barrier(ctx) == nil)
 }
 
 // Translate flushes the lanes' progress before it translates, because the offset map in the state topic is up to a second old.

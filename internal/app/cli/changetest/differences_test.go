@@ -245,8 +245,24 @@ func TestDifferences_CopiesDeletedOnTheStandbyOutlastItsPromotion(t *testing.T) 
 
 		dir := w.t.TempDir()
 		w.says(w.must("failback", "plan", w.link, "--tail", "rebuild"), "b has deleted records that a still has: the run deletes them there too, without an export")
+		w.says(w.must("failback", "plan", w.link, "--tail", "rebuild", "--drop-unsaved"), "1 record from before the failover that only a has", "--drop-unsaved deletes them")
 		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", dir, "--tail", "rebuild")
 		w.wantInFiles(filepath.Join(dir, "*.earlier.jsonl"), first)
+	}, orders)
+}
+
+func TestFailback_DropsUnsavedIfToldTo(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.dst.deleteRecords(orders, 1)
+		w.await(w.statusHas("deleted from the mirror"))
+		w.must("failover", "run", w.link, "--yes", "--force")
+		dir := w.t.TempDir()
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", dir, "--tail", "rebuild", "--drop-unsaved")
+		w.wantInFiles(filepath.Join(dir, "*"))
+		w.turn()
+		w.await(w.statusHas("copying"), w.lagIsKnown)
+		w.wantDifferences()
 	}, orders)
 }
 
