@@ -78,7 +78,7 @@ func TestVerifySchedule_MismatchDecidesTheVerdict(t *testing.T) {
 	}
 	s.command("status").want(t, 0).says(t, "the target differs from the source in 1 record")
 
-	acknowledge := remedyArgs(t, strings.Join(s.planWith(gone).because, "\n"), "verify", " keeps the records on the target")
+	acknowledge := remedyArgs(t, strings.Join(s.planWith(gone).because, "\n"), "verify", " accepts")
 	lockstep(t, append(acknowledge, "--yes", "-c", gone)...).want(t, 0)
 	s.command("verify").want(t, 1).says(t, "acknowledged earlier")
 	s.awaitVerdicts("yes", "acknowledged by", ": TEXT")
@@ -88,7 +88,7 @@ func TestVerifySchedule_MismatchDecidesTheVerdict(t *testing.T) {
 	if j := s.statusVerdict(); j.safe != "no" {
 		t.Errorf("after a new mismatch the verdict is %s", j)
 	}
-	s.command(append(remedyArgs(t, v.Remedy, "lanes rebuild", " exports and deletes them"), "--yes")...).want(t, 0)
+	s.command(append(remedyArgs(t, v.Remedy, "lanes rebuild", " copies"), "--yes")...).want(t, 0)
 	s.copied(src, topic)
 	s.awaitVerification(func(v api.Verification) bool { return allVerified(v) && v.Open+v.Acknowledged == 0 })
 	if j := s.verdict(); j.safe != "yes" {

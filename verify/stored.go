@@ -164,8 +164,8 @@ func (m Mismatch) Advice(topics []string) model.Advice {
 
 // keepAdvice is for records that only the target has. Its first choice keeps them.
 func keepAdvice(l model.Lane, topics []string) model.Advice {
-	return model.Command{Line: AcknowledgeCommand(l.Link, topics)}.In("", " keeps the records on the target").
-		And(model.CmdRebuild.On(l).In("or ", " exports and deletes them, and copies the partition again"))
+	return model.Command{Line: AcknowledgeCommand(l.Link, topics)}.In("", " accepts the records, which stay on the target").
+		And(model.CmdRebuild.On(l).In("or ", " copies the partition again, after it has exported and deleted them"))
 }
 
 // laneKey is the key of one of a lane's records. A position has no id.

@@ -75,59 +75,6 @@ func (b *nodeBackend) Lane(_ context.Context, name, topic string, partition int3
 	return api.LaneDetail{}, api.NotFound("lockstep lanes list shows the lanes", "no lane %s:%s/%d", name, topic, partition)
 }
 
-// Gaps returns what the node remembers if the state topic cannot be read quickly.
-func (b *nodeBackend) Gaps(ctx context.Context, name string) ([]api.Gap, error) {
-	l, err := b.link(name)
-	if err != nil {
-		return nil, err
-	}
-	gaps := apiview.Gaps(l.View)
-	if r, err := b.running(name); err == nil && !l.followed.Load() && !r.unusedReverse() && r.target.outage.Load() == nil {
-		ctx, cancel := context.WithTimeout(ctx, optionalStateWait)
-		defer cancel()
-		_ = b.withState(ctx, r, func(s *standby.State) error {
-			gaps = apiview.Gaps(s.View)
-			return nil
-		})
-	}
-	return gaps, nil
-}
-
-// Differences implements api.DifferenceReader.
-func (b *nodeBackend) Differences(ctx context.Context, name string) (found api.Differences, _ error) {
-	r, err := b.running(name)
-	if err != nil {
-		return found, err
-	}
-	if r.idle() || r.presumedIdle() || r.unusedReverse() {
-		return api.Differences{Schema: api.Schema, Differences: []api.RecordDifference{}}, nil
-	}
-	if !r.targetResponds(ctx) {
-		return found, api.Refused("lockstep status shows more", "cluster %s does not respond", r.cfg.Target)
-	}
-	all := b.n.links.config()
-	cfg, _ := all.Link(name)
-	src, err := b.n.clients.Take(all.Clusters[r.cfg.Source])
-	if err != nil {
-		return found, err
-	}
-	defer b.n.clients.Give(src)
-	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
-	defer cancel()
-	err = b.withState(ctx, r, func(s *standby.State) (err error) {
-		found, err = s.ListDifferences(ctx, src, cfg)
-		return err
-	})
-	return found, err
-}
-
-// targetResponds asks the target, unless it is known to be down. The probes notice an outage only after some seconds.
-func (r *running) targetResponds(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, optionalStateWait)
-	defer cancel()
-	return r.target.outage.Load() == nil && (r.link == nil || r.link.Dst.Reachable(ctx) == nil || r.link.View.Barrier(ctx) == nil)
-}
-
 // Translate flushes the lanes' progress before it translates, because the offset map in the state topic is up to a second old.
 func (b *nodeBackend) Translate(ctx context.Context, name string, req api.TranslateRequest) ([]api.Offset, error) {
 	r, err := b.running(name)
