@@ -216,10 +216,10 @@ func (l Lane) recorded() (list List) {
 			list = append(list, d)
 		}
 	}
-	f := l.State.Foreign
-	foreign := l.between(model.SideTarget, model.DiffersByProducer, f.From, f.To)
-	foreign.Records = f.Records
-	return append(list, foreign)
+	if f := l.State.Foreign; f.Records > 0 {
+		list = append(list, l.between(model.SideTarget, model.DiffersByProducer, f.From, f.To))
+	}
+	return list
 }
 
 // verified returns what verifications and lanes have found. Extra records at offsets without a copy are another producer's.
@@ -229,7 +229,7 @@ func (l Lane) verified() (list List) {
 	}
 	for _, d := range l.found()[l.Lane] {
 		if d.Side == model.SideTarget && d.To-d.From-l.copiesWithin(d) >= d.Records {
-			d.Reason = model.DiffersByProducer
+			d = l.between(d.Side, model.DiffersByProducer, d.From, d.To) // a finding does not count the records that others have
 		}
 		list = append(list, d)
 	}

@@ -70,7 +70,10 @@ func TestAll_ListsEachWayToBeOnOneSide(t *testing.T) {
 		"the source's retention":           {whole, func(l *Lane) { l.SrcStart = 30 }, nil},
 		"a producer that no node has seen": {targetHole, func(*Lane) {}, []string{"target unchecked 0-130: up to 30 records"}},
 		"a known producer": {targetHole, func(l *Lane) { l.found = found(exactly(model.SideTarget, model.DiffersByMismatch, 40, 70, 30)) },
-			[]string{"target other_producer 40-70: 30 records"}},
+			[]string{"target other_producer 40-70: up to 30 records"}},
+		"findings that count a range together": {targetHole, func(l *Lane) {
+			l.found = found(exactly(model.SideTarget, model.DiffersByMismatch, 40, 70, 29), exactly(model.SideTarget, model.DiffersByMismatch, 45, 46, 1))
+		}, []string{"target other_producer 40-70: up to 30 records"}},
 		"a changed record": {whole, func(l *Lane) { l.found = found(exactly(model.SideTarget, model.DiffersByMismatch, 7, 8, 1)) },
 			[]string{"target mismatch 7-8: 1 record"}},
 		"a recorded truncation": {targetHole, func(l *Lane) {

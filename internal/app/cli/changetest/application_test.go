@@ -50,7 +50,12 @@ func (c *cluster) commit(topic string, at int64) {
 // commitOf returns the commit of the topic's group in partition 0. Its offset is -1 if there is none.
 func (c *cluster) commitOf(topic string) kadm.Offset {
 	c.t.Helper()
-	got, err := c.admin.FetchOffsets(c.t.Context(), groupOf(topic))
+	var got kadm.OffsetResponses
+	var err error
+	kafkatest.Eventually(c.t, patience, func() (bool, string) { // a new cluster creates its offsets topic on demand
+		got, err = c.admin.FetchOffsets(c.t.Context(), groupOf(topic))
+		return !errors.Is(err, kerr.CoordinatorNotAvailable), "no coordinator"
+	})
 	if !errors.Is(err, kerr.GroupIDNotFound) {
 		c.check(err)
 	}
