@@ -60,10 +60,17 @@ func (b *nodeBackend) listDifferences(ctx context.Context, r *running, idle bool
 	return found, err
 }
 
-// targetResponds asks the target, unless it is known to be down. The probes notice an outage only after some seconds. An active
-// link can do without the configured brokers.
+// targetResponds asks the target, unless it is known to be down. The probes notice an outage only after some seconds, and an idle
+// link has none.
 func (r *running) targetResponds(ctx context.Context, idle bool) bool {
+	if down := r.target.outage.Load() != nil; down || r.link == nil {
+		return !down
+	}
 	ctx, cancel := context.WithTimeout(ctx, optionalStateWait)
 	defer cancel()
-	return r.target.outage.Load() == nil && (r.link == nil || r.link.Dst.Reachable(ctx) == nil || !idle && r.link.View.Barrier(ctx) == nil)
+	if idle && r.link.Dst.Reachable(ctx) != nil { // fails at once, but knows only the configured brokers
+		return false
+	}
+	_, err := r.link.Dst.ID(ctx)
+	return err == nil
 }

@@ -8,12 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
+	"lockstep/internal/app/service/standby"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -289,5 +291,22 @@ func TestRebuild_WarnsOfCopiesThatTheSourceHasExpired(t *testing.T) {
 		w.writeEarly("early")
 		w.src.deleteRecords(orders, 2)
 		w.says(w.must("lanes", "rebuild", w.link+":"+orders+"/0", "--dry-run"), "1 record that only the target has", "2 older records that the source no longer has")
+	}, orders)
+}
+
+func TestDifferences_OfAnIdleLinkDoNotWaitForAFrozenCluster(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		thaw := make(chan struct{})
+		defer close(thaw)
+		w.node.Src.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+			w.node.Src.SleepControl(func() { <-thaw })
+			return nil, nil, false
+		})
+		began := time.Now() // of the simulated clock
+		w.says(w.must("gaps", "-o", "json"), "cluster a may have later records")
+		if waited := time.Since(began); waited >= standby.RequestTimeout {
+			w.t.Errorf("gaps waited %s, until a request timed out", waited)
+		}
 	}, orders)
 }
