@@ -58,12 +58,17 @@ func (l *lane) tailOffsets() (n int64) {
 	return n
 }
 
+// count reads differences for a limited time. What it has not read by then stays a bound.
+func (j *job) count(ctx context.Context, lanes []difference.Listed, limit time.Duration) {
+	ctx, done := waiting.Optional(ctx, limit)
+	defer done()
+	j.Forth.Reader().Count(ctx, lanes)
+}
+
 // countTails reads the lanes' tails for a few seconds. One that has only markers and aborted records is no tail.
 func (j *job) countTails(ctx context.Context, lanes []*lane) {
-	ctx, done := waiting.Optional(ctx, sourceTimeout)
-	defer done()
 	tails := xslices.Map(lanes, func(l *lane) difference.Listed { return difference.Listed{Lane: l.accounted(), List: l.tail()} })
-	j.Forth.Reader().Count(ctx, tails)
+	j.count(ctx, tails, sourceTimeout)
 	for i, l := range lanes {
 		l.counted = tails[i].List
 		if len(l.counted) == 0 && !l.Lost && l.oldStart <= l.From {
@@ -75,9 +80,9 @@ func (j *job) countTails(ctx context.Context, lanes []*lane) {
 // dropsUnsaved reports whether the run empties the old source, and exports only its tail.
 func (j *job) dropsUnsaved() bool { return j.choices.Tail == TailRebuild && j.choices.DropUnsaved }
 
-// countEarlier returns, for each lane, the differences besides its tail: those that the run exports or drops, and the others. The new source's records
+// listEarlier returns, for each lane, the differences besides its tail: those that the run exports or drops, and the others. The new source's records
 // from Next on are copied back.
-func (j *job) countEarlier(ctx context.Context, limit time.Duration) (exported, others []difference.Listed) {
+func (j *job) listEarlier() (exported, others []difference.Listed) {
 	for _, l := range j.observed.lanes {
 		d := l.accounted()
 		var earlier difference.List
@@ -93,15 +98,13 @@ func (j *job) countEarlier(ctx context.Context, limit time.Duration) (exported, 
 		exported = append(exported, difference.Listed{Lane: d, List: earlier.Where(func(d model.Difference) bool { return !inTail(d) && exports(d) })})
 		others = append(others, difference.Listed{Lane: d, List: earlier.Where(func(d model.Difference) bool { return !inTail(d) && !exports(d) })})
 	}
-	ctx, done := waiting.Optional(ctx, limit)
-	defer done()
-	j.Forth.Reader().Count(ctx, exported)
 	return exported, others
 }
 
 // checkEarlier warns of the records that the run exports besides the tail. Offsets that were not read in time are no evidence.
 func (j *job) checkEarlier(ctx context.Context, f *checks) {
-	exported, _ := j.countEarlier(ctx, sourceTimeout)
+	exported, _ := j.listEarlier()
+	j.count(ctx, exported, sourceTimeout)
 	var lanes []model.Subject
 	for _, l := range exported {
 		if found := l.List.Where(func(d model.Difference) bool { return d.Reason != model.DiffersUnchecked }); len(found) > 0 {
@@ -134,10 +137,11 @@ type leftInLane struct {
 
 // exportEarlier exports the differences besides the tail, and stores all with the run. Only a run that deletes them depends on that export.
 func (j *job) exportEarlier(ctx context.Context, run *model.FailoverRun) (detail string, _ error) {
-	exported, others := j.countEarlier(ctx, countInRun)
+	exported, others := j.listEarlier()
 	if j.dropsUnsaved() {
 		exported = xslices.Map(exported, func(l difference.Listed) difference.Listed { return difference.Listed{Lane: l.Lane} })
 	}
+	j.count(ctx, exported, countInRun)
 	file, err := j.Forth.Reader().Save(ctx, j.exportPlace(), j.earlierFile(run.ID), exported)
 	run.Plan.Earlier = model.Tally{}
 	switch sum := difference.Join(exported).Sum(); {
@@ -150,9 +154,7 @@ func (j *job) exportEarlier(ctx context.Context, run *model.FailoverRun) (detail
 		detail = difference.Text(sum) + " from before the failover, in " + file
 	}
 	if j.choices.Tail != TailRebuild {
-		counting, done := waiting.Optional(ctx, sourceTimeout)
-		defer done()
-		j.Forth.Reader().Count(counting, others)
+		j.count(ctx, others, sourceTimeout)
 	}
 	left := make([]leftInLane, len(j.observed.lanes))
 	for i, l := range j.observed.lanes {
