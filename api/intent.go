@@ -73,7 +73,7 @@ func OrderRole(o model.Order) Role {
 	switch {
 	case o.DryRun:
 		return RoleViewer
-	case o.Kind == model.OrderRebuild, o.Kind == model.OrderRefresh, o.Kind == model.OrderCarry, o.Confirm != 0, o.Trim:
+	case o.Kind == model.OrderRebuild, o.Kind == model.OrderRefresh, o.Kind == model.OrderCarry, o.Kind == model.OrderRepair, o.Confirm != 0, o.Trim:
 		return RoleAdmin
 	}
 	return RoleOperator

@@ -185,7 +185,7 @@ func requiredInRequests() map[string][]string {
 // enums are the values that a request may have. Responses have none, since they may gain values.
 func enums() map[string][]string {
 	return map[string][]string{
-		"Order.kind":        {"pause", "resume", "refresh", "accept", "retry", "rebuild", "skip", "adopt", "sync", "acknowledge", "carry"},
+		"Order.kind":        {"pause", "resume", "refresh", "accept", "retry", "rebuild", "skip", "adopt", "sync", "acknowledge", "carry", "repair"},
 		"Order.from":        {"earliest", "latest"},
 		"ClusterOrder.kind": {ClusterDrain, ClusterUndrain, ClusterRemove},
 	}

@@ -74,6 +74,7 @@ func orderForms() map[model.OrderKind]orderForm {
 		model.OrderRefresh:     {wholeLink: true, topics: true},
 		model.OrderAcknowledge: {wholeLink: true, topics: true},
 		model.OrderCarry:       {wholeLink: true, groups: true},
+		model.OrderRepair:      {wholeLink: true, groups: true},
 		model.OrderSync:        {wholeLink: true, topics: true, kinds: true},
 	}
 }
@@ -86,7 +87,7 @@ func checkOrder(o model.Order) *Error {
 	}
 	switch {
 	case !ok:
-		return BadRequest("kinds are pause, resume, accept, retry, skip, rebuild, adopt, sync, refresh, acknowledge, carry", "there is no operation of kind %q", o.Kind)
+		return BadRequest("kinds are pause, resume, accept, retry, skip, rebuild, adopt, sync, refresh, acknowledge, carry, repair", "there is no operation of kind %q", o.Kind)
 	case len(o.Lanes) > 0 && !f.lanes:
 		return BadRequest("omit lanes", "%s takes no lanes", o.Kind)
 	case len(o.Topics) > 0 && !f.topics:

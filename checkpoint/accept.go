@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 )
 
 // Accept syncs groups that passes leave alone because another client committed on the target, or because the source's offset
@@ -14,6 +15,11 @@ import (
 // dryRun nothing is written. The result has a step for each offset that changes, or one refusal for a group in which none
 // does. An error means that no offset was committed.
 func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]model.OrderStep, error) {
+	return s.AcceptSkips(ctx, groups, nil, dryRun)
+}
+
+// AcceptSkips is Accept, and also lets a group that is in sync skip the records that its outcomes name.
+func (s *Syncer) AcceptSkips(ctx context.Context, groups []string, outcomes []outcome.Group, dryRun bool) ([]model.OrderStep, error) {
 	if err := s.acquire(ctx); err != nil {
 		return nil, err
 	}
@@ -24,7 +30,7 @@ func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]mo
 	}
 	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
 	if err := run.readInputs(ctx, run.selection.want); err != nil { // all selected groups: the Observer forgets those that are not wanted
-		return nil, err
+		return nil, fmt.Errorf("%w; %s", err, model.CmdRepairGroups.With("GROUP", s.opt.Link).In("", " needs no source"))
 	}
 	run.accept = make(map[string]bool, len(groups))
 	var names []string
@@ -38,6 +44,9 @@ func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]mo
 		run.accept[g] = true
 	}
 	rows, err := run.planGroups(ctx, names)
+	if err == nil && run.findSkips(rows, outcomes) {
+		rows, err = run.planGroups(ctx, names)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +126,9 @@ func (run *passRun) acceptSteps(groups []string, refused map[string]string, plan
 		}
 		before := len(out)
 		for i, r := range planned[g] {
-			if r.Write || r.Forget {
+			if skips, accepted := run.skips[groupKey{g, r.Key}]; accepted && r.Save {
+				out = append(out, run.skipStep(r, rows[g][i], skips, dryRun))
+			} else if r.Write || r.Forget {
 				out = append(out, run.acceptStep(r, rows[g][i], dryRun))
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"lockstep/internal/outcome"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 )
@@ -27,9 +28,10 @@ type basePart struct {
 	Ahead   bool          `json:"ahead,omitempty"`
 	Suspect *suspectValue `json:"suspect,omitempty"`
 	// DstGroup is omitted if the group has the same name on the target.
-	DstGroup string `json:"dst_group,omitempty"`
-	Home     bool   `json:"home,omitempty"`
-	Expired  int64  `json:"expired,omitempty"`
+	DstGroup string       `json:"dst_group,omitempty"`
+	Past     outcome.Past `json:"past,omitzero"`
+	Home     bool         `json:"home,omitempty"`
+	Expired  int64        `json:"expired,omitempty"`
 }
 
 type suspectValue struct {
@@ -88,7 +90,7 @@ func encodeBases(group string, s topicSlice, bases map[int32]Base) statelog.Entr
 }
 
 func partOf(p int32, b Base) basePart {
-	v := basePart{Partition: p, Source: b.Source, Next: b.Next, At: b.At.UnixMilli(), Opening: b.Opening, Ahead: b.Ahead, DstGroup: b.DstGroup, Home: b.Home}
+	v := basePart{Partition: p, Source: b.Source, Next: b.Next, At: b.At.UnixMilli(), Opening: b.Opening, Ahead: b.Ahead, DstGroup: b.DstGroup, Home: b.Home, Past: b.Past}
 	for _, w := range priorToStore(b) {
 		landed := int64(0)
 		if w.Landed {
@@ -106,7 +108,7 @@ func partOf(p int32, b Base) basePart {
 }
 
 func (v basePart) base() Base {
-	b := Base{Source: v.Source, Next: v.Next, At: time.UnixMilli(v.At), Opening: v.Opening, Ahead: v.Ahead, DstGroup: v.DstGroup, Home: v.Home}
+	b := Base{Source: v.Source, Next: v.Next, At: time.UnixMilli(v.At), Opening: v.Opening, Ahead: v.Ahead, DstGroup: v.DstGroup, Home: v.Home, Past: v.Past}
 	for _, w := range v.Was {
 		at := b.At.Add(-time.Duration(w[1]) * time.Millisecond)
 		b.Was = append(b.Was, Stamped{Offset: v.Next + w[0], At: at, Landed: w[2] != 0})

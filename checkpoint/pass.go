@@ -30,8 +30,9 @@ type passRun struct {
 	targetList   Picture      // the target's groups, without offsets
 	lanes        map[Key]Lane // changed only by setLane
 	moved        ownership.Moved
-	accept       map[string]bool  // the groups that Accept plans; nil in a pass
-	unreadable   map[string]error // source groups that may exist and could not be read
+	skips        map[groupKey]model.Tally // the skips that Accept accepts
+	accept       map[string]bool          // the groups that Accept plans; nil in a pass
+	unreadable   map[string]error         // source groups that may exist and could not be read
 	// lanesShared says that lanes is also the map of an earlier Pass, which others may be reading.
 	lanesShared bool
 	// topicsListed says that this pass has listed the source's topics.
@@ -184,7 +185,7 @@ func (run *passRun) planGroups(ctx context.Context, names []string) ([]Row, erro
 		}
 	}
 	run.resumption = run.resumable(ctx, names, bases)
-	in := Input{Now: run.sourceReadAt, Source: run.resumption.source, Lanes: run.lanes, Bases: run.resumption.bases, Known: len(run.bases), Accept: run.accept,
+	in := Input{Now: run.sourceReadAt, Source: run.resumption.source, Lanes: run.lanes, Bases: run.resumption.bases, Known: len(run.bases), Accept: run.accept, acceptedSkips: run.skips,
 		Rules: Rules{Link: run.syncer.opt.Link, Staging: run.syncer.opt.Staging, Sync: run.settings.Sync && run.hold.Writes == "",
 			MaxRewind: run.settings.MaxRewind, RewindHold: run.settings.RewindHold,
 			Retention: run.cache.retention, DstGroup: run.settings.Filter.Target}}

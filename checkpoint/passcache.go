@@ -117,12 +117,12 @@ func isTransient(s State) bool {
 	}
 }
 
-// sameRow reports whether two rows are alike enough to keep the result of allRows. It does not compare their bases.
+// sameRow reports whether two rows are alike enough to keep the result of allRows. Of their bases it compares only the past.
 func sameRow(a, b Row) bool {
 	return a.Group == b.Group && a.DstGroup == b.DstGroup && a.Key == b.Key && a.DstTopic == b.DstTopic && a.Source == b.Source &&
 		a.Translated == b.Translated && a.Kind == b.Kind && a.Off == b.Off && a.Target == b.Target && a.TargetUnknown == b.TargetUnknown && a.Metadata == b.Metadata &&
 		a.State == b.State && a.Detail == b.Detail && a.Again == b.Again && a.Write == b.Write && a.Backwards == b.Backwards &&
-		a.Unmapped == b.Unmapped && a.Blocked == b.Blocked && a.Committer == b.Committer &&
+		a.Unmapped == b.Unmapped && a.Blocked == b.Blocked && a.Committer == b.Committer && a.Base.Past.Equal(b.Base.Past) &&
 		a.Pipeline == b.Pipeline && (a.Resume == b.Resume || a.Resume != nil && b.Resume != nil && *a.Resume == *b.Resume)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
 )
 
 // Rules are the settings for Plan. Retention comes from the target, the rest from the configuration.
@@ -39,6 +40,8 @@ type Input struct {
 	// Accept names the source groups that an operator has accepted: other clients' commits on the target are overwritten, suspect
 	// offsets are synced, and the bases of vanished offsets are removed.
 	Accept map[string]bool
+
+	acceptedSkips map[groupKey]model.Tally // the partitions in which an operator lets a group skip the records before its translation
 }
 
 // Plan decides, for each group and partition in the input, which offset to commit on the target, and why. Rows are sorted by

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/outcome"
 	"lockstep/offsetsync"
 )
 
@@ -76,6 +77,8 @@ type Base struct {
 	Home bool
 	// Expired is when the offset was found to have expired on the source, zero while it has not.
 	Expired time.Time
+	// Past passes from one base to the next.
+	Past outcome.Past
 }
 
 // Stamped is a prior commit on the target, with its time.

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/offsetsync"
 )
 
@@ -22,6 +23,8 @@ type partitionPlan struct {
 	baseApplies bool // there is a base, and it is for this target group; groups.rename may have changed
 	// targetErr is why the target's committed offset is unknown.
 	targetErr error
+	// past is the Past of the next base.
+	past outcome.Past
 	// newlySuspect says that this plan gave the base a Suspicion where it had none.
 	newlySuspect bool
 }
@@ -29,6 +32,7 @@ type partitionPlan struct {
 // plan fills in the row. It syncs the source's offset only if both that offset and the lane are usable.
 func (pp *partitionPlan) plan() {
 	r := pp.row
+	pp.past = pp.base.Past
 	switch {
 	case pp.lane.Held == model.ReasonFailedOver:
 		r.State, r.Detail = StateFailedOver, failedOverDetail
@@ -129,6 +133,7 @@ func (pp *partitionPlan) syncFromSource() {
 		return
 	}
 	pp.translate()
+	pp.followPast()
 	pp.decide()
 }
 
@@ -258,7 +263,8 @@ func (pp *partitionPlan) replaceDeleted(onTarget int64) {
 // to one of those offsets is deliberate.
 func (pp *partitionPlan) markSynced() {
 	pp.row.State = StateSynced
-	if !pp.baseApplies || pp.base.Next != pp.row.Translated || pp.row.Source < pp.base.Source || pp.base.Suspect != nil || !pp.base.Expired.IsZero() {
+	if !pp.baseApplies || pp.base.Next != pp.row.Translated || pp.row.Source < pp.base.Source || pp.base.Suspect != nil || !pp.base.Expired.IsZero() || pp.pastIsOutdated() {
+		pp.past = pp.withOwnReads(pp.past)
 		pp.row.Base, pp.row.Save = pp.nextBase(), true
 		return
 	}
@@ -305,7 +311,7 @@ func (pp *partitionPlan) planCommit(why string) {
 // commits must not fill the state topic.
 func (pp *partitionPlan) alreadyStored() bool {
 	b, n := pp.base, len(pp.base.Was)
-	sameCommit := b.Next == pp.row.Translated && b.Source == pp.row.Source && b.Opening == pp.lane.Opening
+	sameCommit := b.Next == pp.row.Translated && b.Source == pp.row.Source && b.Opening == pp.lane.Opening && b.Past.Equal(pp.past)
 	sameTarget := pp.row.Target < 0 || n > 0 && b.Was[n-1].Offset == pp.row.Target
 	return pp.baseApplies && sameCommit && sameTarget && b.Suspect == nil && b.Expired.IsZero() && pp.planner.Now.Sub(b.At) < retryStoreInterval
 }
@@ -319,6 +325,8 @@ func (pp *partitionPlan) nextBase() Base {
 	was := pp.base
 	if !pp.baseApplies {
 		was = Base{}
+	} else {
+		b.Past = pp.past
 	}
 	b.Was = was.priorCommits(pp.baseApplies, pp.row.Translated, pp.row.Target, pp.planner.Now)
 	b.Home = was.Home && b.Source == was.Source && b.Next == was.Next
@@ -332,5 +340,6 @@ func (pp *partitionPlan) rereadCount() int64 {
 		_, onTarget = pp.lane.Map.Start()
 		onTarget = max(onTarget, pp.lane.DstStart)
 	}
-	return pp.lane.Map.Records(onTarget, translated) - pp.lane.Map.Records(translated, onTarget)
+	o := outcome.Partition{Map: pp.lane.Map}.Of(outcome.Offsets{Source: pp.row.Source, Translated: translated, Target: onTarget})
+	return o.Behind - o.Ahead
 }

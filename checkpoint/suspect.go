@@ -18,6 +18,7 @@ func (pp *partitionPlan) holdIfSuspect() bool {
 	why := pp.findAnomaly()
 	if why == "" && pp.base.Suspect != nil {
 		r.Base.Suspect, r.Save = nil, true // the offset is plausible again
+		pp.noteJump()
 	}
 	if why == "" || pp.group.accept {
 		return false
@@ -26,7 +27,7 @@ func (pp *partitionPlan) holdIfSuspect() bool {
 	if !s.Forever && pp.planner.Now.Sub(s.Since) >= pp.planner.Rules.RewindHold {
 		return false
 	}
-	if why.isStored() && (pp.base.Suspect == nil || pp.base.Suspect.Forever != s.Forever) {
+	if why.isStored() && (pp.base.Suspect == nil || pp.base.Suspect.Forever != s.Forever || pp.base.Suspect.Source < 0 && r.Source >= 0) {
 		pp.newlySuspect = pp.base.Suspect == nil
 		r.Base.Suspect, r.Save = s, true
 	}

@@ -119,7 +119,7 @@ func (pp *partitionPlan) planWithoutInverseMap() {
 	case !pp.hasBase || r.Source != pp.base.Source:
 		pp.keepTarget(StateSourceUnreadable, fmt.Sprintf("offset %d in %s cannot be translated to %s: the offset map is on the source", r.Source, r.Topic, r.DstTopic))
 	default:
-		r.Translated = pp.base.Next
+		r.Translated, pp.past = pp.base.Next, pp.base.Past
 		if pp.base.Ahead {
 			r.Kind = offsetsync.Ahead
 		}

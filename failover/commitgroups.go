@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/replicator"
 	"lockstep/replicator/term"
 )
@@ -26,7 +27,7 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result,
 		if err != nil {
 			return Result{}, err
 		}
-		run.Plan.Groups = slices.Concat(outcomes(rows), heldOutcomes(rows), xslices.Filter(run.Plan.Groups, readsOnSource))
+		run.Plan.Groups = slices.Concat(withReads(outcomes(rows), j.readsAfter(rows), j.Link.Name), heldOutcomes(rows), xslices.Filter(run.Plan.Groups, readsOnSource))
 		retry := checkpoint.IsMoving(unread) || slices.ContainsFunc(rows, func(r checkpoint.Row) bool {
 			return r.State == checkpoint.StatePending || r.State == checkpoint.StateTargetUnreadable || r.State == checkpoint.StateUnstable
 		})
@@ -45,6 +46,38 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 	if err := j.View.Barrier(ctx); err != nil {
 		return nil, nil, err
 	}
+	rows, unread, err = j.planGroups(ctx, j.opts, j.observed.scope, j.endedLanes(), j.Journal.Frozen(j.Link.Name, run.ID), j.offsetsOfCut(run), !j.resumed || j.observed.Source == nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := range rows {
+		noteSourceOffset(&rows[i])
+	}
+	if err := j.Bases.Save(ctx, rows); err != nil {
+		return nil, nil, err
+	}
+	rows = checkpoint.Apply(ctx, j.Dst, rows)
+	return rows, unread, j.storeUncommitted(ctx, rows)
+}
+
+// noteSourceOffset stores the source offset of a group that keeps an earlier commit on the target. A repair then needs no source, and
+// the offset does not pass for one that was committed after the failover.
+func noteSourceOffset(r *checkpoint.Row) {
+	if !r.State.CommittedOnTarget() || r.Again <= 0 || r.Base.Suspect != nil {
+		return
+	}
+	if r.Base.At.IsZero() {
+		r.Base = checkpoint.Base{Next: r.Translated, At: time.Now()}
+		if r.DstGroup != r.Group {
+			r.Base.DstGroup = r.DstGroup
+		}
+	}
+	r.Base.Source, r.Base.Home = r.Source, false
+	r.Save = true
+}
+
+// endedLanes returns the observed lanes with the states that are stored now.
+func (j *job) endedLanes() []Lane {
 	lanes := slices.Clone(j.observed.Lanes)
 	for i := range lanes {
 		l := &lanes[i]
@@ -53,15 +86,16 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 			l.Err = l.State.Fault
 		}
 	}
-	rows, unread, err = j.planGroups(ctx, j.opts, j.observed.scope, lanes, j.Journal.Frozen(j.Link.Name, run.ID), j.offsetsOfCut(run), !j.resumed || j.observed.Source == nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := j.Bases.Save(ctx, rows); err != nil {
-		return nil, nil, err
-	}
-	rows = checkpoint.Apply(ctx, j.Dst, rows)
-	return rows, unread, j.storeUncommitted(ctx, rows)
+	return lanes
+}
+
+// readsAfter returns what the groups skip and repeat with the offsets that the run has left them.
+func (j *job) readsAfter(rows []checkpoint.Row) []outcome.Group {
+	p := j.observed
+	p.Lanes, p.Groups, p.account = j.endedLanes(), rows, j.Differences.Account()
+	p.Inventory.Groups, p.FailedOver = nil, nil
+	v := newVerdict(p, j.opts)
+	return byGroup(v.groupOffsets(v.lanesByKey()))
 }
 
 // storeUncommitted stores the offsets that are still to be committed. If there are none, an older list stays. That is

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/kafka"
@@ -117,6 +118,6 @@ func (v *verdict) checkEarlier(l *Lane) {
 		s := l.subject()
 		s.Records = sum.Records
 		v.Add(finding.Draft{Kind: finding.RecordsLeft, Text: "with records from before the last failback that only the source has",
-			Remedy: model.CmdGaps.With(v.link).In("", " lists them, with their export")}, s.Saying("("+difference.Text(sum)+")"))
+			Remedy: model.CmdGaps.With(v.link).In("", " lists them, with their export")}, s.Saying("("+phrase.Records(sum)+")"))
 	}
 }

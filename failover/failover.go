@@ -98,8 +98,9 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 
 // buildPlan returns the steps, the expected loss and the verdict of a failover from the observed state p.
 func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
-	return finding.VerdictOf(Judge(p, o)).In(model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, Excluded: p.scope.Excluded, At: p.At.UTC(),
-		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Earlier: p.sumEarlier(), Groups: outcomes(p.Groups), Offsets: p.offsets.compared})
+	found, groups := JudgeGroups(p, o)
+	return finding.VerdictOf(found).In(model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, Excluded: p.scope.Excluded, At: p.At.UTC(),
+		Steps: Steps(actions), RPO: p.cut.countLeftOut(risks(p.completed())), Earlier: p.sumEarlier(), Groups: withReads(outcomes(p.Groups), groups, p.Link.Name), Offsets: p.offsets.compared})
 }
 
 // LinkStop returns the stop of the whole link, if there is one that has not been lifted.

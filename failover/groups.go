@@ -24,10 +24,18 @@ const (
 	SuspectFollow = "follow" // resume at the new offset
 )
 
-// planGroups decides at which target offset each group resumes. A planned failover with readSource fetches the committed
+// planGroups is planAllGroups without the topics that waves have moved.
+func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope, lanes []Lane, frozen map[model.Lane]Frozen,
+	atCut []pending.Offset, readSource bool) (rows []checkpoint.Row, unread, err error) {
+	rows, unread, err = s.planAllGroups(ctx, o, scope, lanes, frozen, atCut, readSource)
+	moved := s.HandedOver()
+	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] }), unread, err
+}
+
+// planAllGroups decides at which target offset each group resumes. A planned failover with readSource fetches the committed
 // offsets from the source. Otherwise, or where that fails, the stored offsets are used; unread is the error of that fetch.
 // frozen is nil in a plan, and not nil in a run.
-func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope, lanes []Lane, frozen map[model.Lane]Frozen,
+func (s *Standby) planAllGroups(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope, lanes []Lane, frozen map[model.Lane]Frozen,
 	atCut []pending.Offset, readSource bool) (rows []checkpoint.Row, unread, err error) {
 	filter, err := s.Link.Groups.Filter()
 	if err != nil || !s.Link.Groups.Sync {
@@ -94,14 +102,14 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, scope
 		r.Blocked = r.Blocked && (filter.Excludes(r.Group) == "" || sinks[r.Group] != "")
 	}
 	rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !scope.Has(r.Topic) })
-	moved, sinkExcluded := s.HandedOver(), excludedSinks(s.Link)
+	sinkExcluded := excludedSinks(s.Link)
 	own := xslices.Set(lanes, func(l Lane) string { return l.Topic }) // not the opposite link's mirrors
 	unsynced := func(r checkpoint.Row) bool {                         // the stored offset is stale, because the link no longer syncs it
 		selected, _ := s.Link.Selects(r.Topic)
 		_, known := bases[r.Group][r.Key]
 		return known && !r.Write && (own[r.Topic] && !selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
 	}
-	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || sinkExcluded(r.Group) || unsynced(r) }), unread, ctx.Err()
+	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return sinkExcluded(r.Group) || unsynced(r) }), unread, ctx.Err()
 }
 
 // acceptSuspects adds to in.Accept each group with a suspect committed offset in one of in.Lanes.

@@ -69,7 +69,8 @@ type Picture struct {
 
 	scope     linkstate.Scope
 	account   difference.Account
-	undeleted map[model.Lane]bool // see findUndeleted
+	counted   map[model.Lane]difference.List // see countUnread
+	undeleted map[model.Lane]bool            // see findUndeleted
 	waves     map[string]waveLoss
 	offsets   offsetFacts
 	cut       *cutFacts // nil without transactions: whole, and in a planned failover
@@ -210,6 +211,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 		return p, err
 	}
 	p.TargetGroups = s.readUnplannedGroups(ctx, &p)
+	p.counted = s.countUnread(ctx, &p)
 	wg.Wait()
 	p.Promotes = promotes
 	p.Inventory.Evidence = evidence

@@ -10,12 +10,21 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 )
 
 // Judge accounts for everything that the source has: each topic, offset range, committed offset, topic config and ACL is
 // either shown to be on the target or named in a finding. Unsafe findings come first. It is the one judgement behind the plan,
 // status, drill, validate and the metric, and it is pure.
-func Judge(p Picture, o model.FailoverOptions) []model.Finding {
+func Judge(p Picture, o model.FailoverOptions) []model.Finding { return judge(p, o).Findings() }
+
+// JudgeGroups is [Judge], and also returns what the groups would skip and repeat. It leaves out those that do neither.
+func JudgeGroups(p Picture, o model.FailoverOptions) ([]model.Finding, []outcome.Group) {
+	v := judge(p, o)
+	return v.Findings(), byGroup(v.outcomes)
+}
+
+func judge(p Picture, o model.FailoverOptions) *verdict {
 	p.Groups = withoutOverriddenSuspects(p.Groups)
 	v := newVerdict(p, o)
 	if v.link == "" && len(p.Lanes) > 0 {
@@ -38,7 +47,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	v.checkPromotion()
 	v.checkSchemas()
 	v.checkEvidence()
-	return v.Findings()
+	return v
 }
 
 // Dangers lists the reasons why an unplanned failover of the whole link would be unsafe. It is empty if there are none.
@@ -55,6 +64,7 @@ type verdict struct {
 	selects func(topic string) bool
 	// leaderless are the lanes that checkTarget has named for lack of a leader.
 	leaderless map[string]bool
+	outcomes   []groupOffset // set by checkGroups
 }
 
 func newVerdict(p Picture, o model.FailoverOptions) *verdict {

@@ -143,14 +143,17 @@ func TestJudge_AccountsForGroups(t *testing.T) {
 		}
 	}
 	row := func(state checkpoint.State, again int64) func(*Picture) {
-		return func(p *Picture) { p.Groups[0].State, p.Groups[0].Again = state, again }
+		return func(p *Picture) { p.Groups[0].State, p.Groups[0].Again, p.Groups[0].Target = state, again, 5-again }
 	}
 	ahead := func(state checkpoint.State, by checkpoint.Committer) func(*Picture) {
-		return func(p *Picture) { p.Groups[0].State, p.Groups[0].Again, p.Groups[0].Committer = state, -45, by }
+		return func(p *Picture) {
+			row(state, -45)(p)
+			p.Groups[0].Committer = by
+		}
 	}
 	checkAccounts(t, map[string]accountCase{
 		"moved ahead on the target": {row(checkpoint.StateMovedOnTarget, -45), []string{"unsafe group_skips billing skips 45 records"}},
-		"moved back on the target":  {row(checkpoint.StateMovedOnTarget, 3), nil},
+		"moved back on the target":  {row(checkpoint.StateMovedOnTarget, 3), []string{"warning group_repeats billing reads 3 records again"}},
 		"consuming on the target":   {ahead(checkpoint.StateActiveOnTarget, checkpoint.Member), []string{"note group_read_ahead billing"}},
 		"consuming, or reset":       {ahead(checkpoint.StateActiveOnTarget, checkpoint.MaybeMember), []string{"warning group_ahead billing"}},
 		"stopped, or reset":         {ahead(checkpoint.StateMovedOnTarget, checkpoint.MaybeMember), []string{"unsafe group_skips billing skips 45 records"}},
@@ -159,7 +162,7 @@ func TestJudge_AccountsForGroups(t *testing.T) {
 		"active and behind": {func(p *Picture) { p.Groups[0].State, p.Groups[0].Blocked = checkpoint.StateActiveOnTarget, true },
 			[]string{"warning group_blocked billing"}},
 		"ahead before the link ran":  {unsynced(checkpoint.StateExistsOnTarget, 50), []string{"unsafe group_skips audit skips 45 records"}},
-		"behind before the link ran": {unsynced(checkpoint.StateExistsOnTarget, 2), nil},
+		"behind before the link ran": {unsynced(checkpoint.StateExistsOnTarget, 2), []string{"note group_repeats audit reads 3 records again"}},
 		"another type on the target": {unsynced(checkpoint.StateTypeConflict, -1), []string{"unsafe group_not_synced audit in orders/0"}},
 		"excluded by default":        {has("console-1", SourceGroup{}), []string{"note group_excluded console-1"}},
 		"a share group":              {has("jobs", SourceGroup{Type: checkpoint.TypeShare}), []string{"warning group_unsupported jobs"}},

@@ -15,23 +15,6 @@ import (
 	"lockstep/internal/model"
 )
 
-// groupOffset is a group's committed offset in one partition: on the source, and on the target after the failover.
-type groupOffset struct {
-	group string
-	checkpoint.Key
-	source, target int64            // target is -1 when the group has no committed offset there
-	state          checkpoint.State // "" if the running link has yet to sync the offset
-	skips          int64            // copied records that the group has not read on the source and would not read on the target
-	unknown        bool             // the target's offset could not be read, so target is meaningless
-	detail         string
-	blocked        bool // a commit is due, but the target's group has members or another type
-	committer      checkpoint.Committer
-}
-
-func (o *groupOffset) subject() model.Subject {
-	return model.Subject{Group: o.group, Topic: o.Topic, Partition: new(o.Partition)}
-}
-
 func skipsRecords(group string, n int64) model.Subject {
 	return model.Subject{Group: group, Records: n}.Saying("skips " + phrase.Count(n, "record"))
 }
@@ -46,21 +29,19 @@ func (v *verdict) checkGroups() {
 		v.Add(finding.Draft{Kind: finding.GroupsOff, Text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"})
 	}
 	v.checkListing()
-	lanes := make(map[checkpoint.Key]*Lane, len(v.Lanes))
-	for i := range v.Lanes {
-		lanes[checkpoint.Key{Topic: v.Lanes[i].Topic, Partition: v.Lanes[i].Partition}] = &v.Lanes[i]
-	}
+	lanes := v.lanesByKey()
 	if v.options.Suspect == "" {
 		for _, name := range suspects(v.Groups) {
 			v.Add(finding.Draft{Kind: finding.GroupSuspect, Text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
 				Remedy: v.command(model.CmdHoldSuspects).In("", " keeps the earlier offset, --suspect follow takes the new one")}, model.OfGroup(name))
 		}
 	}
-	if v.Link.Name == "" || v.Link.Groups.Sync {
-		for offsets := range xslices.Runs(v.groupOffsets(lanes), func(o *groupOffset) string { return o.group }) {
-			v.checkGroup(offsets, lanes)
-		}
+	v.outcomes = v.groupOffsets(lanes)
+	for offsets := range eachGroup(v.outcomes) {
+		v.checkGroup(offsets, lanes)
 	}
+	v.checkOutcomes()
+	v.checkResults()
 	for _, r := range v.Groups {
 		if r.DropsMetadata {
 			v.Add(finding.Draft{Kind: finding.MetadataDropped, Text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, model.OfGroup(r.Group))
@@ -116,96 +97,6 @@ func (v *verdict) hasPlannedRow(group string) bool {
 	return found && (v.Groups[i].Topic != "" || v.Running && (v.Groups[i].State == checkpoint.StateExcluded || v.Groups[i].State == checkpoint.StateNoMirroredTopics))
 }
 
-// groupOffsets joins the plan's rows with the committed offsets that only the inventory knows, in the order of groups.
-func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
-	type id struct {
-		group string
-		checkpoint.Key
-	}
-	all, at := make([]groupOffset, 0, len(v.Groups)), make(map[id]int, len(v.Groups))
-	for _, r := range v.Groups {
-		if r.Topic == "" || r.Source < 0 {
-			continue
-		}
-		o := groupOffset{group: r.Group, Key: r.Key, source: r.Source, target: r.Target, state: r.State, skips: max(0, -r.Again),
-			unknown: r.TargetUnknown || r.State == checkpoint.StateTargetUnreadable, detail: r.Detail, blocked: r.Blocked, committer: r.Committer}
-		if r.Write {
-			o.target, o.skips = r.Translated, 0
-		}
-		at[id{r.Group, r.Key}] = len(all)
-		all = append(all, o)
-	}
-	for name, g := range v.Inventory.Groups {
-		for _, s := range g.Unsynced {
-			i, planned := at[id{name, s.key()}]
-			switch {
-			case !planned:
-				i = len(all)
-				all = append(all, v.unplannedOffset(name, s))
-			case all[i].state == checkpoint.StateSuspectSource:
-				continue // a suspect offset has its own finding
-			case s.State == checkpoint.StateSyncOff && all[i].target < 0 && (all[i].state == s.State || all[i].state == checkpoint.StateSourceUnreadable):
-				all[i].state = checkpoint.StateNotYetCopied // the link is paused, and a failover commits the stored offset
-				continue
-			case s.State == checkpoint.StateSynced && all[i].target < 0 && all[i].state == s.State:
-				all[i].state = checkpoint.StateNotYetCopied // the consumer's own offset was deleted, and a failover commits the stored one
-				continue
-			case !overwritten(all[i].state) && (v.linkRunning() || v.Source != nil):
-				continue // the link syncs this offset, so the row is newer than the inventory
-			}
-			o := &all[i]
-			o.source = s.Offset
-			if l := lanes[o.Key]; l != nil && l.State.Map != nil && o.target >= 0 {
-				o.skips = l.State.Map.Records(l.State.Map.Translate(o.source).Offset, o.target)
-				behind := l.State.Map.Records(o.target, l.State.Map.Translate(o.source).Offset) > 0
-				o.blocked = o.blocked || behind && o.state == checkpoint.StateActiveOnTarget && o.committer == checkpoint.NoMember
-			}
-		}
-	}
-	all = slices.DeleteFunc(all, func(o groupOffset) bool { return !v.covers(o.Topic) || slices.Contains(v.FailedOver, o.Topic) })
-	sinkExcluded := excludedSinks(v.Link) // the inventory may be older than the configuration
-	all = slices.DeleteFunc(all, func(o groupOffset) bool { return sinkExcluded(o.group) })
-	all = slices.DeleteFunc(all, func(o groupOffset) bool { // the source has no offset left that the target's could differ from
-		return o.target >= 0 && lanes[o.Key] != nil && lanes[o.Key].deleted()
-	})
-	slices.SortFunc(all, func(a, b groupOffset) int { return cmp.Or(cmp.Compare(a.group, b.group), a.Key.Compare(b.Key)) })
-	return all
-}
-
-// overwritten reports whether the target's committed offset in this state is not, or may not stay, the one that lockstep wrote.
-func overwritten(s checkpoint.State) bool {
-	return s == checkpoint.StateMovedOnTarget || s == checkpoint.StateExistsOnTarget || s == checkpoint.StateActiveOnTarget || s == checkpoint.StateTypeConflict
-}
-
-// unplannedOffset returns a committed offset that the failover does not write, with the group's present offset and state on
-// the target.
-func (v *verdict) unplannedOffset(group string, s SourceOffset) groupOffset {
-	o := groupOffset{group: group, Key: s.key(), source: s.Offset, target: -1, state: s.State}
-	onTarget, exists := v.TargetGroups.Groups[group]
-	key := checkpoint.Key{Topic: v.Link.TargetTopic(s.Topic), Partition: s.Partition}
-	if c, ok := onTarget.Offsets[key]; ok {
-		o.target = c.Offset
-		if onTarget.Protocol != "" || !onTarget.Idle() {
-			o.committer = checkpoint.MaybeMember
-		}
-	}
-	o.unknown = v.Running // a node reads from the target only the groups of its last pass
-	switch err := cmp.Or(v.TargetGroups.Failed[group], onTarget.Unstable[key]); {
-	case err != nil:
-		o.state = checkpoint.StateTargetUnreadable // the offset on the target may be ahead
-		o.unknown = true
-		o.detail = err.Error()
-	case exists && !onTarget.Idle() && s.State != checkpoint.StateTypeConflict:
-		o.state = checkpoint.StateActiveOnTarget
-	case o.state != checkpoint.StateActiveOnTarget && (o.state != "" || v.linkRunning()):
-	case o.target >= 0:
-		o.state = checkpoint.StateExistsOnTarget
-	default:
-		o.state = checkpoint.StatePending
-	}
-	return o
-}
-
 // checkGroup judges the committed offsets of one group, and sums what it would miss by cause: its offset on the target is
 // ahead (skips), the mirror deleted the records (deleted), the lane started after them (uncopied), or an adopted copy lacks
 // them (holes).
@@ -216,9 +107,6 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 	var deletedIn, uncopiedIn *Lane
 	for i := range offsets {
 		o, l := &offsets[i], lanes[offsets[i].Key]
-		if o.state == checkpoint.StatePending && o.target < 0 && v.Source == nil && v.linkRunning() {
-			o.state = "" // the running link will commit this offset
-		}
 		switch o.state {
 		case checkpoint.StateActiveOnTarget:
 			if v.checkActive(o) {
@@ -238,35 +126,37 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 				Text: strings.TrimSuffix("with committed offsets on the target that are not known: "+o.detail, ": ")}, model.OfGroup(name))
 			continue
 		}
-		if o.skips > 0 && o.committer == checkpoint.Member {
+		if o.readAhead {
 			v.Add(finding.Draft{Kind: finding.GroupReadAhead, Text: "with consumers that have read ahead on the target: their committed offsets stay"}, model.OfGroup(name))
 			continue
 		}
 		if o.target < 0 && unsynced == nil {
 			unsynced = o
 		}
-		skips += o.skips
-		if o.skips > 0 && skipping == nil {
+		skips += o.Ahead
+		if o.Ahead > 0 && skipping == nil {
 			skipping = o
 		}
 		if l == nil {
 			continue
 		}
-		holes += l.inHoles(o.source)
+		holes += o.onSource(model.DiffersByHole)
 		if unmapped(l, o.source) {
 			v.Add(finding.Draft{Kind: finding.GroupUnmapped,
 				Text: "before the offset map of an adopted topic: consumers resume at the mirror's log start and read records again"}, o.subject())
 		}
-		switch h, missing := v.missingHead(l); {
-		case !missing || o.source >= h.to || l.Expires && o.source < h.from:
+		n := o.onSource(model.DiffersBeforeStart) + o.onSource(model.DiffersByDeletion)
+		if n == 0 {
+			continue
+		}
+		switch h, _ := v.missingHead(l); {
 		case h.asSource:
-			v.Add(finding.Draft{Kind: finding.GroupBeforeStart.For("as_source"), Text: "that the target deleted while it was the source"},
-				skipsOffsets(name, h.to-max(o.source, h.from)))
+			v.Add(finding.Draft{Kind: finding.GroupBeforeStart.For("as_source"), Text: "that the target deleted while it was the source"}, skipsOffsets(name, n))
 		case h.deleted:
-			deleted += h.to - max(o.source, h.from)
+			deleted += n
 			deletedIn = l
 		default:
-			uncopied += h.to - max(o.source, h.from)
+			uncopied += n
 			uncopiedIn = l
 		}
 	}
@@ -298,9 +188,9 @@ const stopMembers = "stop the group's members on the target until the failover i
 // like one of a group without members.
 func (v *verdict) checkActive(o *groupOffset) bool {
 	switch {
-	case !o.unknown && (o.target < 0 || o.skips > 0 && o.committer != checkpoint.MaybeMember):
+	case !o.unknown && (o.target < 0 || o.readAhead || o.Ahead > 0 && o.committer != checkpoint.MaybeMember):
 		return false
-	case o.skips > 0:
+	case o.Ahead > 0:
 		v.Add(finding.Draft{Kind: finding.GroupAhead, Text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
 			Remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(o.group), v.link).In("", " has the offsets")}, model.OfGroup(o.group))
 	case o.blocked:
@@ -349,9 +239,8 @@ func (v *verdict) rewindCommand(o *groupOffset, l *Lane, alone bool) model.Advic
 	if err != nil || l == nil || l.State.Map == nil || !alone && v.Source == nil && v.linkRunning() {
 		return checkpoint.Summary{Group: o.group}.Advice(checkpoint.StateMovedOnTarget, v.link)
 	}
-	to := max(l.State.Map.Translate(o.source).Offset, l.TargetStart)
 	return model.CmdResetOffset.With(v.link, "--group="+checkpoint.ShellWord(filter.Target(o.group)), fmt.Sprintf("%s:%d", l.Part.Topic, o.Partition),
-		strconv.FormatInt(to, 10)).In("", " moves it back")
+		strconv.FormatInt(o.Best, 10)).In("", " moves it back")
 }
 
 // checkTransactions names what relies on exactly-once processing. Partitions are copied independently of each other, so an

@@ -62,11 +62,3 @@ func (v *verdict) checkForeign(l *Lane, f model.Foreign) {
 	s.Records = f.Records
 	v.Add(e, s.Saying(fmt.Sprintf("(%s from target offset %d on)", phrase.GroupedCount(s.Records, "record"), f.From)))
 }
-
-// inHoles counts the records from a source offset on that the source has and the adopted copy lacks.
-func (l *Lane) inHoles(from int64) (n int64) {
-	for _, g := range l.State.Holes(l.Seen.Start) {
-		n += g.MissingFrom(max(from, l.Seen.Start))
-	}
-	return n
-}

@@ -40,6 +40,12 @@ func (p *Prior) translate(src int64) (Translation, bool) {
 	return Translation{}, false
 }
 
+// Reorders reports whether a source offset is among records that the target has in another order.
+func (m *Map) Reorders(src int64) bool {
+	_, ok := m.prior.translate(src)
+	return ok
+}
+
 // findByDst returns the Prior that has the record at target offset dst, or nil, and that record's source offset.
 func (p *Prior) findByDst(dst int64) (part *Prior, src int64) {
 	for ; p != nil; p = p.Earlier {

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
@@ -119,7 +120,7 @@ func (j *job) checkEarlier(ctx context.Context, f *checks) {
 	if j.dropsUnsaved() {
 		remedy = model.Say("--drop-unsaved deletes them without an export")
 	}
-	f.Count(finding.EarlierRecords, "partition", lanes, "{count} with "+difference.Text(j.earlier)+" "+text, remedy)
+	f.Count(finding.EarlierRecords, "partition", lanes, "{count} with "+phrase.Records(j.earlier)+" "+text, remedy)
 }
 
 // earlierFile returns the file for the differences besides the tail. They are kept apart from it, since the new source has some of them.
@@ -151,7 +152,7 @@ func (j *job) exportEarlier(ctx context.Context, run *model.FailoverRun) (detail
 		detail = run.Warn("other producers' records are not exported: " + err.Error())
 	case file != "":
 		run.Plan.Earlier = sum
-		detail = difference.Text(sum) + " from before the failover, in " + file
+		detail = phrase.Records(sum) + " from before the failover, in " + file
 	}
 	if j.choices.Tail != TailRebuild {
 		j.count(ctx, others, sourceTimeout)

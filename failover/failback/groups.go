@@ -166,6 +166,9 @@ func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Tim
 			logIntact := f.keepsRecords && !l.Lost && !l.recreated
 			unmoved := known && atFailover.Next == newOffset
 			b.Home = logIntact && unmoved
+			if logIntact {
+				b.Past = b.Past.WithRead(0, oldCommit.Offset)
+			}
 			if oldName != name {
 				b.DstGroup = oldName
 			}

@@ -49,7 +49,7 @@ func (j *job) actions(h *failover.Hold) []failover.Action {
 		exports = fmt.Sprintf("saves the uncopied records of %s to %s and to topic %s of %s", phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), newSource)
 	}
 	if j.earlier.Records > 0 && !j.dropsUnsaved() {
-		earlier := fmt.Sprintf("saves %s from before the failover to %s", difference.Text(j.earlier), j.exportPlace().Located(j.earlierFile("RUN")))
+		earlier := fmt.Sprintf("saves %s from before the failover to %s", phrase.Records(j.earlier), j.exportPlace().Located(j.earlierFile("RUN")))
 		exports = phrase.Clauses(exports, earlier)
 	}
 	exports = cmp.Or(exports, "nothing: "+oldSource+" has no uncopied records")

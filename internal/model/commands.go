@@ -66,6 +66,7 @@ var (
 	CmdFailover      = usage("failover run LINK OPTIONS")
 	CmdForce         = usage("failover run LINK OPTIONS --force")
 	CmdHoldSuspects  = usage("failover run LINK OPTIONS --suspect hold")
+	CmdRepairGroups  = usage("groups repair GROUP --link LINK")
 	CmdCarry         = usage("failover carry LINK")
 	CmdDiscard       = usage("failover discard LINK")
 	CmdResumeRun     = usage("RUN resume LINK")

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -15,10 +16,28 @@ type Difference struct {
 	From      int64            `json:"from"`
 	To        int64            `json:"to"`
 	Tally
+	// RecordsTo is the offset after the last record, if that is known. Only markers, and records that both clusters have, follow it.
+	RecordsTo int64 `json:"records_to,omitempty"`
 	// Earlier says that the difference is from before the link's last failback.
 	Earlier bool `json:"earlier,omitempty"`
 	// Saved names the file to which a failback has exported the records.
 	Saved string `json:"saved,omitempty"`
+}
+
+// Within returns the part of d within the offsets [from, to). The count of a part is a bound.
+func (d Difference) Within(from, to int64) Difference {
+	end := cmp.Or(d.RecordsTo, d.To)
+	whole := from <= d.From && end <= to
+	d.From, d.To = max(d.From, from), min(d.To, to)
+	if whole {
+		return d
+	}
+	d.RecordsTo = min(d.RecordsTo, d.To)
+	d.Tally = Tally{Records: min(d.Records, min(end, d.To)-d.From), Count: d.Count}
+	if d.Count == CountExact {
+		d.Count = CountAtMost
+	}
+	return d
 }
 
 // Side is one cluster of a link.

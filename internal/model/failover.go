@@ -181,6 +181,9 @@ type GroupOutcome struct {
 	State  string `json:"state"`
 	Detail string `json:"detail"`
 	Again  int64  `json:"again,omitempty"` // records that it reads a second time
+	Skips  Tally  `json:"skips,omitzero"`  // records that it never reads, apart from the failover's loss
+	// Remedy is set if the target has records that the group skips, or if it need not repeat as many.
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // The states of a GroupOutcome besides those of a synced group.

@@ -59,6 +59,8 @@ const (
 	OrderAcknowledge OrderKind = "acknowledge"
 	// OrderCarry of the link or of groups: commit on the target what groups have committed on the old source since a failover.
 	OrderCarry OrderKind = "carry"
+	// OrderRepair of groups, or of all that need it: move them to the target offsets at which they skip nothing.
+	OrderRepair OrderKind = "repair"
 )
 
 // OrderStep is one line of an order's plan: what happens to one lane, topic or link, and what that costs. A step that is

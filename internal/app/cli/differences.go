@@ -69,7 +69,7 @@ func (a *app) writeDifferences(g gapsAnswer) error {
 			first = d.First.UTC().Format(time.RFC3339)
 		}
 		t.Add(d.Link, d.Topic, strconv.Itoa(int(d.Partition)), d.Cluster, strconv.FormatInt(d.From, 10), strconv.FormatInt(d.To, 10),
-			difference.Qualifier(d.Tally)+phrase.Grouped(d.Records), string(d.Reason), first, cmp.Or(difference.SpanText(d.Tally), "-"), cmp.Or(d.Saved, "-"))
+			phrase.Qualifier(d.Tally)+phrase.Grouped(d.Records), string(d.Reason), first, cmp.Or(difference.SpanText(d.Tally), "-"), cmp.Or(d.Saved, "-"))
 	}
 	if len(t.Rows) > 0 {
 		fmt.Fprintln(a.Stdout, "\nrecords that only one cluster has:")
@@ -78,7 +78,7 @@ func (a *app) writeDifferences(g gapsAnswer) error {
 		}
 	}
 	if lag.Records > 0 {
-		ui.WriteHanging(a.Stderr, "note: ", "not copied yet: "+difference.Text(lag))
+		ui.WriteHanging(a.Stderr, "note: ", "not copied yet: "+phrase.Records(lag))
 	}
 	for _, why := range g.Incomplete {
 		ui.WriteHanging(a.Stderr, "note: ", why)
@@ -123,7 +123,7 @@ func (a *app) showExport(file string, written api.Differences, partial bool) err
 		sum = sum.Plus(d.Tally)
 	}
 	if a.Output != "json" {
-		ui.WriteResult(a.Stdout, "exported "+difference.Text(sum)+" to "+file)
+		ui.WriteResult(a.Stdout, "exported "+phrase.Records(sum)+" to "+file)
 	} else if err := a.Print(written, nil); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"lockstep/api"
 	"lockstep/checkpoint"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/cli/recovery"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -25,7 +26,7 @@ func (a *app) groupsCommand() *cobra.Command {
 		Short:   "List consumer groups and repair their offset sync",
 		Example: `  lockstep groups list`,
 	}
-	c.AddCommand(a.groupsListCommand(), a.groupsShowCommand(), a.groupsHistoryCommand(), a.groupsAcceptCommand())
+	c.AddCommand(a.groupsListCommand(), a.groupsShowCommand(), a.groupsHistoryCommand(), a.groupsAcceptCommand(), withGroupFlag(recovery.RepairGroupsCommand(a.Env)))
 	return c
 }
 
@@ -344,7 +345,8 @@ func (a *app) groupsAcceptCommand() *cobra.Command {
 		Short: "Overwrite groups' target offsets with those of the source",
 		Long: `Commit the source's offsets of groups on the target, even if they were changed there or the
 source's offset is suspect. For a group that was deleted on the source, the sync state is
-dropped and the target keeps its offsets. Groups with members on the target are skipped.`,
+dropped and the target keeps its offsets. Groups with members on the target are skipped. A group
+that is in sync is allowed to skip the records that a finding names.`,
 		Example:           `  lockstep groups accept billing --link dr`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: a.completeGroups,

@@ -107,9 +107,9 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	if err != nil {
 		return nil, err
 	}
-	if o.Kind == model.OrderCarry {
+	if o.Kind == model.OrderCarry || o.Kind == model.OrderRepair {
 		return offline(ctx, b.n, func(ctx context.Context, own *standby.Offline) ([]model.OrderStep, error) {
-			return own.Carry(ctx, name, o)
+			return own.MoveGroups(ctx, name, o)
 		})
 	}
 	if r.over() {
@@ -121,7 +121,7 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	if over := r.failedOver.Load(); over != nil {
 		return nil, api.Refused("nothing was done; lockstep status shows more", "%v", over.state().Check(linkstate.Order))
 	}
-	steps, err := r.link.order(ctx, o)
+	steps, err := r.order(ctx, o)
 	if err != nil && ctx.Err() != nil {
 		return nil, err // the request timed out, or the client has gone
 	}
@@ -132,8 +132,8 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 }
 
 // order passes an operator's command to the component that executes it.
-func (l *link) order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	switch {
+func (r *running) order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
+	switch l := r.link; {
 	case o.Kind == model.OrderSync:
 		return l.configSync.order(ctx, o)
 	case o.Match && l.selection.Load().HasRules():
@@ -143,9 +143,9 @@ func (l *link) order(ctx context.Context, o model.Order) ([]model.OrderStep, err
 	case o.Kind == model.OrderRefresh:
 		return l.refresher.refresh(ctx, o)
 	case len(o.Groups) > 0:
-		return l.groups.accept(ctx, o)
+		return l.groups.accept(ctx, o, r.judge(r.status()).groups)
 	}
-	return l.placement.Order(ctx, o)
+	return r.link.placement.Order(ctx, o)
 }
 
 func (b *nodeBackend) Ready(context.Context) error {

@@ -24,7 +24,8 @@ type assessment struct {
 
 // assess judges a link that has not failed over.
 func (r *running) assess(s replicator.LinkStatus, shown api.Link) (a assessment) {
-	a.safety, a.findings = r.safety(s)
+	judged := r.judge(s)
+	a.safety, a.findings = judged.safety, judged.findings
 	if r.link == nil {
 		return a
 	}

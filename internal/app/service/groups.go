@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/offsetsync"
 )
 
@@ -75,11 +76,11 @@ func (g *groupSync) Age(k checkpoint.Key, src int64) (age time.Duration, atLeast
 }
 
 // accept executes lockstep groups accept: it syncs the groups to their current committed offsets on the source.
-func (g *groupSync) accept(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
+func (g *groupSync) accept(ctx context.Context, o model.Order, outcomes []outcome.Group) ([]model.OrderStep, error) {
 	if err := g.atWork(); err != nil {
 		return nil, err
 	}
-	return g.Accept(ctx, o.Groups, o.DryRun)
+	return g.AcceptSkips(ctx, o.Groups, outcomes, o.DryRun)
 }
 
 // syncOnce syncs the groups after run --once has copied the records. It retries, and fails if groups remain undone.

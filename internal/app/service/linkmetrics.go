@@ -83,7 +83,7 @@ func (r *running) collectFailover(gauge linkGauge) {
 	if r.cfg.Staging() {
 		gauge(descStaging, 1)
 	} else if r.syncs() {
-		verdict, _ := r.safety(r.status())
+		verdict := r.judge(r.status()).safety
 		if safe, known := map[string]float64{"yes": 1, "no": 0}[verdict.Answer]; known {
 			gauge(descFailoverSafe, safe)
 		}

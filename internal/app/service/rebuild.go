@@ -48,7 +48,7 @@ func (r rebuildExport) save(ctx context.Context, o model.Order, lanes []replicat
 		}
 	}
 	for i, l := range only {
-		step, records := lanes[i].Step, difference.Text(l.List.Sum())
+		step, records := lanes[i].Step, phrase.Records(l.List.Sum())
 		step.Checked = true
 		var has []string
 		switch {

@@ -10,24 +10,32 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grace"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/replicator"
 )
 
-// safety reports whether a failover would be safe now. It applies the failover plan's checks to this node's cached state, and
+// judgement is a node's verdict on a failover now.
+type judgement struct {
+	safety   api.Safety
+	findings []model.Finding
+	groups   []outcome.Group // those that would skip or repeat records
+}
+
+// judge reports whether a failover would be safe now. It applies the failover plan's checks to this node's cached state, and
 // sends no requests.
-func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) {
+func (r *running) judge(s replicator.LinkStatus) judgement {
 	if !r.cfg.Allows().Failover {
-		return api.SafetyNotApplicable(), nil
+		return judgement{safety: api.SafetyNotApplicable()}
 	}
 	l := r.link
 	if l != nil && !l.placement.Leads() { // a follower serves the request only if no leader is reachable
-		return api.Safety{Answer: "unknown", Because: []string{"no leader is reachable, and this node knows only its own lanes; lockstep failover plan " + r.cfg.Name + " checks without one"}}, nil
+		return judgement{safety: api.Safety{Answer: "unknown", Because: []string{"no leader is reachable, and this node knows only its own lanes; lockstep failover plan " + r.cfg.Name + " checks without one"}}}
 	}
 	if l == nil || !l.ready.Load() || len(s.Lanes) == 0 && l.Inventory.Stored().Topics == nil {
-		return api.Safety{Answer: "unknown", Because: []string{"the link has not started yet on this node; if the source is down, lockstep failover plan " + r.cfg.Name + " checks without it"}}, nil
+		return judgement{safety: api.Safety{Answer: "unknown", Because: []string{"the link has not started yet on this node; if the source is down, lockstep failover plan " + r.cfg.Name + " checks without it"}}}
 	}
 	if why := l.missingInput(); why != "" && !r.over() && l.stateWatch.lost.Load() == nil {
-		return api.Safety{Answer: "unknown", Because: []string{why}}, nil
+		return judgement{safety: api.Safety{Answer: "unknown", Because: []string{why}}}
 	}
 	known := failover.Known{Lanes: s.Lanes, Topics: l.syncer.Topics(), Groups: l.groups.Last(), Outcomes: l.keeper.Report().Outcomes, Lacks: l.startCheck.lacks.Load(),
 		Source: l.inventoryKeeper.sourceErr.Load(), TargetStarts: l.inventoryKeeper.targetStarts.Load(), Target: l.targetWatch.check.Load().health}
@@ -40,14 +48,14 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 	}
 	target.Problems = append(target.Problems, l.addressWatch.findings.Load()...)
 	picture := target.FromNode(known)
-	found := failover.Judge(picture, model.FailoverOptions{})
+	found, groups := failover.JudgeGroups(picture, model.FailoverOptions{})
 	v := finding.VerdictOf(found)
 	out := api.Safety{Answer: v.Safe, Because: v.Because, Warnings: v.Warnings, Notes: v.Notes, Transactions: picture.Cut()}
 	if known.Source != nil {
 		records, asOf := picture.Missing()
 		out.SourceDown = &api.SourceDown{LastSeen: asOf.UTC(), Records: records}
 	}
-	return out, found
+	return judgement{out, found, groups}
 }
 
 // missingInput says what the verdict still waits for after this node started to lead, "" for nothing.

@@ -65,7 +65,7 @@ func (l Lane) Loss() (list List) {
 		list = l.add(list, d)
 	}
 	for _, g := range l.State.Holes(l.SrcStart) {
-		list = l.add(list, narrowed(l.ofGap(g, model.DiffersByHole), l.SrcStart, math.MaxInt64))
+		list = l.add(list, l.ofGap(g, model.DiffersByHole).Within(l.SrcStart, math.MaxInt64))
 	}
 	return list
 }
@@ -157,11 +157,11 @@ func (l Lane) add(list List, d model.Difference) List {
 func (l Lane) retained(d model.Difference) model.Difference {
 	switch {
 	case d.Side == model.SideSource:
-		return narrowed(d, l.SrcStart, math.MaxInt64)
+		return d.Within(l.SrcStart, math.MaxInt64)
 	case l.DstGone:
-		return narrowed(d, l.DstStart, math.MaxInt64)
+		return d.Within(l.DstStart, math.MaxInt64)
 	}
-	return narrowed(d, max(l.DstStart, l.State.Opening.Emptied()), math.MaxInt64)
+	return d.Within(max(l.DstStart, l.State.Opening.Emptied()), math.MaxInt64)
 }
 
 func (l Lane) between(side model.Side, reason model.DifferenceReason, from, to int64) model.Difference {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -27,7 +28,7 @@ func copied(t *testing.T, spans ...model.Span) Lane {
 
 func describe(l List) []string {
 	return xslices.Map(l, func(d model.Difference) string {
-		return fmt.Sprintf("%s %s %d-%d: %s", d.Side, d.Reason, d.From, d.To, Text(d.Tally))
+		return fmt.Sprintf("%s %s %d-%d: %s", d.Side, d.Reason, d.From, d.To, phrase.Records(d.Tally))
 	})
 }
 

@@ -41,7 +41,7 @@ func OfOtherProducer(d model.Difference) bool {
 // Unread returns a copy without records, for [List.Add] to count them.
 func (l List) Unread() List {
 	return xslices.Map(l, func(d model.Difference) model.Difference {
-		d.Tally = model.Tally{Count: model.CountExact}
+		d.Tally, d.RecordsTo = model.Tally{Count: model.CountExact}, 0
 		return d
 	})
 }
@@ -61,6 +61,7 @@ func (l List) Add(r batch.Record) *model.Difference {
 		d.Reason, d.From = model.DiffersByProducer, r.Offset
 	}
 	d.Tally = d.Plus(one)
+	d.RecordsTo = r.Offset + 1
 	return d
 }
 
@@ -68,7 +69,7 @@ func (l List) Add(r batch.Record) *model.Difference {
 func (l List) Below(side model.Side, end int64) (out List) {
 	for _, d := range l {
 		if d.Side == side {
-			d = narrowed(d, d.From, end)
+			d = d.Within(d.From, end)
 		}
 		if d.From < d.To {
 			out = append(out, d)
@@ -77,17 +78,18 @@ func (l List) Below(side model.Side, end int64) (out List) {
 	return out
 }
 
-// narrowed returns the part of d within the offsets [from, to). The count of a part is a bound.
-func narrowed(d model.Difference, from, to int64) model.Difference {
-	if from <= d.From && d.To <= to {
-		return d
+// SplitAt returns the list with one side's differences divided at ascending offsets, so that each part can be counted.
+func (l List) SplitAt(side model.Side, offsets []int64) (out List) {
+	for _, d := range l {
+		for _, at := range offsets {
+			if d.Side == side && d.From < at && at < cmp.Or(d.RecordsTo, d.To) {
+				out = append(out, d.Within(d.From, at))
+				d = d.Within(at, d.To)
+			}
+		}
+		out = append(out, d)
 	}
-	d.From, d.To = max(d.From, from), min(d.To, to)
-	d.Tally = model.Tally{Records: min(d.Records, d.To-d.From), Count: d.Count}
-	if d.Count == model.CountExact {
-		d.Count = model.CountAtMost
-	}
-	return d
+	return out
 }
 
 // uncovered returns the parts of d that the lane's list does not cover.
@@ -97,10 +99,10 @@ func (l List) uncovered(d model.Difference) (parts List) {
 		if have.Side != d.Side || have.From >= d.To {
 			break
 		}
-		parts = append(parts, narrowed(d, next, have.From))
+		parts = append(parts, d.Within(next, have.From))
 		next = have.To
 	}
-	return slices.DeleteFunc(append(parts, narrowed(d, next, d.To)), func(part model.Difference) bool { return part.From >= part.To })
+	return slices.DeleteFunc(append(parts, d.Within(next, d.To)), func(part model.Difference) bool { return part.From >= part.To })
 }
 
 // indexOf returns the index of the lane's first difference that does not end before d begins.
@@ -144,7 +146,7 @@ func distance(a, b model.Difference) int64 {
 }
 
 func merged(a, b model.Difference) model.Difference {
-	a.To = b.To
+	a.To, a.RecordsTo = b.To, b.RecordsTo
 	a.Tally = a.Plus(b.Tally)
 	a.Earlier = a.Earlier && b.Earlier
 	if a.Reason != b.Reason {
@@ -156,15 +158,12 @@ func merged(a, b model.Difference) model.Difference {
 	return a
 }
 
-// Text names the number of records, as in "up to 48 records".
-func Text(t model.Tally) string { return Qualifier(t) + phrase.GroupedCount(t.Records, "record") }
-
 // TextWithSpan adds the time that the records span, if that is known, as in "43 records, written within 1.4s".
 func TextWithSpan(t model.Tally) string {
 	if span := SpanText(t); span != "" && t.Records > 1 {
-		return Text(t) + ", written within " + span
+		return phrase.Records(t) + ", written within " + span
 	}
-	return Text(t)
+	return phrase.Records(t)
 }
 
 // SpanText names the time that the records span; "" if that is not known.
@@ -182,15 +181,4 @@ func SpanText(t model.Tally) string {
 		return "about " + span.String()
 	}
 	return max(span, time.Millisecond).String()
-}
-
-// Qualifier returns the words that precede a count which is not exact, with a space.
-func Qualifier(t model.Tally) string {
-	switch {
-	case t.Records > 0 && t.Count == model.CountAtMost:
-		return "up to "
-	case t.Records > 0 && t.Count == model.CountEstimate:
-		return "about "
-	}
-	return ""
 }

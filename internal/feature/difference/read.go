@@ -163,13 +163,13 @@ func (r Reader) needsCount(d model.Difference) bool {
 func (r Reader) count(ctx context.Context, codecs *batch.Codecs, l Lane, d model.Difference, stable int64) model.Difference {
 	read, readTo := List{d}.Unread(), max(d.From, min(d.To, stable))
 	if d.Records > countAtMost {
-		first, last := narrowed(d, d.From, d.From+sampled), narrowed(d, readTo-sampled, readTo)
+		first, last := d.Within(d.From, d.From+sampled), d.Within(readTo-sampled, readTo)
 		ends := r.count(ctx, codecs, l, first, stable).Plus(r.count(ctx, codecs, l, last, stable).Tally)
 		d.First, d.Last = ends.First, ends.Last
 		return d
 	}
 	next := d.From
-	for rec, err := range r.Records(ctx, codecs, l, narrowed(d, d.From, readTo)) {
+	for rec, err := range r.Records(ctx, codecs, l, d.Within(d.From, readTo)) {
 		if err != nil {
 			readTo = next
 			break

@@ -140,9 +140,9 @@ func (j *job) actions(h *failover.Hold) []failover.Action {
 	exports := "nothing: no partition to empty has a client's records"
 	switch only := difference.Join(j.only).Sum(); {
 	case only.Records > 0 && j.chosen.DropUnsaved:
-		exports = fmt.Sprintf("nothing, because of --drop-unsaved: %s that only %s has will be lost", difference.Text(only), dst)
+		exports = fmt.Sprintf("nothing, because of --drop-unsaved: %s that only %s has will be lost", phrase.Records(only), dst)
 	case only.Records > 0:
-		exports = fmt.Sprintf("exports %s of %s to %s", difference.Text(only), dst, j.o.Export.Located(j.o.Export.File("RUN")))
+		exports = fmt.Sprintf("exports %s of %s to %s", phrase.Records(only), dst, j.o.Export.Located(j.o.Export.File("RUN")))
 	}
 	out := []failover.Action{
 		{Name: stepQuiet, CanUndo: true, Do: j.quiet, Does: fmt.Sprintf("checks for %s that no client writes to %s", failover.QuietFor(j.chosen), dst)},

@@ -165,6 +165,7 @@ func (j *job) groups(ctx context.Context, _ *model.FailoverRun) (failover.Result
 func takeBack(g targetGroup, theirs int64, p partition, b checkpoint.Base, now time.Time) checkpoint.Row {
 	if p.Empty {
 		b.Next, b.Home, b.Ahead = p.End, false, true
+		b.Past.Rewound = false
 	}
 	b.At, b.Was = now, []checkpoint.Stamped{{Offset: theirs, At: now, Landed: true}}
 	return checkpoint.Row{Group: g.name, DstGroup: g.Name, Key: p.key(), DstTopic: p.Mirror, Target: theirs, Translated: b.Next,

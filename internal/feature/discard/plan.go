@@ -8,6 +8,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/model"
@@ -60,7 +61,7 @@ func (j *job) judgePartitions(f *finding.List) {
 		"{count} with records that "+src+" has lost and only "+dst+" still has: fail back instead", nil)
 	fate := "exported and deleted"
 	if j.chosen.DropUnsaved {
-		fate = "deleted without an export (" + difference.Text(difference.Join(j.only).Sum()) + ")"
+		fate = "deleted without an export (" + phrase.Records(difference.Join(j.only).Sum()) + ")"
 	}
 	written := xslices.Filter(j.only, func(l difference.Listed) bool { return len(l.List) > 0 })
 	f.Count(warning("written"), "partition", xslices.Map(written, func(l difference.Listed) model.Subject { return model.OfPartition(l.Lane.Topic, l.Lane.Partition) }),

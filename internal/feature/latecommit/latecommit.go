@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/offsetsync"
 )
 
@@ -85,7 +86,7 @@ func advanced(source checkpoint.Picture, lanes map[checkpoint.Key]offsetsync.Map
 	for name, g := range source.Groups {
 		for k, c := range g.Offsets {
 			lane, ended := lanes[k]
-			if b, synced := bases[name][k]; !ended || synced && c.Offset <= b.Source {
+			if b, synced := bases[name][k]; !ended || synced && (c.Offset <= b.Source || b.Past.Rewound) {
 				continue
 			}
 			row := checkpoint.Row{Group: name, DstGroup: filter.Target(name), Key: k, DstTopic: lane.Identity.DstTopic, Source: c.Offset,
@@ -130,7 +131,8 @@ func behindOnTarget(ctx context.Context, s *failover.Standby, rows []checkpoint.
 		if c, ok := g.Offsets[key]; ok {
 			r.Target = c.Offset
 		}
-		r.Again, r.Blocked = lanes[r.Key].Map.Records(max(r.Target, 0), r.Translated), read && !g.Idle()
+		r.Again = outcome.Partition{Map: lanes[r.Key].Map}.Of(outcome.Offsets{Source: r.Source, Translated: r.Translated, Target: max(r.Target, 0)}).Behind
+		r.Blocked = read && !g.Idle()
 		r.State, r.Detail = checkpoint.StateFailedOver, "the group has committed on the old source since the failover: "+model.CarryAdvice(s.Link.Name).String()
 		if r.Again > 0 {
 			late = append(late, r)
@@ -146,9 +148,10 @@ func Carry(ctx context.Context, s *failover.Standby, rows []checkpoint.Row) ([]c
 		rows[i].State, rows[i].Write = checkpoint.StatePending, true
 	}
 	rows = checkpoint.Apply(ctx, s.Dst, rows)
+	bases := s.Bases.All()
 	for i := range rows {
 		r := &rows[i]
-		r.Base, r.Save = checkpoint.Base{Source: r.Source, Next: r.Translated, At: time.Now()}, r.State == checkpoint.StateSynced
+		r.Base, r.Save = checkpoint.Base{Source: r.Source, Next: r.Translated, At: time.Now(), Past: bases[r.Group][r.Key].Past}, r.State == checkpoint.StateSynced
 		if r.DstGroup != r.Group {
 			r.Base.DstGroup = r.DstGroup
 		}

@@ -23,6 +23,7 @@ const (
 	RunRestore // a failback of topics that were deleted on the source
 	RunDiscard
 	Carry
+	RepairGroups
 	SyncTopics
 	AddAccess // adding the ACLs and quotas that were not synced before a failover
 	Order     // any other command to a running link
@@ -47,15 +48,16 @@ type row struct {
 // repeated if the old source has lost the reverse link's state.
 var table = [commands]row{
 	//            Copying, InWaves, FailedOver, Reversed, Idle
-	RunFailover: {[...]cell{yes, yes, planFailback, no, no}, otherTopics, yes, unlessOnlyGroupsAreLeft},
-	RunDrill:    {[...]cell{yes, yes, nothingToTest, no, no}, yes, yes, always},
-	RunFailback: {[...]cell{no, moveTheRest, yes, yes, no}, yes, yes, unlessPartlyDone},
-	RunRestore:  {[...]cell{yes, yes, failBackAll, no, no}, moveTheRest, no, unlessPartlyDone},
-	RunDiscard:  {[...]cell{yes, yes, yes, moveBack, no}, yes, yes, unlessPartlyDoneAndNoDiscard},
-	Carry:       {[...]cell{no, yes, yes, no, no}, yes, yes, never},
-	SyncTopics:  {[...]cell{yes, yes, afterFailover, no, no}, moveTheRest, yes, never},
-	AddAccess:   {[...]cell{no, yes, yes, no, no}, yes, yes, unlessPartlyDoneAndNoDiscard},
-	Order:       {[...]cell{yes, yes, afterFailover, no, no}, yes, yes, never},
+	RunFailover:  {[...]cell{yes, yes, planFailback, no, no}, otherTopics, yes, unlessOnlyGroupsAreLeft},
+	RunDrill:     {[...]cell{yes, yes, nothingToTest, no, no}, yes, yes, always},
+	RunFailback:  {[...]cell{no, moveTheRest, yes, yes, no}, yes, yes, unlessPartlyDone},
+	RunRestore:   {[...]cell{yes, yes, failBackAll, no, no}, moveTheRest, no, unlessPartlyDone},
+	RunDiscard:   {[...]cell{yes, yes, yes, moveBack, no}, yes, yes, unlessPartlyDoneAndNoDiscard},
+	Carry:        {[...]cell{no, yes, yes, no, no}, yes, yes, never},
+	RepairGroups: {[...]cell{yes, yes, yes, no, no}, yes, yes, unlessPartlyDone},
+	SyncTopics:   {[...]cell{yes, yes, afterFailover, no, no}, moveTheRest, yes, never},
+	AddAccess:    {[...]cell{no, yes, yes, no, no}, yes, yes, unlessPartlyDoneAndNoDiscard},
+	Order:        {[...]cell{yes, yes, afterFailover, no, no}, yes, yes, never},
 }
 
 func yes(linkNames) (bool, model.Advice) { return true, nil }

@@ -27,7 +27,7 @@ that they do not read those records again. It never moves a group back. Stop its
   lockstep failover carry dr --group billing`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
-				carry := &carrier{keeper: d, link: command.Link(cmd), warnings: a.Stderr,
+				carry := &groupsOrder{changed: "has committed while the prompt was open", keeper: d, link: command.Link(cmd), warnings: a.Stderr,
 					order: model.Order{Kind: model.OrderCarry, Groups: groups, By: standby.Operator(), Reason: c.Reason}}
 				return a.CarryOut(cmd, &c, ui.Change{Plan: carry.plan, Recheck: carry.recheck, Do: carry.do, Next: a.Line("status")})
 			})
@@ -38,8 +38,9 @@ that they do not read those records again. It never moves a group back. Stop its
 	return a.OneLink(cmd)
 }
 
-// carrier has this process or a service carry over the offsets of the partitions that its plan has shown.
-type carrier struct {
+// groupsOrder has this process or a service move the offsets of the partitions that its plan has shown.
+type groupsOrder struct {
+	changed  string             // says why a partition was not in that plan
 	keeper   api.FailoverKeeper // a standby.Runner or an api.Client
 	link     string
 	order    model.Order
@@ -47,15 +48,15 @@ type carrier struct {
 	warnings io.Writer
 }
 
-func (c *carrier) send(ctx context.Context, dryRun bool) ([]model.OrderStep, error) {
+func (c *groupsOrder) send(ctx context.Context, dryRun bool) ([]model.OrderStep, error) {
 	c.order.DryRun = dryRun
 	if own, local := c.keeper.(*standby.Runner); local {
-		return own.Offline.Carry(ctx, c.link, c.order)
+		return own.Offline.MoveGroups(ctx, c.link, c.order)
 	}
 	return c.keeper.(api.Carer).Order(ctx, c.link, c.order)
 }
 
-func (c *carrier) plan(ctx context.Context) (_ []model.OrderStep, err error) {
+func (c *groupsOrder) plan(ctx context.Context) (_ []model.OrderStep, err error) {
 	c.shown, err = c.send(ctx, true)
 	if len(c.shown) > 0 && c.shown[0].Warning != "" {
 		ui.WriteHanging(c.warnings, "warning: ", c.shown[0].Warning)
@@ -64,14 +65,14 @@ func (c *carrier) plan(ctx context.Context) (_ []model.OrderStep, err error) {
 	return c.shown, err
 }
 
-func (c *carrier) recheck(ctx context.Context) error {
+func (c *groupsOrder) recheck(ctx context.Context) error {
 	now, err := c.send(ctx, true)
 	for _, s := range now {
 		if s.Does != "" && !slices.ContainsFunc(c.shown, func(shown model.OrderStep) bool { return shown.Subject == s.Subject }) {
-			return ui.Refused(errors.New(s.Subject + " has committed while the prompt was open: nothing was done; run the command again"))
+			return ui.Refused(errors.New(s.Subject + " " + c.changed + ": nothing was done; run the command again"))
 		}
 	}
 	return err
 }
 
-func (c *carrier) do(ctx context.Context) ([]model.OrderStep, error) { return c.send(ctx, false) }
+func (c *groupsOrder) do(ctx context.Context) ([]model.OrderStep, error) { return c.send(ctx, false) }

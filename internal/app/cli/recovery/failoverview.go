@@ -119,7 +119,7 @@ func missingText(r model.TopicRisk) string {
 	case r.AtLeast:
 		return "at least " + phrase.Grouped(*r.Records)
 	}
-	return difference.Qualifier(r.Tally()) + phrase.Grouped(*r.Records)
+	return phrase.Qualifier(r.Tally()) + phrase.Grouped(*r.Records)
 }
 
 func bytesOrUnknown(n *int64) string {

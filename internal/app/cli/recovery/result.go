@@ -57,9 +57,9 @@ func planSummary(p model.FailoverPlan) string {
 	case len(undercounted(p)) > 0:
 		return text + "; how many records never reached the target is not known"
 	case p.Kind == model.KindFailback:
-		return text + "; " + difference.Text(model.SumRisks(p.RPO)) + " never reached the target"
+		return text + "; " + phrase.Records(model.SumRisks(p.RPO)) + " never reached the target"
 	}
-	return text + "; " + lossText("it would lose", p, difference.Text)
+	return text + "; " + lossText("it would lose", p, phrase.Records)
 }
 
 // missing counts the records that are not on the target. A source that is down may have more than it last reported.
@@ -169,7 +169,7 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	}
 	ui.Printf(w, "  %s has taken over%s, with no standby; %s\n", l.Target, what, lossText("it lacks", p, difference.TextWithSpan))
 	if p.Earlier.Records > 0 {
-		ui.WriteHanging(w, "  ", fmt.Sprintf("it also lacks %s%s, which %s lists", difference.Qualifier(p.Earlier), phrase.GroupedCount(p.Earlier.Records, "older record"), a.Line("gaps", p.Link)))
+		ui.WriteHanging(w, "  ", fmt.Sprintf("it also lacks %s%s, which %s lists", phrase.Qualifier(p.Earlier), phrase.GroupedCount(p.Earlier.Records, "older record"), a.Line("gaps", p.Link)))
 	}
 	partly := func(step string) bool {
 		return slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == step && s.State == model.RunPartly })

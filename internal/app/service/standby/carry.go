@@ -15,12 +15,24 @@ import (
 	"lockstep/internal/model"
 )
 
-// Carry executes a model.OrderCarry. If groups can commit again, a dry run starts with a step that has only that warning.
-func (o *Offline) Carry(ctx context.Context, link string, order model.Order) ([]model.OrderStep, error) {
+// MoveGroups executes a model.OrderCarry or a model.OrderRepair.
+func (o *Offline) MoveGroups(ctx context.Context, link string, order model.Order) ([]model.OrderStep, error) {
 	s, err := o.ForFailover(ctx, link)
 	if err != nil {
 		return nil, err
 	}
+	if order.Kind == model.OrderCarry {
+		return carryGroups(ctx, s, order)
+	}
+	if r := s.State().Check(linkstate.RepairGroups); r != nil {
+		return nil, model.Refused(r)
+	}
+	return s.RepairGroups(ctx, order.Groups, order.DryRun)
+}
+
+// carryGroups carries over later commits. If groups can commit again, a dry run starts with a step that has only that warning.
+func carryGroups(ctx context.Context, s *failover.Standby, order model.Order) ([]model.OrderStep, error) {
+	link := s.Link.Name
 	rows, err := laterCommits(ctx, s)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,48 @@
+package checkpoint
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+	"lockstep/internal/outcome"
+)
+
+// findSkips sets run.skips from a first plan of the accepted groups, and reports whether there are any. A group that has another
+// client's commit or a suspect offset to accept has none: one command must not accept two things.
+func (run *passRun) findSkips(rows []Row, outcomes []outcome.Group) bool {
+	run.skips = make(map[groupKey]model.Tally)
+	for group := range eachGroup(rows) {
+		if slices.ContainsFunc(group, run.acceptsOffset) {
+			continue
+		}
+		for _, p := range outcome.Find(outcomes, group[0].Group).Partitions {
+			if skips := p.Avoidable(); skips.Records > 0 {
+				run.skips[groupKey{group[0].Group, Key{p.Topic, p.Partition}}] = skips
+			}
+		}
+		for _, r := range group {
+			if r.Base.Past.Rewound {
+				run.skips[groupKey{r.Group, r.Key}] = model.Tally{}
+			}
+		}
+	}
+	return len(run.skips) > 0
+}
+
+// acceptsOffset reports whether a planned row overrides another client's commit or a suspicion.
+func (run *passRun) acceptsOffset(r Row) bool {
+	base, known := run.bases[r.Group][r.Key]
+	return r.Forget || r.Write && (base.Suspect != nil || r.Target >= 0 && !(known && base.isOwnCommit(r.Target, run.sourceReadAt)))
+}
+
+// skipStep describes the acceptance of a skip, and its result.
+func (run *passRun) skipStep(plan, result Row, skips model.Tally, dryRun bool) model.OrderStep {
+	s := run.acceptStep(plan, result, dryRun)
+	if skips.Records > 0 {
+		s.CanUndo = false
+		s.Does = fmt.Sprintf("target %s/%d: the group skips %s before offset %d, and no finding says so again", plan.DstTopic, plan.Partition, phrase.Records(skips), plan.Translated)
+	}
+	return s
+}

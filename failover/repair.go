@@ -1,0 +1,195 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
+	"lockstep/replicator"
+)
+
+// A pass of the sync that began before a repair can overwrite it. So a repair is checked after repairSettles, and repeated.
+const (
+	repairSettles  = time.Second
+	repairAttempts = 3
+)
+
+var errSourceNotAsked = errors.New("a repair does not ask the source")
+
+// repair is the change of one offset on the target.
+type repair struct {
+	row  checkpoint.Row
+	step model.OrderStep
+}
+
+// RepairGroups moves groups on the target to the highest offsets at which they skip nothing that the target has. It works from what is
+// stored, before and after a failover. Without names it repairs every group.
+func (s *Standby) RepairGroups(ctx context.Context, names []string, dryRun bool) ([]model.OrderStep, error) {
+	repairs, running, err := s.planRepairs(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	steps := xslices.Map(repairs, func(r repair) model.OrderStep { return r.step })
+	if dryRun {
+		return steps, nil
+	}
+	for attempt := 1; ; attempt++ {
+		due := xslices.Filter(repairs, func(r repair) bool { return r.step.Refused == "" && indexOfStep(steps, r) >= 0 })
+		if len(due) == 0 {
+			return steps, nil
+		}
+		if err := s.commitRepairs(ctx, due, steps, attempt > repairAttempts); err != nil || !running || attempt > repairAttempts {
+			return steps, err
+		}
+		if !pause.For(ctx, repairSettles) {
+			return steps, ctx.Err()
+		}
+		if repairs, _, err = s.planRepairs(ctx, names); err != nil {
+			return steps, fmt.Errorf("check the repaired offsets: %w", err)
+		}
+	}
+}
+
+func indexOfStep(steps []model.OrderStep, r repair) int {
+	return slices.IndexFunc(steps, func(s model.OrderStep) bool { return s.Subject == r.step.Subject })
+}
+
+// commitRepairs stores and commits repairs, and writes each result into its step. With giveUp it only marks the steps as failed.
+func (s *Standby) commitRepairs(ctx context.Context, due []repair, steps []model.OrderStep, giveUp bool) error {
+	rows := xslices.Map(due, func(r repair) checkpoint.Row { return r.row })
+	if !giveUp {
+		if err := s.Bases.Save(ctx, rows); err != nil {
+			return err
+		}
+		rows = checkpoint.Apply(ctx, s.Dst, rows)
+	}
+	for i, r := range rows {
+		step := &steps[indexOfStep(steps, due[i])]
+		step.Done, step.Error = r.State == checkpoint.StateSynced, ""
+		if !step.Done {
+			step.Error = cmp.Or(r.Detail, "the offset was changed again each time: run the command again")
+		}
+	}
+	return nil
+}
+
+// planRepairs returns the repairs of the named groups, and a refusal for each that has none. running says that a node may be syncing.
+func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []repair, running bool, err error) {
+	p, err := s.observeStoredGroups(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	v := newVerdict(p, model.FailoverOptions{})
+	lanes, seen := v.lanesByKey(), make(map[string]bool)
+	rows := xslices.Group(p.Groups, func(r checkpoint.Row) string { return r.Group })
+	for offsets := range eachGroup(v.groupOffsets(lanes)) {
+		name, before := offsets[0].group, len(repairs)
+		if seen[name] = true; len(names) > 0 && !slices.Contains(names, name) {
+			continue
+		}
+		for i := range offsets {
+			o := &offsets[i]
+			at := slices.IndexFunc(rows[name], func(r checkpoint.Row) bool { return r.Key == o.Key })
+			if to, moves := o.repaired(); moves && at >= 0 {
+				repairs = append(repairs, s.repairOf(o, rows[name][at], lanes[o.Key], to))
+			}
+		}
+		if len(names) > 0 && len(repairs) == before {
+			repairs = append(repairs, s.noRepair(name, v.whyNoRepair(offsets)))
+		}
+	}
+	for _, name := range xslices.Filter(names, func(name string) bool { return !seen[name] }) {
+		repairs = append(repairs, s.noRepair(name, "no committed offsets of that group are stored"))
+	}
+	return repairs, p.linkRunning(), nil
+}
+
+// observeStoredGroups reads the lanes and groups of all topics from the target, including those that were failed over.
+func (s *Standby) observeStoredGroups(ctx context.Context) (Picture, error) {
+	scope := s.newScope(nil)
+	p, err := s.readStoredState(ctx, model.FailoverOptions{}, scope)
+	if err != nil {
+		return p, err
+	}
+	parts, meta, err := s.mirrorPartitions(ctx, scope)
+	if err != nil {
+		return p, fmt.Errorf("describe the topics of cluster %s: %w", s.Dst.Name(), err)
+	}
+	p.Source, p.FailedOver, p.Lanes = errSourceNotAsked, nil, s.buildLanes(parts, meta)
+	s.markRecreatedMirrors(ctx, p.Lanes)
+	s.readTargetStarts(ctx, p.Lanes)
+	if p.Groups, _, err = s.planAllGroups(ctx, model.FailoverOptions{}, scope, p.Lanes, nil, nil, false); err != nil {
+		return p, err
+	}
+	lanes := p.lanesByKey()
+	for i := range p.Groups {
+		if r := &p.Groups[i]; r.Again < 0 && lanes[r.Key] != nil && replicator.Ended(lanes[r.Key].State) && !r.Write {
+			r.Committer = checkpoint.Member // whoever commits further after a failover is the application
+		}
+	}
+	p.counted = s.countUnread(ctx, &p)
+	return p, s.recognizeOwnCommits(ctx, p.Groups)
+}
+
+// repairOf plans to move a group to a target offset.
+func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64) repair {
+	now := time.Now()
+	base := checkpoint.Base{Source: r.Source, Next: to, At: now, Opening: l.State.Opening.N, Past: o.past()}
+	base.Past.Rewound = to < o.translated && to == o.Best
+	if r.DstGroup != r.Group {
+		base.DstGroup = r.DstGroup
+	}
+	from := "no offset"
+	if r.Target >= 0 {
+		from = fmt.Sprint(r.Target)
+		base.Was = []checkpoint.Stamped{{Offset: r.Target, At: now, Landed: true}}
+	}
+	step := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", s.Link.Name, r.Group, r.Key), State: string(r.State),
+		Does: fmt.Sprintf("target %s/%d: %s -> %d, %s", r.DstTopic, r.Partition, from, to, repairEffect(o, l, to))}
+	if r.State == checkpoint.StateActiveOnTarget {
+		step.Does, step.Refused = "", "the group has members on "+s.Dst.Name()+": stop them first"
+	}
+	return repair{step: step, row: checkpoint.Row{Group: r.Group, DstGroup: r.DstGroup, Key: r.Key, DstTopic: r.DstTopic, Source: r.Source, Target: r.Target,
+		Translated: to, State: checkpoint.StatePending, Base: base, Save: true, Write: true}}
+}
+
+func repairEffect(o *groupOffset, l *Lane, to int64) string {
+	if to > o.target {
+		return "past " + phrase.GroupedCount(l.State.Map.Records(o.target, to), "record") + " that it has read"
+	}
+	effect := "before " + phrase.Records(o.Avoidable()) + " that it would skip"
+	if again := l.State.Map.Records(to, o.target) - o.Ahead - o.Jumped; again > 0 {
+		effect += "; it reads " + phrase.GroupedCount(again, "record") + " again"
+	}
+	if _, end := l.State.Map.End(); replicator.Ended(l.State) && o.target > end {
+		effect += ", and what it has read since the failover"
+	}
+	return effect
+}
+
+func (s *Standby) noRepair(group, why string) repair {
+	return repair{step: model.OrderStep{Subject: s.Link.Name + ":" + group, State: "-", Refused: why}}
+}
+
+// whyNoRepair explains why none of a group's offsets is moved.
+func (v *verdict) whyNoRepair(offsets []groupOffset) string {
+	for i := range offsets {
+		switch o := &offsets[i]; {
+		case o.unknown:
+			return "its committed offsets on the target cannot be read: " + o.detail
+		case o.state == checkpoint.StateSuspectSource:
+			return "its offset on the source is suspect: " + checkpoint.Remedy(o.state, v.link, o.group)
+		case o.Ahead > 0:
+			return "its members may have read further on the target: " + v.command(model.CmdFailoverPlan).Line + " names the command that moves it back"
+		}
+	}
+	return "no other offset on the target would spare the group a skip or a repeat"
+}
