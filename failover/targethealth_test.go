@@ -87,6 +87,28 @@ func TestJudge_NamesALaneThatStalls(t *testing.T) {
 	}
 }
 
+func TestJudge_ALaneThatWaitsForTheStateTopic(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		reason model.Reason
+		lasted time.Duration
+		lag    int64
+		want   string
+	}{
+		"briefly":                 {model.ReasonStateTopic, stalledAfter - time.Second, 5, ""},
+		"for long":                {model.ReasonStateTopic, stalledAfter, 5, "unsafe lane_blocked"},
+		"for long, without a lag": {model.ReasonStateTopic, stalledAfter, 0, "warning lane_stalled"},
+		"briefly for an ACL":      {model.ReasonNotAuthorized, time.Second, 5, "unsafe lane_blocked"},
+	} {
+		l := lane("orders", 0)
+		l.Seen = Sighting{State: model.StateRetrying, Reason: c.reason, Since: t0.Add(-c.lasted)}
+		l.Readable = l.State.Cursor.Src + c.lag
+		if got := strings.Join(kinds(Picture{At: t0, Running: true, Lanes: []Lane{l}}), ", "); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestJudge_AnUnreadOffsetIsNotAMissingOne(t *testing.T) {
 	t.Parallel()
 	for _, state := range []checkpoint.State{checkpoint.StateTargetUnreadable, checkpoint.StateSourceUnreadable, checkpoint.StatePending} {

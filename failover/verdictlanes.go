@@ -81,7 +81,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		}
 		v.Add(e, l.subject())
 		return true
-	case l.Seen.State == model.StateRetrying && behind && !causesLag(reason):
+	case behind && v.blocked(l.Seen):
 		unsafe(finding.LaneBlocked.For(string(reason)), "not copying: "+string(reason)+sinceText(l), l.Advice())
 		return true
 	default:
@@ -110,11 +110,17 @@ func (v *verdict) checkStalled(l *Lane) {
 		e.Text += " on the source"
 	}
 	sourceFails := s.AtSource || v.Source != nil
-	blocked := !causesLag(s.Reason) && s.State == model.StateRetrying // checkState reports lane_blocked if the lane is behind
-	if sourceFails || blocked || s.Reason == model.ReasonThrottled {
+	if sourceFails || v.blocked(s) || s.Reason == model.ReasonThrottled { // checkState reports a blocked lane that is behind
 		e.Kind.Level = model.LevelWarning
 	}
 	v.Add(e, l.subject())
+}
+
+// blocked reports whether a lane retries for a reason that lag does not explain. With a slow target, lanes wait for the state topic
+// again and again while they copy, so that reason counts only once it has lasted.
+func (v *verdict) blocked(s Sighting) bool {
+	briefWait := s.Reason == model.ReasonStateTopic && v.At.Sub(s.Since) < stalledAfter
+	return s.State == model.StateRetrying && !causesLag(s.Reason) && !briefWait
 }
 
 // causesLag reports whether a lane that retries for this reason is merely late. A failing source causes such retries.

@@ -99,7 +99,7 @@ var (
 		Meaning: "A lane has stopped and needs an operator.",
 		Action:  "Apply the [remedy for its reason](lanes.md#stopped-lanes)."})
 	LaneBlocked = Failover.add(Kind{Name: "lane_blocked", Level: unsafe, Runbook: "lanes#temporary-conditions",
-		Meaning: "A lane is behind and retries for a reason other than an outage or a quota, such as a missing ACL.",
+		Meaning: "A lane is behind and retries for a reason other than an outage or a quota, such as a missing ACL. Retries for `state_topic` count after 20 seconds.",
 		Action:  "Remove [the cause](lanes.md#temporary-conditions); the lane resumes automatically."})
 	LaneStalled = Failover.add(Kind{Name: "lane_stalled", Level: unsafe,
 		Meaning: "A lane has been `waiting`, `opening` or `retrying` for 20 seconds. It is a warning if the source or a quota is the cause.",
