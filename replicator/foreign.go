@@ -14,7 +14,7 @@ import (
 )
 
 // Another producer's records in a mirror are found in three ways: between two batches of a lane (see inspect), after the last
-// batch of an idle lane, and by recovery.
+// batch of a lane that is idle, paused or without its source topic, and by recovery.
 
 // The pause between two checks of the idle lanes grows with the number of lanes.
 const (
@@ -28,6 +28,10 @@ type foreignState struct {
 	checkedTo int64         // the target offset below which their records are reported
 	unstored  model.Foreign // their records that storeForeign has not stored yet
 	logged    bool
+	// inheritedTo is the mirror's end offset at the first check, if this process had not opened the lane. The previous process may
+	// have counted the records below it in the metric.
+	inheritedTo int64
+	listed      bool // there was a first check
 }
 
 func (mc *mirrorChecks) storesForeign() bool { return mc.opt.Foreign != nil && !mc.opt.Staging }
@@ -46,14 +50,18 @@ func (mc *mirrorChecks) watchForeign(ctx context.Context) {
 func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), requestTimeout)
 	defer cancel()
-	idle, parts := byPart(lanes, (*lane).dstPart, func(l *lane) bool { _, ok := l.uncheckedFrom(); return ok })
+	idle, parts := byPart(lanes, (*lane).dstPart, func(l *lane) bool { _, ok := mc.uncheckedFrom(l); return ok })
 	if len(idle) == 0 {
 		return
 	}
 	var grown []kafka.Part
 	ends := mc.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for p, end := range ends {
-		if at, ok := idle[p].uncheckedFrom(); ok && end.Err == nil && end.Offset > at {
+		if end.Err != nil {
+			continue
+		}
+		idle[p].noteMirrorEnd(end.Offset)
+		if at, ok := mc.uncheckedFrom(idle[p]); ok && end.Offset > at {
 			grown = append(grown, p)
 		}
 	}
@@ -63,34 +71,61 @@ func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 	ours, pauses, starts := mc.producers(), mc.pauses(), mc.dst.ListOffsets(ctx, grown, kafka.AtStart, false)
 	logread.InRounds(ctx, nil, mc.dst, mc.atOnce, len(grown), func(i int, _, dst logread.Cluster) {
 		p, l := grown[i], idle[grown[i]]
-		at, ok := l.uncheckedFrom()
+		at, ok := mc.uncheckedFrom(l)
 		if !ok || pauses.Final(l.id.Topic) {
 			return
 		}
 		var noops logscan.Noops
 		for h, b := range logread.Batches(ctx, dst, p, max(at, starts[p].Offset), ends[p].Offset) {
-			if b.Err != nil || ours[h.PID] && !h.Control() {
+			own := ours[h.PID] && !h.Control() // after an unclean stop, a paused lane has batches beyond its stored cursor
+			if b.Err != nil || own && l.currentPhase().open() {
 				return // the next check tries again
 			}
-			mc.foreignBatch(l, h, noops.Only(h, b.Raw))
+			mc.foreignBatch(l, h, own || noops.Only(h, b.Raw))
 		}
 	})
 }
 
-// uncheckedFrom returns the first target offset that was not checked, if the lane is open and has no batch in flight.
-func (l *lane) uncheckedFrom() (int64, bool) {
+// uncheckedFrom returns the first target offset that was not checked, and whether the mirror is to be checked now.
+func (mc *mirrorChecks) uncheckedFrom(l *lane) (int64, bool) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	return max(l.markedEndLocked(), l.target.foreign.checkedTo), l.phase.open() && !l.draining && !l.target.inspecting && !l.awaitsResponseLocked()
+	from, checkedTo, open, byStoredCursor := l.markedEndLocked(), l.target.foreign.checkedTo, l.phase.open(), l.pausedOrDeletedLocked()
+	idle := !l.draining && !l.target.inspecting && !l.awaitsResponseLocked()
+	l.mu.Unlock()
+	if !byStoredCursor {
+		return max(from, checkedTo), open && idle
+	}
+	// The lane's own cursor may be unset, or older than what a failback or a discard has stored.
+	st, ok := mc.view.Lane(l.id)
+	stored, mirror := dstPartOf(l.id, st), l.dstPart()
+	return max(st.Cursor.Dst, checkedTo), idle && ok && !Ended(st) && stored.Topic == mirror.Topic && !stored.ID.Differs(mirror.ID)
 }
 
-// foreignBatch reports a batch that the lane did not write. Markers and a schema registry's NOOP records only count as checked.
-func (mc *mirrorChecks) foreignBatch(l *lane, h batch.Header, noop bool) {
+// noteMirrorEnd sets inheritedTo at the first check.
+func (l *lane) noteMirrorEnd(end int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := &l.target.foreign
+	if !s.listed && !l.opening.local {
+		s.inheritedTo = end
+	}
+	s.listed = true
+}
+
+// inherited reports whether a target offset was written before this process first checked the mirror.
+func (s *targetState) inherited(dst int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return dst < s.foreign.inheritedTo
+}
+
+// foreignBatch reports a batch as another producer's. Markers and harmless batches, such as a schema registry's NOOP records, only count as checked.
+func (mc *mirrorChecks) foreignBatch(l *lane, h batch.Header, harmless bool) {
 	f := model.Foreign{From: h.BaseOffset, To: h.Next()}
-	if !h.Control() && !noop {
+	if !h.Control() && !harmless {
 		f.Records = int64(h.Count)
 	}
-	if n := mc.noteForeign(l, f); n > 0 {
+	if n := mc.noteForeign(l, f); n > 0 && !l.target.inherited(f.From) {
 		mc.metrics.foreign.WithLabelValues(mc.opt.Link, l.id.Topic).Add(float64(n))
 	}
 }

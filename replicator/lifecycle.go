@@ -133,6 +133,11 @@ func (lc *lifecycle) pausingLocked() bool {
 	return lc.departure != nil && lc.departure.state == model.StatePaused
 }
 
+// pausedOrDeletedLocked reports whether the lane is paused, or its source topic is gone. A failover still promotes its mirror.
+func (lc *lifecycle) pausedOrDeletedLocked() bool {
+	return lc.phase == phasePaused || lc.phase == phaseStopped && lc.reason == model.ReasonSourceDeleted
+}
+
 func (lc *lifecycle) recreatedLocked() bool {
 	return lc.phase.stopped() && lc.reason == model.ReasonRecreated
 }
