@@ -21,7 +21,7 @@ func (d *diagnosis) findings() {
 		c := earlier.explaining(f)
 		if c == nil {
 			c = d.addFinding(f)
-		} else if f.Level == model.LevelUnsafe && d.Source != nil && c != d.outage() && !slices.Contains([]string{finding.RunOpen.Name, finding.FailedOver.Name}, f.Kind) {
+		} else if (f.Level == model.LevelUnsafe || f.Kind == finding.GroupRepeats.Name) && d.Source != nil && c != d.outage() && !slices.Contains([]string{finding.RunOpen.Name, finding.FailedOver.Name}, f.Kind) {
 			c.Next = steps(c.Kind, model.AdviceOf(f.Remedy, f.Advice)) // the verdict knows what works without the source
 		}
 		if f.Level == model.LevelUnsafe {
@@ -63,9 +63,12 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 		return shared(f.Subjects, func(lane model.Subject) *model.Cause { return d.ofLane[lane.Label()] })
 	case finding.SourceDeleted.Name, finding.MirrorMissing.Name, finding.TopicMissing.Name:
 		return shared(f.Subjects, d.ofTopic)
-	case finding.GroupUnknown.Name, finding.GroupSuspect.Name, finding.GroupUnreadable.Name, finding.GroupNotSynced.Name, finding.GroupSkips.Name:
+	case finding.GroupUnknown.Name, finding.GroupSuspect.Name, finding.GroupUnreadable.Name, finding.GroupNotSynced.Name, finding.GroupSkips.Name, finding.GroupRepeats.Name:
 		if f.Kind == finding.GroupUnknown.Name && target != nil {
 			return target
+		}
+		if f.Level == model.LevelNote {
+			return nil
 		}
 		return d.explainingGroups(f)
 	case finding.ConfigsDiffer.Name:
