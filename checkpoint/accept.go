@@ -32,6 +32,7 @@ func (s *Syncer) AcceptSkips(ctx context.Context, groups []string, outcomes []ou
 	if err := run.readInputs(ctx, run.selection.want); err != nil { // all selected groups: the Observer forgets those that are not wanted
 		return nil, fmt.Errorf("%w; %s", err, model.CmdRepairGroups.With("GROUP", s.opt.Link).In("", " needs no source"))
 	}
+	run.outcomes = outcomes
 	run.accept = make(map[string]bool, len(groups))
 	var names []string
 	refused := make(map[string]string)
@@ -44,7 +45,7 @@ func (s *Syncer) AcceptSkips(ctx context.Context, groups []string, outcomes []ou
 		run.accept[g] = true
 	}
 	rows, err := run.planGroups(ctx, names)
-	if err == nil && run.findSkips(rows, outcomes) {
+	if err == nil && run.findSkips(rows) {
 		rows, err = run.planGroups(ctx, names)
 	}
 	if err != nil {
@@ -187,12 +188,7 @@ func (run *passRun) acceptStep(plan, result Row, dryRun bool) model.OrderStep {
 		s.Does = fmt.Sprintf("target %s/%d: %s -> %d, for source offset %d; the group has committed %d",
 			plan.DstTopic, plan.Partition, from, plan.Translated, plan.Source, e.committed.Offset)
 	}
-	switch {
-	case plan.Target >= 0 && plan.Translated < plan.Target:
-		s.Does += fmt.Sprintf("; back by %d offsets, which are read again", plan.Target-plan.Translated)
-	case plan.Target >= 0:
-		s.Does += fmt.Sprintf("; forward by %d offsets, which are not read", plan.Translated-plan.Target)
-	}
+	s.Does += run.acceptEffect(plan)
 	if dryRun {
 		return s
 	}

@@ -11,13 +11,13 @@ import (
 
 // findSkips sets run.skips from a first plan of the accepted groups, and reports whether there are any. A group that has another
 // client's commit or a suspect offset to accept has none: one command must not accept two things.
-func (run *passRun) findSkips(rows []Row, outcomes []outcome.Group) bool {
+func (run *passRun) findSkips(rows []Row) bool {
 	run.skips = make(map[groupKey]model.Tally)
 	for group := range eachGroup(rows) {
 		if slices.ContainsFunc(group, run.acceptsOffset) {
 			continue
 		}
-		for _, p := range outcome.Find(outcomes, group[0].Group).Partitions {
+		for _, p := range outcome.Find(run.outcomes, group[0].Group).Partitions {
 			if skips := p.Avoidable(); skips.Records > 0 {
 				run.skips[groupKey{group[0].Group, Key{p.Topic, p.Partition}}] = skips
 			}
@@ -35,6 +35,29 @@ func (run *passRun) findSkips(rows []Row, outcomes []outcome.Group) bool {
 func (run *passRun) acceptsOffset(r Row) bool {
 	base, known := run.bases[r.Group][r.Key]
 	return r.Forget || r.Write && (base.Suspect != nil || r.Target >= 0 && !(known && base.isOwnCommit(r.Target, run.sourceReadAt)))
+}
+
+// acceptEffect returns the clauses that say what a group reads after its offset on the target is replaced.
+func (run *passRun) acceptEffect(plan Row) (effect string) {
+	m := run.lanes[plan.Key].Map
+	if m == nil {
+		return ""
+	}
+	if plan.Target >= 0 {
+		switch o := (outcome.Partition{Map: m}).Of(outcome.Offsets{Source: plan.Source, Translated: plan.Translated, Target: plan.Target}); {
+		case o.Ahead > 0:
+			effect = "; back by " + phrase.GroupedCount(o.Ahead, "record") + ", which it then reads"
+		case o.Behind > 0:
+			effect = "; forward by " + phrase.GroupedCount(o.Behind, "record") + ", which it does not read there"
+		}
+	}
+	stops := func(p outcome.InPartition) bool {
+		return Key{p.Topic, p.Partition} == plan.Key && p.Best < plan.Translated
+	}
+	if !plan.Base.Past.Rewound && slices.ContainsFunc(outcome.Find(run.outcomes, plan.Group).Partitions, stops) {
+		effect += "; it skips records that it has not read on the source"
+	}
+	return effect
 }
 
 // skipStep describes the acceptance of a skip, and its result.

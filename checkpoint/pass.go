@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 )
 
 // passRun is the working state of one pass, or of one call of Accept.
@@ -31,6 +32,7 @@ type passRun struct {
 	lanes        map[Key]Lane // changed only by setLane
 	moved        ownership.Moved
 	skips        map[groupKey]model.Tally // the skips that Accept accepts
+	outcomes     []outcome.Group          // of the groups before Accept
 	accept       map[string]bool          // the groups that Accept plans; nil in a pass
 	unreadable   map[string]error         // source groups that may exist and could not be read
 	// lanesShared says that lanes is also the map of an earlier Pass, which others may be reading.

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
+	"lockstep/config"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
@@ -23,6 +24,7 @@ import (
 // change of one group's offset in one partition. Look plans the moves, and Do commits them.
 type Mover struct {
 	Cluster *kafka.Cluster // the groups' cluster
+	Config  *config.Config // its links are asked what the groups would skip; optional
 	Does    string         // the change, in words
 	Reason  string
 	// Keep stores the old offsets of the moves, and returns the id by which an undo finds them.
@@ -64,7 +66,7 @@ func (m *Mover) Look(ctx context.Context) ([]model.OrderStep, error) {
 	if m.Undoes != nil {
 		m.Undoes.Mention(&m.Plan)
 	}
-	m.Plan.Warnings = append(m.Plan.Warnings, m.Warnings...)
+	m.Plan.Warnings = slices.Concat(m.Plan.Warnings, m.Warnings, m.skipWarnings(ctx))
 	m.records = reset.Peek(ctx, m.Cluster, m.places())
 	return m.Steps(), nil
 }

@@ -175,7 +175,7 @@ func (a *app) newMover(s *sides, side string) (*move.Mover, error) {
 		return nil, err
 	}
 	again := "lockstep offsets undo --link " + s.link.Name + a.ConfigFlags()
-	return &move.Mover{Cluster: cluster, Keep: move.KeepInState(s.link.Name, dst), Again: again}, nil
+	return &move.Mover{Cluster: cluster, Config: s.cfg, Keep: move.KeepInState(s.link.Name, dst), Again: again}, nil
 }
 
 // resetTargets lists what a reset is about.

@@ -43,6 +43,7 @@ func (a *app) restore(cmd *cobra.Command, c *ui.Consent, with func(*archive) (*r
 		return err
 	}
 	r.Reason, r.store, r.Keep, r.Again = c.Reason, v.opened, r.keepInStore, "lockstep snapshot undo"+a.ConfigFlags()
+	r.Config = v.cfg
 	return a.CarryOut(cmd, c, ui.Change{Plan: r.look, Do: r.do, View: r})
 }
 

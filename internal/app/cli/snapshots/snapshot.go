@@ -43,6 +43,7 @@ clusters in the configuration; they need no service.`,
 // archive is the place where snapshots are, with the clusters that they are of. Both are opened when they are asked for.
 type archive struct {
 	standby.Clusters
+	cfg    *config.Config
 	env    *command.Env
 	opened *snapshot.Store
 }
@@ -53,7 +54,7 @@ func (a *app) archive(cmd *cobra.Command) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &archive{env: a.Env, Clusters: standby.NewClusters(cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))}, nil
+	return &archive{cfg: cfg, env: a.Env, Clusters: standby.NewClusters(cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))}, nil
 }
 
 // withArchive returns the RunE of a command that works on the archive, and prints in any format.

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/feature/linkstate"
@@ -30,7 +33,7 @@ func (o *Offline) MoveGroups(ctx context.Context, link string, order model.Order
 	return s.RepairGroups(ctx, order.Groups, order.DryRun)
 }
 
-// carryGroups carries over later commits. If groups can commit again, a dry run starts with a step that has only that warning.
+// carryGroups carries over later commits. If groups can commit again, or would skip records, a dry run starts with a step that only warns.
 func carryGroups(ctx context.Context, s *failover.Standby, order model.Order) ([]model.OrderStep, error) {
 	link := s.Link.Name
 	rows, err := laterCommits(ctx, s)
@@ -42,14 +45,22 @@ func carryGroups(ctx context.Context, s *failover.Standby, order model.Order) ([
 	if !order.DryRun {
 		return steps, carry(ctx, s, rows, steps)
 	}
+	offsets := make(map[string]map[checkpoint.Key]int64)
+	for _, r := range rows {
+		xslices.PutIn(offsets, r.DstGroup, checkpoint.Key{Topic: r.DstTopic, Partition: r.Partition}, r.Translated)
+	}
+	warnings := s.WarnOfSkips(ctx, offsets)
 	for _, group := range order.Groups {
 		if !slices.ContainsFunc(rows, func(r checkpoint.Row) bool { return r.Group == group }) {
 			steps = append(steps, model.OrderStep{Subject: link + ":" + group, Refused: "no group of that name has later commits to carry over"})
 		}
 	}
 	if names := latecommit.Reading(ctx, s); len(names) > 0 {
-		steps = slices.Insert(steps, 0, model.OrderStep{Subject: link, Warning: fmt.Sprintf("%s with members on %s (%s) can commit again: stop them, and repeat this command",
-			phrase.Count(len(names), "group"), s.Src.Name(), phrase.List(names))})
+		warnings = append(warnings, fmt.Sprintf("%s with members on %s (%s) can commit again: stop them, and repeat this command",
+			phrase.Count(len(names), "group"), s.Src.Name(), phrase.List(names)))
+	}
+	if len(warnings) > 0 {
+		steps = slices.Insert(steps, 0, model.OrderStep{Subject: link, Warning: strings.Join(warnings, "; ")})
 	}
 	return steps, nil
 }
@@ -95,4 +106,18 @@ func carry(ctx context.Context, s *failover.Standby, rows []checkpoint.Row, step
 		}
 	}
 	return err
+}
+
+// openWithin bounds how long an optional check waits for a link's state topic.
+const openWithin = 5 * time.Second
+
+// WarnOfSkips is [failover.Standby.WarnOfSkips] for a link that may never have run.
+func (o *Offline) WarnOfSkips(ctx context.Context, link string, offsets map[string]map[checkpoint.Key]int64) []string {
+	opening, done := waiting.Optional(ctx, openWithin)
+	s, err := o.ForFailover(opening, link)
+	done()
+	if err != nil {
+		return nil
+	}
+	return s.WarnOfSkips(ctx, offsets)
 }
