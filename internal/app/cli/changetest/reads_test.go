@@ -38,7 +38,7 @@ func (w *world) warnsOfReads(want ...string) func() error {
 func (w *world) withoutSource() clitest.Runner {
 	text, err := os.ReadFile(w.node.File)
 	file := filepath.Join(w.t.TempDir(), "lockstep.yaml")
-	w.src.check(err, os.WriteFile(file, []byte(strings.ReplaceAll(string(text), w.src.Target.Seeds[0], "127.0.0.1:1")), 0o600))
+	w.src.check(err, os.WriteFile(file, []byte(strings.ReplaceAll(string(text), w.src.Target.Brokers()[0], "127.0.0.1:1")), 0o600))
 	return clitest.New(w.t, cli.Run).With("-c", file)
 }
 
@@ -57,7 +57,12 @@ func (w *world) passEarlyRecord() {
 	w.must("verify", w.link, "--acknowledge", "--reason", "moved early", "--yes")
 	w.await(w.warnsOfReads())
 	w.src.use(orders)
-	w.await(w.warnsOfReads(skipsEarly), w.hasCause("group_misses", true))
+	w.await(w.warnsOfReads(skipsEarly), w.hasCause("group_misses", true), func() error {
+		if at, end := w.dst.committed(orders), kafkatest.End(w.t, w.dst.Target, orders, 0); at != end-1 || end != 8 {
+			return fmt.Errorf("the group is at %d of %d on the target", at, end)
+		}
+		return nil
+	})
 }
 
 const skipsEarly = "warning group_misses only_on_target: reads-t.orders skips 1 record"
