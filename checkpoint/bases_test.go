@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 )
@@ -229,6 +231,8 @@ func TestBases_NewerFormatStopsTheReading(t *testing.T) {
 	}
 }
 
+var goldenPast = outcome.Past{Read: []model.OffsetRange{{To: 90}, {From: 200, To: 230}}, Jump: model.OffsetRange{From: 60, To: 105}, Rewound: true}
+
 // goldenRecords are records as they are written, by file name.
 func goldenRecords() map[string]statelog.Entry {
 	k := groupTopic{"billing/eu", "orders"}
@@ -238,6 +242,7 @@ func goldenRecords() map[string]statelog.Entry {
 			7: {Source: 500, Next: 480, At: start.Add(-time.Hour), Opening: 1, Ahead: true, Suspect: &Suspicion{Source: 0, Since: start.Add(-time.Minute), Forever: true, Why: "it went back by 500, from 500 to 0"}},
 		}),
 		"group_home": encodeBases(k.group, topicSlice{k.topic, 0}, map[int32]Base{0: {Source: 500, Next: 512, At: start, Home: true}}),
+		"group_past": encodeBases(k.group, topicSlice{k.topic, 0}, map[int32]Base{0: {Source: 500, Next: 512, At: start, Past: goldenPast}}),
 		"history":    encodeMoment(k, moment{at: start, slot: 12, unusual: true, partitions: []partitionOffsets{{0, 12_345, 12_339, 12_339, StateSynced}, {7, -1, 480, 480, StateSuspectSource}}}),
 	}
 }
@@ -281,6 +286,10 @@ func readGolden(t *testing.T, name string, e statelog.Entry) {
 		}
 	case "group_home":
 		if got := b.All()["billing/eu"][orders]; !got.Home || got.Next != 512 {
+			t.Errorf("read as %+v", got)
+		}
+	case "group_past":
+		if got := b.All()["billing/eu"][orders]; !got.Past.Equal(goldenPast) {
 			t.Errorf("read as %+v", got)
 		}
 	case "history":

@@ -14,9 +14,12 @@ func (pp *partitionPlan) noteJump() {
 	if pp.base.Suspect.Source >= 0 || pp.row.Source <= pp.base.Source || pp.group.accept {
 		return
 	}
-	jump := model.OffsetRange{From: pp.base.Source, To: pp.row.Source}
+	jump, m := model.OffsetRange{From: pp.base.Source, To: pp.row.Source}, pp.lane.Map
 	if earlier := pp.past.Jump; earlier.From < earlier.To {
 		jump.From = min(jump.From, earlier.From)
+	}
+	if !pp.base.Ahead && !pp.past.Rewound && m.Records(pp.base.Next, m.Translate(pp.base.Source).Offset) > 0 {
+		jump = model.OffsetRange{} // the lost offset was one of another log, as before the topic was recreated
 	}
 	pp.past.Jump = jump
 	pp.row.Base.Past = pp.past // the base is stored even if the target accepts no commit
