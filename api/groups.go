@@ -44,6 +44,8 @@ type Group struct {
 	// wait for now; "" when none is held.
 	Pipeline bool   `json:"pipeline,omitempty"`
 	WaitsFor string `json:"waits_for,omitempty"`
+	// Outcome is nil if it is not known.
+	Outcome *model.ReadOutcome `json:"outcome,omitempty"`
 }
 
 // Aside reports whether a group is excluded, or has no committed offset in the link's topics.
@@ -91,6 +93,8 @@ type GroupPosition struct {
 	// HeldOffset is the source offset that TranslatedOffset was translated from, if that is not SourceOffset: a pipeline waits for
 	// its output, or the source's log was truncated.
 	HeldOffset *int64 `json:"held_offset,omitempty"`
+	// Outcome is nil if it is not known. Its remedy is that of the group's.
+	Outcome *model.ReadOutcome `json:"outcome,omitempty"`
 }
 
 // Alarm is a problem with a group's consumption that needs attention.

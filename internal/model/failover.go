@@ -186,6 +186,14 @@ type GroupOutcome struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
+// ReadOutcome is what a group would skip and read again after a failover now, in one partition or in all. Lag is not a skip.
+type ReadOutcome struct {
+	Skips   Tally  `json:"skips"`
+	Repeats int64  `json:"repeats"`
+	Cause   string `json:"cause,omitempty"`
+	Remedy  string `json:"remedy,omitempty"`
+}
+
 // The states of a GroupOutcome besides those of a synced group.
 const (
 	GroupActiveOnSource = "active_on_source" // the group was still consuming on the source when the run stopped waiting

@@ -74,7 +74,7 @@ func TestCSV_SaysWhatTheTableQualifies(t *testing.T) {
 		"lag":                 {",seconds,seconds_at_least\n", ",3,7,true\n", ",2,1,false\n"},
 		"lag --groups":        {",seconds,alarms,seconds_at_least\n", ",3,7,,true\n", ",2,1,,false\n"},
 		"lag --group billing": {",seconds,seconds_at_least\n", ",3,7,true\n", ",0,0,false\n"},
-		"groups list":         {",age_seconds,lag_seconds_at_least\n", ",3,7,-,-,true\n", ",2,1,-,-,false\n"},
+		"groups list":         {",age_seconds,lag_seconds_at_least,skips,skips_count,repeats\n", ",3,7,-,-,true,-,-,-\n", ",2,1,-,-,false,-,-,-\n"},
 	} {
 		out, _, _ := lockstep(t).With("-o", "csv", "--server", url).Run(strings.Fields(line)...)
 		mustContain(t, out, want...)

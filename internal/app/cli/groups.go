@@ -40,7 +40,8 @@ func (a *app) groupsListCommand() *cobra.Command {
 		Short: "List the source's consumer groups and their sync state",
 		Long: `List the source's consumer groups and their sync state. LAG is the number of unread source
 offsets, and LAG-TIME the age of the oldest. REREAD is how many records a group would read twice
-after a failover now. AGE is the time since its committed offsets were fetched.` + offlineGroups,
+after a failover now. SKIPS, which appears only if a group has any, is how many it would never read
+for another reason than lag. AGE is the time since its committed offsets were fetched.` + offlineGroups,
 		Example: `  lockstep groups list --sort lag
   lockstep groups list --state moved_on_target`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -62,8 +63,12 @@ after a failover now. AGE is the time since its committed offsets were fetched.`
 			}
 			slices.SortStableFunc(out.Groups, compare)
 			out.Total = len(out.Groups)
-			if err := a.Print(out, a.groupsTable(out.Groups)); err != nil || len(out.Groups) > 0 || a.Output != "table" {
+			if err := a.Print(out, a.groupsTable(out.Groups)); err != nil || a.Output != "table" {
 				return err
+			}
+			if len(out.Groups) > 0 {
+				a.explainSkips(out.Groups)
+				return nil
 			}
 			return a.explainNoGroups(cmd, command.Link(cmd))
 		},
@@ -160,16 +165,25 @@ func (a *app) groupsTable(groups []api.Group) *ui.Table {
 			name = g.Link + ":" + name
 		}
 		t.Add(cmp.Or(name, `""`), g.State, cmp.Or(g.Type, "-"), strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.LagTime(g.LagSeconds, g.LagAtLeast),
-			ui.Offset(g.RecordsAgain), ui.Seconds(g.AgeSeconds), alarmsText(g.Alarms))
+			rereadText(g.RecordsAgain, g.Outcome), ui.Seconds(g.AgeSeconds), alarmsText(g.Alarms))
+	}
+	if slices.ContainsFunc(groups, func(g api.Group) bool { return wouldSkip(g.Outcome) }) {
+		at := slices.Index(t.Head, "REREAD")
+		t.Head = slices.Insert(t.Head, at, "SKIPS")
+		for i, g := range groups {
+			t.Rows[i] = slices.Insert(t.Rows[i], at, skipsText(g.Outcome))
+		}
 	}
 	return t
 }
 
 func groupsCSV(groups []api.Group) *ui.Table {
 	t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "TYPE", "PARTITIONS", "LAG", "LAG SECONDS", "AGAIN", "AGE SECONDS", "LAG SECONDS AT LEAST"}}
+	t.Head = append(t.Head, outcomeHead()...)
 	for _, g := range groups {
-		t.Add(g.Link, g.Group, g.State, g.Type, strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.Decimal(g.LagSeconds), ui.Offset(g.RecordsAgain), ui.Decimal(g.AgeSeconds),
-			ui.AtLeast(g.LagSeconds, g.LagAtLeast))
+		row := []string{g.Link, g.Group, g.State, g.Type, strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.Decimal(g.LagSeconds), ui.Offset(g.RecordsAgain), ui.Decimal(g.AgeSeconds),
+			ui.AtLeast(g.LagSeconds, g.LagAtLeast)}
+		t.Add(append(row, outcomeCells(g.Outcome)...)...)
 	}
 	return t
 }
@@ -178,8 +192,8 @@ func (a *app) groupsShowCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show [LINK] GROUP",
 		Short: "Show a group's committed offsets on source and target",
-		Long: `Show a group's committed offsets on source and target, and the remedy for those that are not in
-sync.` + offlineGroups,
+		Long: `Show a group's committed offsets on source and target, how many records it would skip or read again
+after a failover now, and the remedy. Only a running service counts the skipped records.` + offlineGroups,
 		Example:           `  lockstep groups show billing`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: a.completeGroups,
@@ -212,7 +226,7 @@ func (a *app) printGroups(name string, groups []api.GroupDetail) error {
 	case a.Output == "json":
 		return ui.Usage(fmt.Errorf("%d links have a group %q: name one with --link", len(groups), name))
 	case a.Output == "csv":
-		return a.Print(nil, positionsTable(groups...))
+		return a.Print(nil, positionsCSV(groups))
 	}
 	for i, g := range groups {
 		if i > 0 {
@@ -235,7 +249,11 @@ func (a *app) printGroups(name string, groups []api.GroupDetail) error {
 
 func groupTable(g api.GroupDetail) *ui.Table {
 	t := &ui.Table{Head: []string{"GROUP", g.Link + ":" + g.Group.Group}}
-	t.Add("state", g.State)
+	if wouldSkip(g.Outcome) {
+		t.Add("state", g.State+", but it would skip records")
+	} else {
+		t.Add("state", g.State)
+	}
 	if g.Detail != "" {
 		t.Add("detail", g.Detail)
 	}
@@ -254,20 +272,35 @@ func groupTable(g api.GroupDetail) *ui.Table {
 	t.Add("type", cmp.Or(g.Type, "-"))
 	t.Add("state on source, target", cmp.Or(g.SourceState, "-")+", "+cmp.Or(g.TargetState, "-"))
 	t.Add("behind on the source", ui.BehindText(g.LagRecords, g.LagSeconds, g.LagAtLeast))
-	t.Add("would read again", ui.Offset(g.RecordsAgain))
+	addOutcome(t, g.Group)
 	t.Add("age of these offsets", ui.Seconds(g.AgeSeconds))
 	return t
 }
 
-func positionsTable(groups ...api.GroupDetail) *ui.Table {
-	t := &ui.Table{Head: []string{"TOPIC", "PARTITION", "SOURCE", "TRANSLATED", "TARGET", "STATE", "LAG", "AGAIN"}, Labels: map[string]string{"AGAIN": "REREAD"}}
+func positionsTable(g api.GroupDetail) *ui.Table {
+	t := &ui.Table{Head: append(positionHead(), "SKIPS", "REREAD")}
+	for _, p := range g.Positions {
+		t.Add(append(positionCells(p), skipsText(p.Outcome), rereadText(p.RecordsAgain, p.Outcome))...)
+	}
+	return t
+}
+
+func positionsCSV(groups []api.GroupDetail) *ui.Table {
+	t := &ui.Table{Head: slices.Concat(positionHead(), []string{"AGAIN"}, outcomeHead())}
 	for _, g := range groups {
 		for _, p := range g.Positions {
-			t.Add(p.Topic, strconv.Itoa(int(p.Partition)), ui.Offset(p.SourceOffset), ui.Offset(p.TranslatedOffset), ui.Offset(p.TargetOffset), p.State,
-				ui.Offset(p.LagRecords), ui.Offset(p.RecordsAgain))
+			t.Add(slices.Concat(positionCells(p), []string{ui.Offset(p.RecordsAgain)}, outcomeCells(p.Outcome))...)
 		}
 	}
 	return t
+}
+
+func positionHead() []string {
+	return []string{"TOPIC", "PARTITION", "SOURCE", "TRANSLATED", "TARGET", "STATE", "LAG"}
+}
+
+func positionCells(p api.GroupPosition) []string {
+	return []string{p.Topic, strconv.Itoa(int(p.Partition)), ui.Offset(p.SourceOffset), ui.Offset(p.TranslatedOffset), ui.Offset(p.TargetOffset), p.State, ui.Offset(p.LagRecords)}
 }
 
 // positionTroubles prints what was seen at positions, those with the same words together, and leaves out what is said of

@@ -71,14 +71,17 @@ interface Difference {
   effect?: string; destroys?: boolean;
 }
 interface Diff { kinds: { kind: string; condition: string; why: string; remedy: string }[]; differences: Difference[] }
+interface Tally { records: number; count: string }
+interface ReadOutcome { skips: Tally; repeats: number; cause?: string; remedy?: string }
 interface Group extends Advice {
   group: string; target_group: string; state: string; source_state: string; target_state: string; partitions: Counts;
   lag_records: number | null; lag_seconds: number | null; lag_at_least?: boolean; records_again: number | null; age_seconds: number | null;
-  alarms?: { kind: string; severity: string; detail: string }[]; waits_for?: string;
+  alarms?: { kind: string; severity: string; detail: string }[]; waits_for?: string; outcome?: ReadOutcome;
 }
 interface GroupOffset extends Advice {
   topic: string; partition: number; state: string; translation: string;
   source_offset: number | null; translated_offset: number | null; target_offset: number | null; lag_records: number | null;
+  records_again: number | null; outcome?: ReadOutcome;
 }
 
 interface Mismatch {
@@ -117,9 +120,10 @@ interface Transactions {
   summary: string; at_risk?: (CopiedRange & { records: number; transactional: boolean; at_least?: boolean })[];
   partial?: { producer_id: number; epoch: number; exact: boolean; copied: CopiedRange[]; missing: SourceRange[] }[];
 }
+interface GroupOutcome { group: string; state: string; detail: string; again?: number; skips?: Tally; remedy?: string }
 interface Plan {
   link: string; kind: RunKind | 'discard'; at: string; safe: string; options?: FailoverOptions; findings?: Finding[]; causes?: Cause[]; steps: FailoverStep[];
-  because: string[] | null; rpo: Risk[] | null; groups?: { group: string; state: string; detail: string; again?: number }[]; clients?: string;
+  because: string[] | null; rpo: Risk[] | null; groups?: GroupOutcome[]; moves?: { groups: number }; clients?: string;
   transactions?: Transactions;
 }
 interface Run { id: string; state: string; by?: string; reason?: string; began: string; ended?: string; plan: Plan; unsealed?: string[] }

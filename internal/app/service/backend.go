@@ -44,9 +44,13 @@ func (b *nodeBackend) link(name string) (*link, error) {
 		return nil, err
 	}
 	if r.link == nil {
-		return nil, api.NotFound("lockstep status shows why", "link %q is stopped: %v", name, r.err)
+		return nil, notConstructedError(r)
 	}
 	return r.link, nil
+}
+
+func notConstructedError(r *running) error {
+	return api.NotFound("lockstep status shows why", "link %q is stopped: %v", r.cfg.Name, r.err)
 }
 
 func (b *nodeBackend) Links(context.Context) ([]api.Link, error) {
@@ -203,20 +207,37 @@ func stoppedError(r *running) error {
 
 // Groups implements api.GroupReader.
 func (b *nodeBackend) Groups(_ context.Context, name string) ([]api.Group, error) {
-	l, err := b.link(name)
+	v, err := b.judgedGroups(name)
 	if err != nil {
 		return nil, err
 	}
-	return l.groupView().All(), nil
+	return v.All(), nil
 }
 
 // Group implements api.GroupReader.
 func (b *nodeBackend) Group(_ context.Context, name, group string) (api.GroupDetail, error) {
-	l, err := b.link(name)
+	v, err := b.judgedGroups(name)
 	if err != nil {
 		return api.GroupDetail{}, err
 	}
-	return l.groupView().One(group)
+	return v.One(group)
+}
+
+// judgedGroups returns a link's groups, with what they would skip and repeat.
+func (b *nodeBackend) judgedGroups(name string) (apiview.Groups, error) {
+	r, err := b.running(name)
+	if err != nil {
+		return apiview.Groups{}, err
+	}
+	if r.link == nil {
+		return apiview.Groups{}, notConstructedError(r)
+	}
+	v := r.link.groupView()
+	if r.syncs() {
+		judged := r.judge(r.status())
+		v.Outcomes, v.Judged = judged.groups, judged.hasGroups
+	}
+	return v, nil
 }
 
 // GroupHistory implements api.GroupReader.

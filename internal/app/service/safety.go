@@ -19,6 +19,8 @@ type judgement struct {
 	safety   api.Safety
 	findings []model.Finding
 	groups   []outcome.Group // those that would skip or repeat records
+	// hasGroups says that the groups were judged, so that those which are not in groups skip and repeat nothing.
+	hasGroups bool
 }
 
 // judge reports whether a failover would be safe now. It applies the failover plan's checks to this node's cached state, and
@@ -55,7 +57,7 @@ func (r *running) judge(s replicator.LinkStatus) judgement {
 		records, asOf := picture.Missing()
 		out.SourceDown = &api.SourceDown{LastSeen: asOf.UTC(), Records: records}
 	}
-	return judgement{out, found, groups}
+	return judgement{out, found, groups, picture.Link.Groups.Sync}
 }
 
 // missingInput says what the verdict still waits for after this node started to lead, "" for nothing.

@@ -8,6 +8,12 @@ export const number = (n) => (n == null ? UNKNOWN : Math.round(n).toLocaleString
 /** @param {number} n @param {string} noun @param {string} plural */
 export const count = (n, noun, plural = `${noun}s`) => `${number(n)} ${n === 1 ? noun : plural}`;
 
+/** The words before a count that is not exact, with a space. @param {Tally} tally */
+export const qualifier = (tally) => (tally.records > 0 && { at_most: 'up to ', estimate: 'about ' }[tally.count]) || '';
+
+/** @param {Tally | undefined} of */
+export const tally = (of) => (of ? qualifier(of) + number(of.records) : UNKNOWN);
+
 /** Offsets have no separators, so that they can be pasted into a command. @param {number | null} n */
 export const offset = (n) => (n == null || n < 0 ? '–' : String(n));
 

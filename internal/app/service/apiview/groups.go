@@ -6,6 +6,7 @@ import (
 	"lockstep/api"
 	"lockstep/checkpoint"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/offsetsync"
 )
 
@@ -19,6 +20,9 @@ type Groups struct {
 	// Paused is set if the link is paused. The pause, not groups.sync, is then the reason why no offsets are committed.
 	Paused bool
 	Now    time.Time
+	// Outcomes are the groups that would skip or repeat records, in the order of their names. Without Judged, that is not known.
+	Outcomes []outcome.Group
+	Judged   bool
 }
 
 // All returns every group.
@@ -75,7 +79,7 @@ func (v Groups) group(s checkpoint.Summary) api.Group {
 		}
 	}
 	g.LagRecords, g.LagSeconds, g.LagAtLeast = api.Known(s.LagRecords), api.Seconds(s.LagSeconds), s.LagAtLeast
-	g.Pipeline, g.WaitsFor = s.Rows[0].Pipeline, s.Waits()
+	g.Pipeline, g.WaitsFor, g.Outcome = s.Rows[0].Pipeline, s.Waits(), v.groupOutcome(s)
 	if v.Alarms != nil {
 		g.Alarms = apiAlarms(v.Alarms.Of(s.Group))
 	}
@@ -98,7 +102,7 @@ func (v Groups) remedy(state checkpoint.State, group checkpoint.Summary) model.A
 func (v Groups) position(group checkpoint.Summary, r checkpoint.Row) api.GroupPosition {
 	p := api.GroupPosition{Topic: r.Topic, Partition: r.Partition, TargetTopic: r.DstTopic, SourceOffset: api.Known(r.Source),
 		TranslatedOffset: api.Known(r.Translated), TargetOffset: api.Known(r.Target), Translation: api.OffsetUnknown,
-		State: string(r.State), Detail: r.Detail, Remedy: v.remedy(r.State, group).String(), Metadata: r.Metadata}
+		State: string(r.State), Detail: r.Detail, Remedy: v.remedy(r.State, group).String(), Metadata: r.Metadata, Outcome: v.partitionOutcome(r)}
 	if r.Resume != nil {
 		p.HeldOffset = api.Known(r.Resume.Offset)
 	}
