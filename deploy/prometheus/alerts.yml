@@ -245,6 +245,14 @@ groups:
           summary: "{{ $labels.link }}: {{ $value }} consumer groups are {{ $labels.state }}"
           description: Their committed offsets are not synced to the target. lockstep groups list shows which groups, and lockstep groups show why.
           runbook_url: https://lockstep.example/docs/groups.md#states
+      - alert: LockstepGroupSkips
+        expr: max by (link) (lockstep_failover_skipped_records) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.link }}: consumer groups would skip up to {{ $value }} records after a failover"
+          description: The cause is not lag, and the groups may be synced. lockstep groups list shows which groups, and lockstep groups show the cause and the remedy.
+          runbook_url: https://lockstep.example/docs/groups.md#what-a-group-will-read
       - alert: LockstepGroupsOld
         expr: |
           max by (link) (lockstep_group_checkpoint_age_seconds) > 60 unless on (link) lockstep_link_staging

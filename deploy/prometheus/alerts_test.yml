@@ -26,6 +26,8 @@ tests:
       - {series: 'lockstep_build_info{instance="n2", version="2"}', values: 1x70}
       - {series: 'lockstep_failover_safe{instance="n1", link="dr"}', values: 1x9 stale}
       - {series: 'lockstep_failover_safe{instance="n2", link="dr"}', values: _x10 0 1x59}
+      - {series: 'lockstep_failover_skipped_records{instance="n2", link="dr"}', values: _x10 0x59}
+      - {series: 'lockstep_failover_repeated_records{instance="n2", link="dr"}', values: _x10 0x59}
       - {series: 'lockstep_lane_lag_seconds{instance="n1", link="dr"}', values: 40x9 90 90 40x58}
       - {series: 'lockstep_lane_lag_seconds{instance="n2", link="dr"}', values: 40x70}
       - {series: 'lockstep_lane_lag_records{instance="n1", link="dr"}', values: 5x70}
@@ -270,6 +272,21 @@ tests:
           - {value: 1, labels: '{alertname="LockstepSchemaSyncFailing", link="dr"}'}
           - {value: 1, labels: '{alertname="LockstepSchemasNotCompared", link="dr"}'}
           - {value: 1, labels: '{alertname="LockstepSnapshotsOld", cluster="primary"}'}
+
+  - name: a group would skip records until it is repaired, while others catch up or only read again
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_failover_skipped_records{instance="n1", link="dr"}', values: 30x9 stale}
+      - {series: 'lockstep_failover_skipped_records{instance="n2", link="dr"}', values: _x10 30x19 0x40}
+      - {series: 'lockstep_failover_skipped_records{instance="n1", link="catches-up"}', values: 240-20x12 0x57}
+      - {series: 'lockstep_failover_skipped_records{instance="n1", link="repeats"}', values: 0x70}
+      - {series: 'lockstep_failover_repeated_records{instance="n1", link="repeats"}', values: 899x70}
+    promql_expr_test:
+      - {eval_time: 14m, expr: *fired}
+      - {eval_time: 16m, expr: *fired, exp_samples: &skips [{value: 1, labels: '{alertname="LockstepGroupSkips", link="dr"}'}]}
+      - {eval_time: 31m, expr: 'ALERTS{alertstate="firing"}'}
+      - {eval_time: 70m, expr: *fired, exp_samples: *skips}
 
   - name: a mismatch keeps firing while the leader changes, and ends once it is acknowledged
     interval: 1m

@@ -2,7 +2,9 @@ package service
 
 import (
 	"math"
+	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -10,6 +12,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 )
 
 var (
@@ -20,6 +23,15 @@ var (
 	descClusterUp    = prometheus.NewDesc("lockstep_link_cluster_up", "1 while this node can read the metadata of the link's source or target, else 0. Absent for an idle or stopped link.", []string{"link", "side"}, nil)
 	descClusterInfo  = prometheus.NewDesc("lockstep_link_cluster_info", "Always 1; names the link's source or target.", []string{"link", "side", "cluster"}, nil)
 	descFailoverSafe = prometheus.NewDesc("lockstep_failover_safe", "1 while a failover of the link would be safe, 0 while it would not.", []string{"link"}, nil)
+
+	descSkipped = prometheus.NewDesc("lockstep_failover_skipped_records",
+		"Records that the link's groups would never read after a failover now, apart from the lag; an upper bound.", []string{"link"}, nil)
+	descRepeated = prometheus.NewDesc("lockstep_failover_repeated_records",
+		"Records that the link's groups would read again after a failover now.", []string{"link"}, nil)
+	descGroupSkipped = prometheus.NewDesc("lockstep_group_skipped_records",
+		"The group's part of lockstep_failover_skipped_records; absent if it has none.", []string{"link", "group"}, nil)
+	descGroupRepeated = prometheus.NewDesc("lockstep_group_repeated_records",
+		"The group's part of lockstep_failover_repeated_records; absent if it has none.", []string{"link", "group"}, nil)
 
 	descOffsetsTopics = prometheus.NewDesc("lockstep_offsets_topics",
 		"Topics of a link with offsets: preserve, by how their target offsets compare with the source's.", []string{"link", "state"}, nil)
@@ -40,7 +52,7 @@ type linkCollector struct{ links *links }
 // Describe implements prometheus.Collector.
 func (linkCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descFailedOver, descWaveTopics, descSplitBrain, descFailoverSafe, descStaging, descClusterUp, descClusterInfo,
-		descOffsetsTopics, descOffsetsShift, descCutAge, descCutLeftOut, descCutPending} {
+		descSkipped, descRepeated, descGroupSkipped, descGroupRepeated, descOffsetsTopics, descOffsetsShift, descCutAge, descCutLeftOut, descCutPending} {
 		ch <- d
 	}
 }
@@ -83,11 +95,35 @@ func (r *running) collectFailover(gauge linkGauge) {
 	if r.cfg.Staging() {
 		gauge(descStaging, 1)
 	} else if r.syncs() {
-		verdict := r.judge(r.status()).safety
-		if safe, known := map[string]float64{"yes": 1, "no": 0}[verdict.Answer]; known {
+		judged := r.judge(r.status())
+		if safe, known := map[string]float64{"yes": 1, "no": 0}[judged.safety.Answer]; known {
 			gauge(descFailoverSafe, safe)
 		}
+		if judged.hasGroups {
+			collectOutcomes(gauge, judged.groups)
+		}
 	}
+}
+
+// collectOutcomes exports the link's sums, and series only for the groups that add to them.
+func collectOutcomes(gauge linkGauge, groups []outcome.Group) {
+	var skipped, repeated int64
+	for _, g := range groups {
+		name := g.Name
+		if !utf8.ValidString(name) { // as in the other series of groups: a label must be valid UTF-8
+			name = strconv.Quote(name)
+		}
+		if n := g.Skips().Records; n > 0 {
+			gauge(descGroupSkipped, float64(n), name)
+			skipped += n
+		}
+		if n := g.Repeats(); n > 0 {
+			gauge(descGroupRepeated, float64(n), name)
+			repeated += n
+		}
+	}
+	gauge(descSkipped, float64(skipped))
+	gauge(descRepeated, float64(repeated))
 }
 
 func collectOffsets(gauge linkGauge, o *model.Offsets) {
