@@ -13,11 +13,17 @@ func (e *Env) Addressed(causes ...model.Cause) []model.Cause {
 	for i := range causes {
 		steps := slices.Clone(causes[i].Next)
 		for j, step := range steps {
-			if args, ok := strings.CutPrefix(step.Command, "lockstep "); ok {
-				steps[j].Command = e.Line(args)
-			}
+			steps[j].Command = e.AddressedCommand(step.Command)
 		}
 		causes[i].Next = steps
 	}
 	return causes
+}
+
+// AddressedCommand is [Env.Addressed] for one command line. That of another program stays as it is.
+func (e *Env) AddressedCommand(line string) string {
+	if args, ok := strings.CutPrefix(line, "lockstep "); ok {
+		return e.Line(args)
+	}
+	return line
 }

@@ -280,6 +280,7 @@ func (a *app) execute(ctx context.Context, d api.FailoverKeeper, link string, re
 			writeSteps(a.Stdout, run.Plan.Steps, true)
 		}
 		fmt.Fprintln(a.Stdout)
+		run.Plan.Groups = a.addressedGroups(run.Plan.Groups)
 		view.writeOutcome(a.Stdout, run)
 	}
 	return run, err

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
@@ -114,7 +115,7 @@ func (a *aftermath) takeCounted(losses []api.Loss) {
 }
 
 func (a *app) writeAftermath(after aftermath) {
-	after.Run.Plan.RPO = after.table
+	after.Run.Plan.RPO, after.Run.Plan.Groups = after.table, a.addressedGroups(after.Run.Plan.Groups)
 	writeRun(a.Stdout, after.Run)
 	if loss := after.Loss; loss != nil {
 		ui.WriteItem(a.Stdout, loss.Detail)
@@ -145,6 +146,10 @@ func follower(run model.FailoverRun, runs []model.FailoverRun) *model.FailoverRu
 
 // writeFollowed prints a failover and its follower. It shows both counts, since a failback finds only what the old source still has.
 func writeFollowed(w io.Writer, run, next model.FailoverRun) {
+	run.Plan.Groups = xslices.Map(run.Plan.Groups, func(g model.GroupOutcome) model.GroupOutcome {
+		g.Remedy = "" // it applied only while the failover was in effect
+		return g
+	})
 	if next.Plan.Kind == model.KindDiscard {
 		run.Plan.RPO = nil
 		writeRun(w, run)

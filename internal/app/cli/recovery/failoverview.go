@@ -129,23 +129,6 @@ func bytesOrUnknown(n *int64) string {
 	return ui.HumanBytes(float64(*n))
 }
 
-// writeGroups prints the groups that will not simply resume at their committed offsets.
-func writeGroups(w io.Writer, gs []model.GroupOutcome) {
-	if len(gs) == 0 {
-		return
-	}
-	t := &ui.Table{Head: []string{"GROUP", "STATE", "READS AGAIN", "DETAIL"}}
-	for i, g := range gs {
-		if i == ui.MaxSteps {
-			t.Add(fmt.Sprintf("and %d more", len(gs)-i), "", "", "-o json lists all")
-			break
-		}
-		t.Add(g.Group, g.State, phrase.Grouped(g.Again), g.Detail)
-	}
-	_ = t.Write(w) // as above
-	fmt.Fprintln(w)
-}
-
 // writeClients shows which applications must be restarted.
 func writeClients(w io.Writer, clients string) {
 	if clients == "" {
@@ -180,6 +163,7 @@ func (a *app) showFailoverRun(run model.FailoverRun) error {
 	if a.Output == "json" {
 		return a.Print(api.FailoverRunAnswer{Schema: api.Schema, Run: run}, nil)
 	}
+	run.Plan.Groups = a.addressedGroups(run.Plan.Groups)
 	writeRun(a.Stdout, run)
 	return nil
 }

@@ -19,7 +19,7 @@ func (a *app) addressed(p model.FailoverPlan) model.FailoverPlan {
 	if p.Causes == nil { // from a service of an older version
 		p.Causes = diagnosis.OfSentences(p)
 	}
-	p.Causes = a.Addressed(p.Causes...)
+	p.Causes, p.Groups = a.Addressed(p.Causes...), a.addressedGroups(p.Groups)
 	return p
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/api"
+	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/failover/failback"
 	"lockstep/internal/app/service/diagnosis"
@@ -187,6 +188,7 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	if slices.ContainsFunc(p.Groups, func(g model.GroupOutcome) bool { return g.State == model.GroupActiveOnSource }) {
 		a.writeCarry(w, p.Link)
 	}
+	a.writeRepair(w, p)
 	writeRestart(w, clients, l.Target, l.TargetBrokers)
 	if len(p.Options.Topics) == 0 && !a.Short() { // the short form does not name those that cannot
 		ui.WriteHanging(w, "      ", "or move their bootstrap address there, for those that can follow")
@@ -197,6 +199,20 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 		when = "then make " + l.Source + " the standby"
 	}
 	ui.WriteNext(w, when, a.Line("failback run", p.Link))
+}
+
+// writeRepair names the command for the groups that have a remedy. It must precede their start, since it cannot move a group with members.
+func (a *app) writeRepair(w io.Writer, p model.FailoverPlan) {
+	const named = 3
+	groups := xslices.Filter(p.Groups, func(g model.GroupOutcome) bool { return g.Remedy != "" })
+	if len(groups) == 0 {
+		return
+	}
+	args := "--all"
+	if len(groups) <= named {
+		args = strings.Join(xslices.Map(groups, func(g model.GroupOutcome) string { return checkpoint.GroupArgument(g.Group) }), " ")
+	}
+	ui.WriteNext(w, "before the groups that skip or repeat records start, move them", a.Line("groups repair", args, "--link", p.Link))
 }
 
 func writeRestart(w io.Writer, clients, cluster string, brokers []string) {

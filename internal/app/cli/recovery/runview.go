@@ -11,7 +11,6 @@ import (
 	"lockstep/failover/failback"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/finding"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
 
@@ -84,17 +83,7 @@ func writeAttention(w io.Writer, run model.FailoverRun) {
 			ui.WriteHanging(w, "warning: ", s.Warning)
 		}
 	}
-	const shown = 3
-	groups := run.Plan.Groups
-	for _, g := range groups[:min(len(groups), shown)] {
-		if g.Again > 0 {
-			g.State += ", reads " + phrase.GroupedCount(g.Again, "record") + " again"
-		}
-		ui.WriteHanging(w, "group ", g.Group+" ("+g.State+"): "+g.Detail)
-	}
-	if len(groups) > shown {
-		ui.Printf(w, "and %s; lockstep %s status %s lists them\n", phrase.Count(len(groups)-shown, "more group"), run.Plan.Kind.Command(), run.Plan.Link)
-	}
+	writeGroupsBriefly(w, run.Plan)
 }
 
 func (v *runView) writeOutcome(w io.Writer, run model.FailoverRun) {
@@ -121,7 +110,7 @@ func (v *runView) writeEffects(w io.Writer, p model.FailoverPlan) {
 	for _, write := range []func(io.Writer){
 		func(w io.Writer) { writeRisks(w, p) },
 		func(w io.Writer) { writeTransactions(w, p.Transactions) },
-		func(w io.Writer) { writeGroups(w, p.Groups) },
+		func(w io.Writer) { writeAllGroups(w, p) },
 		func(w io.Writer) { writeClients(w, p.Clients) },
 	} {
 		var text strings.Builder

@@ -166,9 +166,7 @@ func (p shortPlan) writeEffects(w io.Writer) {
 	}
 	writeUncounted(w, p.FailoverPlan)
 	writeTail(w, model.FailoverRun{Plan: p.FailoverPlan})
-	if again := xslices.Filter(p.Groups, func(g model.GroupOutcome) bool { return g.Again > 0 }); len(again) > 0 {
-		ui.WriteHanging(w, "would read records again: ", phrase.List(xslices.Map(again, func(g model.GroupOutcome) string { return g.Group + " (" + phrase.Grouped(g.Again) + ")" })))
-	}
+	writePlannedGroups(w, p.FailoverPlan)
 	writeTransactionsBriefly(w, p.Transactions)
 }
 

@@ -3,7 +3,7 @@
 import { causeCards } from '../causes.js';
 import { copyable } from '../copy.js';
 import { h } from '../dom.js';
-import { between, bytes, count, number, seconds, time } from '../format.js';
+import { between, bytes, count, number, seconds, tally, time } from '../format.js';
 import { live } from '../live.js';
 import { advice, badge, headline, href, icon, muted, name, notice, table, toneOf } from '../widgets.js';
 
@@ -130,15 +130,27 @@ function transactionTables({ transactions }) {
 }
 
 /** @param {Plan} plan */
-function groupTable({ groups = [] }) {
+function groupTable(plan) {
+  const skipped = (/** @type {GroupOutcome} */ g) => g.skips?.records ?? 0;
+  const groups = [...plan.groups ?? []].sort((a, b) => skipped(b) - skipped(a));
   return [
-    groups.length > 0 && table('Groups that do not resume at their committed offsets', groups.slice(0, MAX_ROWS), (g) => g.group, [
+    groups.length > 0 && table('Groups that skip or repeat records, or do not resume at their committed offsets', groups.slice(0, MAX_ROWS), (g) => g.group, [
       { title: 'Group', cell: (g) => name(g.group) },
-      { title: 'State', cell: (g) => [badge(g.state), advice(g)] },
+      { title: 'State', cell: (g) => [badge(g.state), skipped(g) > 0 && [' ', badge('warning', 'skips records')], advice(g)] },
+      groups.some(skipped) && { title: 'Skips', numeric: true, cell: (g) => (g.skips ? tally(g.skips) : number(0)) },
       { title: 'Reads again', numeric: true, cell: (g) => number(g.again ?? 0) },
     ]),
     more(groups),
+    resumingGroups(plan),
   ];
+}
+
+/** Counts the groups that are not listed, if the plan is safe or the run has committed all offsets. @param {Plan} plan */
+function resumingGroups({ safe, steps, moves, groups = [] }) {
+  const n = (moves?.groups ?? 0) - new Set(groups.map((g) => g.group)).size;
+  const state = steps.find((step) => step.name === 'groups')?.state;
+  return n > 0 && (state ? state === 'done' : safe === 'yes') &&
+    muted(`${count(n, groups.length ? 'other group' : 'group')} ${n === 1 ? 'resumes at its' : 'resume at their'} committed offsets.`);
 }
 
 /** The steps of a plan, or with their states those of a run. @param {FailoverStep[]} steps */
