@@ -277,6 +277,7 @@ func fieldNotes() map[string]string {
 			"- `resume`: lifts the pause of the link or `topics`.\n" +
 			"- `acknowledge`: accepts the shifted offsets of `topics`, or of all shifted topics, on a link with `offsets: preserve`.\n" +
 			"- `carry`: commits on the target what `groups`, or all groups, have committed on the old source since a failover.\n" +
+			"- `repair`: moves `groups`, or all groups that need it, to the target offsets at which they skip nothing that the target has.\n" +
 			"- `refresh`: empties the mirrors of a staging link or of its `topics`, and copies them again.\n" +
 			"- `accept`: accepts the link's replaced source, recreated `topics`, or the source's committed offsets for `groups`.\n" +
 			"- `retry`: checks again whether `lanes`, or `all` stopped ones, can resume.\n" +
@@ -292,6 +293,16 @@ func fieldNotes() map[string]string {
 		"Differences.incomplete":       "Why the list may lack records, as while the source does not respond.",
 		"RecordDifference":             "Records that only `cluster` has, among its offsets from `from` up to, but not including, `to`.",
 		"Tally.count":                  "`exact`, `at_most` if some offsets were not read, or `estimate` while the source does not respond.",
+		"Difference.records_to":        "The offset after the last record, if that is known. Only markers, and records that both clusters have, follow it.",
+		"GroupOutcome.skips":           "Records that the group never reads, apart from what the failover loses. Absent if there are none.",
+		"GroupOutcome.remedy":          "The command that spares the group a skip or a repeat, if there is one.",
+		"Group.outcome":                "Absent if it is not known, as without a running service or after a failover.",
+		"GroupPosition.outcome":        "Absent if it is not known. It has no `remedy`: the group's applies.",
+		"ReadOutcome":                  "What a group would skip and read again after a failover now.",
+		"ReadOutcome.skips":            "Records that it would never read, for another reason than lag.",
+		"ReadOutcome.repeats":          "Records that it would read twice. What a held pipeline repeats is only in `records_again`.",
+		"ReadOutcome.cause":            "Why it would skip records, or else why it would repeat some. For a group, in the first such partition.",
+		"ReadOutcome.remedy":           "How to avoid that. Absent if nothing can, or only the remedy of the group's state.",
 		"Loss.at_most":                 "`records` includes offsets that could not be read in time.",
 		"Loss.span_seconds":            "The time from the first lost record to the last. An estimate unless the count is exact.",
 		"Order.all":                    "For `retry` and `rebuild`, in place of `lanes`.",

@@ -82,6 +82,8 @@ func requestsByRoute() map[string][]request {
 			{dr + "/orders", `{"kind":"refresh","dry_run":true,"dry_run":false}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"carry"}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"carry","groups":["billing"],"dry_run":true}`, RoleViewer},
+			{dr + "/orders", `{"kind":"repair"}`, RoleAdmin},
+			{dr + "/orders", `{"kind":"repair","groups":["billing"],"dry_run":true}`, RoleViewer},
 			{dr + "/orders", `{"kind":"pause","dry_run":true}`, RoleViewer},
 			{dr + "/orders", `{"kind":"rebuild","dry_run":true,` + lane + `}`, RoleViewer},
 		},
