@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -16,6 +17,7 @@ import (
 	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -82,6 +84,10 @@ func TestShortPlan_BlockedGroup(t *testing.T) {
 		i := atScreen(t)
 		sharedGroup{T: t}.join(i.dst, "clicks", kgo.ConsumerGroup("billing"))
 		commitOne(t, i.src, "billing", "orders", 18)
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) { // the plan reads the source, but the run takes what the node has seen
+			g, err := i.Client.Group(t.Context(), "dr", "billing")
+			return err == nil && xslices.ValueOr(g.RecordsAgain, 0) == 3, fmt.Sprint(g, err)
+		})
 		i.plans("blocked-group", 20)
 		out, err := i.command("failover", "run", "dr", "--yes")
 		clitest.Output{T: t, Stdout: out}.Says("not done: the offsets of 1 of 1 group could not be committed", "lockstep failover resume dr")
