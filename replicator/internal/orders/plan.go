@@ -310,7 +310,7 @@ func planAdopt(s *model.OrderStep, o model.Order, p Snapshot) {
 		s.Refused = unknownBounds("target", p.Dst.Err)
 	case o.Match: // the caller describes the effect, after matching the records
 	default:
-		s.Does = fmt.Sprintf("copies from source offset %d, after target offset %d; the target's existing records stay", p.From, p.Dst.End)
+		s.Does = fmt.Sprintf("copies from source offset %d, after target offset %d; the target's existing records stay, and synced groups resume after them", p.From, p.Dst.End)
 		s.Leaves = max(0, p.From-p.Src.Start)
 		if s.Leaves > 0 {
 			s.Does += fmt.Sprintf("; source offsets %d to %d are not copied, and a group whose committed offset is below %d skips them on the target", p.Src.Start, p.From-1, p.From)
