@@ -8,17 +8,22 @@ import (
 
 // consumer is what is known of a group, or of a job that stores its offsets outside Kafka.
 type consumer struct {
-	got      map[int]bool
-	tested   map[int]bool // read on the standby under its name, by a test
-	excused  map[int]bool // skipped by its own doing, reported as skipped, or the subject of a violation already
-	pipeline bool
-	warned   bool       // the latest failover said that it may skip records
-	left     [2]Offsets // its commits on the cluster where it ran last, which Lockstep must not change
+	got     map[int]bool
+	tested  map[int]bool // read on the standby under its name, by a test
+	excused map[int]bool // skipped by its own doing, reported as skipped, or the subject of a violation already
+	// announced are the excused records that a repair can still give it: those since the last failback or acceptance.
+	announced map[int]bool
+	pipeline  bool
+	job       bool       // it has no group
+	untraced  bool       // it has lost commits, from which Lockstep could tell what it has read
+	warned    bool       // the latest failover said that it may skip records, without a count
+	left      [2]Offsets // its commits on the cluster where it ran last, which Lockstep must not change
 }
 
 func (o *Oracle) consumer(name string) *consumer {
 	if o.consumers[name] == nil {
-		o.consumers[name] = &consumer{got: map[int]bool{}, tested: map[int]bool{}, excused: map[int]bool{}, left: [2]Offsets{{}, {}}}
+		o.consumers[name] = &consumer{got: map[int]bool{}, tested: map[int]bool{}, excused: map[int]bool{}, announced: map[int]bool{},
+			left: [2]Offsets{{}, {}}}
 	}
 	return o.consumers[name]
 }
@@ -29,6 +34,9 @@ func (o *Oracle) Got(name string, id int, pipeline bool) {
 	c.got[id] = true
 	c.pipeline = pipeline
 }
+
+// Job notes that a consumer stores its offsets outside Kafka.
+func (o *Oracle) Job(name string) { o.consumer(name).job = true }
 
 // TestRead notes that a test has read a record under the name of a group.
 func (o *Oracle) TestRead(name string, id int) { o.consumer(name).tested[id] = true }
@@ -50,7 +58,16 @@ func (o *Oracle) MayMoveOffsets(c Cluster) {
 }
 
 // Replaced notes that the operator has deleted or overwritten a group's offsets on a cluster.
-func (o *Oracle) Replaced(name string, c Cluster) { clear(o.consumer(name).left[c]) }
+func (o *Oracle) Replaced(name string, c Cluster) {
+	consumer := o.consumer(name)
+	clear(consumer.left[c])
+	consumer.untraced = true
+}
+
+// seemsUnread reports whether Lockstep may take a record for one that a consumer has not read. It holds a pipeline before its commits.
+func (c *consumer) seemsUnread(r *record) bool {
+	return !c.got[r.id] || r.Origin != Ordinary && (c.untraced || c.pipeline)
+}
 
 // StartsAtEnd notes that a group has no offset in a lane, and starts after the records of the latest moment. Unless it has just
 // moved from the other cluster, that is its own doing. It returns the offset after those records.
@@ -59,9 +76,7 @@ func (o *Oracle) StartsAtEnd(name string, c Cluster, lane Lane, moved bool) (end
 	skipped := o.acknowledged(func(r *record) bool {
 		return r.lane == lane && r.present[c] && !consumer.got[r.id] && !consumer.excused[r.id]
 	})
-	for _, r := range skipped {
-		consumer.excused[r.id] = true
-	}
+	consumer.excuse(skipped)
 	if moved && !consumer.warned && len(skipped) > 0 {
 		o.Report(Violation{ConsumersResume, "a group that starts at the latest offset skips records in a partition where it had no commit",
 			fmt.Sprintf("%s on %s: %d, such as %s", name, c, len(skipped), skipped[0])})
@@ -92,53 +107,73 @@ func (o *Oracle) processed(c *consumer, on Cluster) map[int]bool {
 	}
 	done := map[int]bool{}
 	for _, r := range o.records {
-		if r.offset[on] >= 0 || r.expired {
+		if r.offset[on] >= 0 || r.expired || r.exported && r.present == [2]bool{} { // the last is deleted by the operator's choice
 			done[r.Input] = true
 		}
 	}
 	return done
 }
 
-// unread returns the records below a consumer's offsets on a cluster that it has not processed, and excuses them.
+// passed reports whether a cluster has a record below a consumer's offset there.
+func (o *Oracle) passed(name string, r *record, on Cluster) bool {
+	return r.present[on] && r.offset[on] < o.now.Offsets[on][name][r.lane]
+}
+
+// unread returns the records below a consumer's offsets on a cluster that it has not processed, and for which it has no excuse.
 func (o *Oracle) unread(name string, on Cluster) []*record {
-	c, offsets := o.consumer(name), o.now.Offsets[on][name]
+	c := o.consumer(name)
 	done := o.processed(c, on)
-	skipped := o.acknowledged(func(r *record) bool {
-		return r.present[on] && r.offset[on] < offsets[r.lane] && !done[r.id] && !c.excused[r.id]
-	})
-	for _, r := range skipped {
+	return o.acknowledged(func(r *record) bool { return o.passed(name, r, on) && !done[r.id] && !c.excused[r.id] && !r.adopted })
+}
+
+func (c *consumer) excuse(records []*record) {
+	for _, r := range records {
 		c.excused[r.id] = true
 	}
-	return skipped
 }
 
+// checkSkips judges a consumer that runs. Lockstep does not know a job that has no group, so for the records that only the job's
+// cluster has, it is enough that they are listed as differences.
 func (o *Oracle) checkSkips(name string, on Cluster) {
 	o.Checks[ConsumersResume]++
-	c := o.consumer(name)
-	if skipped := o.unread(name, on); !c.warned {
-		o.reportSkips(name, on, slices.DeleteFunc(skipped, func(r *record) bool { return c.tested[r.id] }))
+	c, skipped := o.consumer(name), o.unread(name, on)
+	c.excuse(skipped)
+	if !c.warned {
+		o.Report(o.skips(name, on, slices.DeleteFunc(skipped, func(r *record) bool {
+			return c.tested[r.id] || c.job && r.Origin != Ordinary && alone(r.present, on)
+		}), claim{})...)
 	}
 }
 
-func (o *Oracle) reportSkips(name string, on Cluster, skipped []*record) {
+// skips returns the violations of skipped records that a claim does not cover.
+func (o *Oracle) skips(name string, on Cluster, skipped []*record, said claim) (out []Violation) {
+	if said.anySkip {
+		return nil
+	}
 	c := o.consumer(name)
-	var never, withoutResult []*record
+	var never, results []*record
+	withoutResult := map[int]bool{}
 	for _, r := range skipped {
 		if c.got[r.id] {
-			withoutResult = append(withoutResult, r)
+			withoutResult[r.id] = true
 		} else {
 			never = append(never, r)
 		}
 	}
-	where := fmt.Sprintf("%s on %s", name, on)
-	o.Report(byOrigin(ConsumersResume, "a consumer skips", where, never)...)
-	var results []*record
 	for _, r := range o.records {
-		if slices.ContainsFunc(withoutResult, func(input *record) bool { return input.id == r.Input }) {
+		if withoutResult[r.Input] && !said.results {
 			results = append(results, r)
 		}
 	}
-	o.Report(byOrigin(ConsumersResume, "a pipeline skips the input of results that its cluster lacks, which are", where, results)...)
+	where := fmt.Sprintf("%s on %s", name, on)
+	switch {
+	case int64(len(never)) <= said.skips:
+	case said.skips == 0:
+		out = byOrigin(ConsumersResume, "a consumer skips", where, never)
+	default:
+		out = byOrigin(ConsumersResume, "a group skips more than its count, with", fmt.Sprintf("%s is said to skip %d of %d", where, said.skips, len(never)), never)
+	}
+	return append(out, byOrigin(ConsumersResume, "a pipeline skips the input of results that its cluster lacks, which are", where, results)...)
 }
 
 // consumersOf returns the consumers that have an offset in one of the topics, on either cluster.
@@ -152,55 +187,4 @@ func (o *Oracle) consumersOf(topics []string) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// checkConsumers judges where the consumers of a failover's topics resume, whether or not they ever start.
-func (o *Oracle) checkConsumers(f Failover) {
-	target := o.now.Source.Other()
-	for _, name := range o.consumersOf(f.Topics) {
-		o.Checks[ConsumersResume]++
-		c := o.consumer(name)
-		findings := slices.DeleteFunc(f.Plan.about(name), func(kind string) bool { // these say nothing of its offsets on the target
-			return slices.Contains([]string{"group_on_source", "metadata_dropped", "restart_consumers", "left_behind"}, kind)
-		})
-		incomplete := f.After.Run.State == "partly" && f.After.Run.Plan.stateOf(name) != ""
-		c.warned = incomplete || f.Plan.Has("groups_unread") || anyBut(findings, "group_held", "group_blocked", "group_active", "group_read_ahead", "group_ahead")
-		skipped := o.unread(name, target)
-		if len(findings) > 0 { // they say that members have read on the target
-			skipped = slices.DeleteFunc(skipped, func(r *record) bool { return c.tested[r.id] })
-		}
-		if !c.warned {
-			o.reportSkips(name, target, skipped)
-		}
-		if f.Plan.Options.Planned && !incomplete && len(findings) == 0 {
-			o.checkRepeats(name, f)
-		}
-	}
-}
-
-// repeats returns the records that a group would read again on the target, and not on the source.
-func (o *Oracle) repeats(name string) []*record {
-	source, target := o.now.Source, o.now.Source.Other()
-	done := o.processed(o.consumer(name), target)
-	return o.acknowledged(func(r *record) bool {
-		next, committed := o.now.Offsets[target][name][r.lane]
-		return committed && done[r.id] && r.present[target] && r.offset[target] >= next && r.present[source] && r.offset[source] < o.now.Offsets[source][name][r.lane]
-	})
-}
-
-func (o *Oracle) checkRepeats(name string, f Failover) {
-	state := f.After.Run.Plan.stateOf(name)
-	if state == "active_on_source" || state == "held" {
-		return
-	}
-	on, runs := o.now.Consumers[name]
-	repeated := o.repeats(name)
-	if len(repeated) == 0 || runs && on == o.now.Source { // it may have read them since
-		return
-	}
-	kind := "a group repeats records after a planned failover"
-	if state == "moved_on_target" || state == "exists_on_target" {
-		kind += ", since it keeps an earlier commit on the target"
-	}
-	o.Report(Violation{ConsumersResume, kind, fmt.Sprintf("%s: %d, such as %s", name, len(repeated), repeated[0])})
 }

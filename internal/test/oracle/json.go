@@ -46,15 +46,29 @@ type Plan struct {
 		Records *int64
 		AtLeast bool `json:"at_least"`
 	}
-	Groups       []struct{ Group, State string }
+	Groups       []Group
 	Offsets      *Shifts
 	Transactions struct{ Cut *struct{ Whole bool } }
 }
 
 // Finding is a reason, a warning or a note of a plan.
 type Finding struct {
-	Level, Kind, Detail, Remedy string
-	Items                       []string
+	Level, Kind, Reason, Detail, Remedy string
+	Items                               []string
+	Subjects                            []struct {
+		Group            string
+		Records, Offsets int64 // the second is a bound
+	}
+}
+
+// Group is a group that does not simply resume.
+type Group struct {
+	Group, State, Remedy string
+	Again                int64
+	Skips                struct {
+		Records int64
+		Count   string
+	}
 }
 
 // Shifts says which topics have the same offsets on both clusters.
@@ -98,14 +112,24 @@ func (p Plan) Has(kinds ...string) bool {
 	return slices.ContainsFunc(p.Findings, func(f Finding) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// stateOf returns the state of a group that does not simply resume; "" for the others.
-func (p Plan) stateOf(group string) string {
+// Repairable returns the groups that are said to have a remedy.
+func (p Plan) Repairable() (names []string) {
 	for _, g := range p.Groups {
-		if g.Group == group {
-			return g.State
+		if g.Remedy != "" {
+			names = append(names, g.Group)
 		}
 	}
-	return ""
+	return names
+}
+
+// group returns the entry of a group, which is empty if the group simply resumes.
+func (p Plan) group(name string) Group {
+	for _, g := range p.Groups {
+		if g.Group == name {
+			return g
+		}
+	}
+	return Group{}
 }
 
 // about returns the kinds of the plan's findings that have one of the names among their items.

@@ -18,11 +18,11 @@ const (
 	// Every acknowledged record is on the active cluster once and in order, or a command has reported it. An exact count is exact.
 	// A switchover leaves no record on the old cluster alone.
 	RecordsArrive Rule = iota + 1
-	// No consumer skips a record unreported. None repeats one after a planned failover, unreported.
+	// No consumer skips more records than was said, or repeats more after a planned failover. After a repair, it skips none that the target has.
 	ConsumersResume
 	// Lockstep changes nothing where an application runs, and deletes no record's only copy unsaved.
 	NothingIsHarmed
-	// yes, equal, whole, the lag and the alarms are true of the logs.
+	// yes, equal, whole, the lag, exact counts and the alarms are true of the logs.
 	ReportsAreTrue
 	// Status, the plan and a restarted node agree. Without a new fault, a plan's yes ends in exit code 0.
 	ReportsAgree
@@ -127,6 +127,7 @@ type record struct {
 	expired  bool // by retention, on either cluster
 	exported bool
 	reported bool // as missing on the active cluster
+	adopted  bool // a mirror had it before its lane, and groups were said to resume after it
 	// leftBehind says that a failback has taken effect while the new source lacked it, or has exported it from there.
 	leftBehind bool
 }

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -77,6 +78,30 @@ func (s *scene) failOver(plan, after string) {
 	s.FailedOver(Failover{Topics: []string{orders.Topic}, Began: time.Now(), Plan: decode[Plan](s, plan), After: decode[Aftermath](s, after)})
 }
 
+// counts returns the plan of a planned failover with one warning of g.
+func counts(kind, reason string, records int) string {
+	return fmt.Sprintf(`{"options": {"planned": true}, "findings": [{"level": "warning", "kind": %q, "reason": %q, "items": ["g"],
+		"subjects": [{"group": "g", "records": %d}]}]}`, kind, reason, records)
+}
+
+// passTwo lets g read record 3, and moves it past two records that another producer has written to b.
+func (s *scene) passTwo() {
+	s.Got("g", 3, false)
+	s.write(Write{Cluster: B, Origin: OnStandby})
+	s.write(Write{Cluster: B, Origin: OnStandby})
+	s.offsets = [2]int64{3, 5}
+	s.observe()
+}
+
+func (s *scene) foretell(plan string) { s.Report(s.Foretold(decode[Plan](s, plan), true)...) }
+
+func (s *scene) repairTo(offset int64) {
+	judge := s.Repairs(nil)
+	s.offsets[B] = offset
+	s.observe()
+	judge()
+}
+
 func TestOracle(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -125,6 +150,44 @@ func TestOracle(t *testing.T) {
 			s.offsets[B] = 3
 			s.failOver(`{"findings": [{"kind": "group_active", "items": ["g"]}]}`, oneLost)
 		}, "rule 2: a consumer skips records that were written to the source"},
+		{"a counted skip", func(s *scene) { s.offsets[B] = 3; s.failOver(counts("group_skips", "", 1), oneLost) }, ""},
+		{"a skip that the run counts", func(s *scene) {
+			s.offsets[B] = 3
+			s.failOver(`{}`, `{"run": {"plan": {"groups": [{"group": "g", "skips": {"records": 1}}]}}}`)
+		}, ""},
+		{"too high a count of a run", func(s *scene) {
+			s.failOver(`{"options": {"planned": true}}`, `{"run": {"plan": {"groups": [{"group": "g", "skips": {"records": 9, "count": "exact"}}]}}}`)
+		}, "rule 4: a run counts too many skipped records"},
+		{"a skip beside a repeat", func(s *scene) { s.offsets[B] = 3; s.failOver(counts("group_repeats", "", 1), oneLost) },
+			"rule 2: a consumer skips records that were written to the source"},
+		{"a foretold skip", func(s *scene) { s.passTwo(); s.foretell(counts("group_misses", "only_on_target", 2)) }, ""},
+		{"a plan without a skip", func(s *scene) { s.passTwo(); s.foretell(`{}`) },
+			"rule 2: the plan does not say that a consumer skips records that were written to the standby"},
+		{"too low a count", func(s *scene) { s.passTwo(); s.failOver(counts("group_misses", "only_on_target", 1), oneLost) },
+			"rule 2: a group skips more than its count, with records that were written to the standby"},
+		{"too high a count", func(s *scene) { s.passTwo(); s.foretell(counts("group_misses", "only_on_target", 3)) },
+			"rule 4: a group has too high a count in group_misses only_on_target"},
+		{"a warning of the lag", func(s *scene) { s.foretell(counts("group_misses", "only_on_source", 1)) },
+			"rule 4: a group has too high a count in group_misses only_on_source"},
+		{"a warning without a repeat", func(s *scene) { s.foretell(counts("group_repeats", "", 1)) }, "rule 4: a group has too high a count in group_repeats"},
+		{"an accepted skip", func(s *scene) { s.passTwo(); s.Accepted("g"); s.failOver(`{}`, oneLost) }, ""},
+		{"an early move that status has counted", func(s *scene) {
+			s.passTwo()
+			s.Report(s.Unannounced("g", Link{Name: "dr", Causes: []Cause{{Kind: "group_misses", Items: []string{"g skips up to 1,002 records"}}}})...)
+			s.MovesEarly("g")
+			s.runsOn = map[string]Cluster{"g": B}
+		}, ""},
+		{"an early move without a warning", func(s *scene) { s.passTwo(); s.Report(s.Unannounced("g", Link{Name: "dr"})...) },
+			"rule 2: status does not say that a consumer skips records that were written to the standby"},
+		{"a repair", func(s *scene) { s.passTwo(); s.repairTo(3) }, ""},
+		{"half a repair after a failover", func(s *scene) {
+			s.passTwo()
+			s.failOver(counts("group_misses", "only_on_target", 2), oneLost)
+			s.repairTo(4)
+		}, "rule 2: after a repair, a group still skips records that were written to the standby"},
+		{"a counted repeat", func(s *scene) { s.offsets[B] = 1; s.failOver(counts("group_repeats", "", 1), oneLost) }, ""},
+		{"a repeat beyond its count", func(s *scene) { s.offsets[B] = 0; s.failOver(counts("group_repeats", "", 1), oneLost) },
+			"rule 2: a group repeats records after a planned failover"},
 		{"an unplanned repeat", func(s *scene) { s.offsets[B] = 1; s.failOver(`{}`, oneLost) }, ""},
 		{"a planned repeat", func(s *scene) { s.offsets[B] = 1; s.failOver(`{"options": {"planned": true}}`, oneLost) },
 			"rule 2: a group repeats records after a planned failover"},

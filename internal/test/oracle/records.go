@@ -160,6 +160,9 @@ func (o *Oracle) FailedBack(topics []string, began time.Time, ofSwitchover bool)
 	for _, r := range o.lacking(o.now.Source, topics) {
 		r.leftBehind = r.leftBehind || r.Origin == OnStandby && r.exported
 	}
+	for _, c := range o.consumers {
+		clear(c.announced)
+	}
 }
 
 // lacking returns the records of some topics that a cluster lacks.

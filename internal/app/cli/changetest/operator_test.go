@@ -3,6 +3,7 @@ package changetest
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -31,6 +32,8 @@ type operator struct {
 
 	advice  []string // the commands of the latest status
 	printed []string // the commands that the latest run has printed
+	// repairable are the groups with a remedy in the latest plan or failover.
+	repairable []string
 }
 
 func (s *simulation) target() oracle.Cluster { return s.source.Other() }
@@ -97,7 +100,8 @@ func (s *simulation) readExports() {
 
 var (
 	runLine     = regexp.MustCompile(`^(failover|failback) (run|resume|abort|discard) (\w+)`)
-	printedLine = regexp.MustCompile(`lockstep (fail(?:over|back) (?:run|resume|carry) \w+(?: --planned| --tail \w+)?|switchover (?:\w+ )?--to \w+)`)
+	printedLine = regexp.MustCompile(`lockstep (fail(?:over|back) (?:run|resume|carry) \w+(?: --planned| --tail \w+)?|switchover (?:\w+ )?--to \w+|groups repair [\w -]+? --link \w+)`)
+	adoptedLine = regexp.MustCompile(`(?m)^\w+:(\S+) .*groups resume after them`)
 	readingLine = regexp.MustCompile(`^(run|status|validate|lag|runbook|gaps|\w+ (plan|show|list|diff|status))\b`)
 )
 
@@ -119,12 +123,53 @@ func (s *simulation) command(line string) (code int) {
 		line += " --yes"
 	}
 	s.reached["command: "+name]++
-	if slices.Contains([]string{"groups accept", "offsets reset", "failover carry"}, name) {
-		defer s.oracle.MayMoveOffsets(s.target())
-		defer s.pass(3 * time.Second) // the node commits at its next pass
+	if slices.Contains([]string{"groups accept", "groups repair", "offsets reset", "failover carry"}, name) {
+		return s.moveOffsets(name, line)
 	}
+	output, code := s.runLogged(line)
+	for _, adopted := range adoptedLine.FindAllStringSubmatch(output, -1) {
+		s.observe()
+		s.oracle.Adopted(adopted[1])
+	}
+	return code
+}
+
+func (s *simulation) runLogged(line string) (output string, code int) {
 	var stdout, stderr string
 	s.during(func() { stdout, stderr, code = s.execute(s.t.Context(), line) }, func(time.Duration) {})
 	s.logf("$ lockstep %s: exit code %d\n%s%s", line, code, stderr, stdout)
+	return stderr + stdout, code
+}
+
+// moveOffsets runs a command that may change offsets on the target.
+func (s *simulation) moveOffsets(name, line string) int {
+	arguments, _, _ := strings.Cut(line, " --")
+	groups := strings.Fields(arguments)[2:]
+	s.observe()
+	judgeRepair := s.oracle.Repairs(groups)
+	output, code := s.runLogged(line)
+	if name == "groups accept" && code == 0 {
+		s.observeMoved()
+		for _, group := range groups {
+			s.oracle.Replaced(group, s.target())
+			if strings.Contains(output, "the group skips") {
+				s.reached["a skip is accepted"]++
+				s.oracle.Accepted(group)
+			}
+		}
+	}
+	s.pass(3 * time.Second) // the node commits at its next pass
+	s.observeMoved()
+	if name == "groups repair" && code == 0 {
+		if strings.Contains(output, "->") {
+			s.reached[fmt.Sprintf("a repair moves a group (source responds: %t, failed over: %t)", s.responds(s.source), s.failedOver)]++
+		}
+		judgeRepair()
+	}
 	return code
+}
+
+func (s *simulation) observeMoved() {
+	s.oracle.MayMoveOffsets(s.target())
+	s.observe()
 }

@@ -77,6 +77,9 @@ func (s *simulation) install(a *app) {
 	}
 	for _, p := range a.programs {
 		p.app = a
+		if p.stored != nil {
+			s.oracle.Job(p.name)
+		}
 	}
 }
 

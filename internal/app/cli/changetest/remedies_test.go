@@ -26,7 +26,9 @@ func (s *simulation) look() {
 		s.observe()
 		switch {
 		case hasStatus && hasPlan:
-			return append(s.oracle.FalseAlarms(append(link.Causes, plan.Causes...)), s.oracle.Disagreement(link, plan)...)
+			return slices.Concat(s.oracle.FalseAlarms(append(link.Causes, plan.Causes...)), s.oracle.Disagreement(link, plan), s.foretold(link, plan))
+		case hasPlan:
+			return s.foretold(link, plan)
 		case hasStatus && settled && s.failedOver:
 			return append(s.oracle.FalseAlarms(link.Causes), s.oracle.NotFailedOver(link)...)
 		}
@@ -44,6 +46,8 @@ func (s *simulation) look() {
 		account, listed = s.gaps()
 	}
 	if hasPlan {
+		s.logf("groups: %s", asJSON(plan.Groups))
+		s.repairable = plan.Repairable()
 		s.oracle.Planned(plan, account.Reported(plan, s.source))
 		s.oracle.Lag(link, account.Gaps)
 	}
@@ -55,6 +59,15 @@ func (s *simulation) look() {
 	if settled && s.responds(s.source) && s.lastFailover != "" {
 		s.oracle.Counted(s.aftermath(s.lastFailover))
 	}
+}
+
+// foretold judges what a plan says of groups. While a cluster is slow, the sync moves them during each plan.
+func (s *simulation) foretold(link oracle.Link, plan oracle.Plan) []oracle.Violation {
+	if !s.calm(plan) {
+		return nil
+	}
+	paused := slices.ContainsFunc(link.Causes, func(c oracle.Cause) bool { return c.Kind == "paused" })
+	return s.oracle.Foretold(plan, !s.nodeDead && !paused)
 }
 
 // awaitNone repeats a check for as long as Lockstep may take to notice something, and reports the violations that stay.

@@ -173,6 +173,7 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 			s.equal = note.plan.Offsets
 		}
 		s.oracle.FailedOver(f)
+		s.repairable = f.After.Run.Plan.Repairable()
 	case "discard":
 		s.lastFailover = ""
 		s.oracle.Discarded(topicsOf(s.runs[r.Plan.Options.Discards].apps))

@@ -35,6 +35,7 @@ func (s *simulation) runActions() []*action {
 		s.offer(&action{name: "follow a remedy of status", weight: 7, always: true}, s.advice...),
 		s.offer(&action{name: "follow what a run has printed", weight: 3}, s.printed...),
 	}
+	actions = append(actions, s.groupActions()...)
 	for _, r := range s.unfinished {
 		actions = append(actions, s.offer(&action{name: "resume", weight: 12, always: true}, unfinishedLine(r, "resume")),
 			s.offer(&action{name: "abort", weight: 4}, unfinishedLine(r, "abort")))
@@ -51,6 +52,24 @@ func (s *simulation) runActions() []*action {
 		return append(actions, s.offer(&action{name: "failback", weight: 14, always: true}, failback, failback, failback+" --tail forward", failback+" --tail rebuild"))
 	}
 	return actions
+}
+
+// groupActions repair groups and accept their skips, more often while a plan or a run says that there is a reason.
+func (s *simulation) groupActions() []*action {
+	repair, accept := &action{name: "repair groups", weight: 1}, &action{name: "accept a skip", weight: 2}
+	s.offer(repair, "groups repair --all --link "+s.link)
+	for _, p := range xslices.Filter(programsOf(s.selectedApps()), (*program).isGroup) {
+		line := p.name + " --link " + s.link
+		s.offer(repair, "groups repair "+line)
+		if slices.Contains(s.repairable, p.name) {
+			repair.weight = 10
+			s.offer(repair, "groups repair "+line, "groups repair "+line)
+			if !s.failedOver {
+				s.offer(accept, "groups accept "+line)
+			}
+		}
+	}
+	return []*action{repair, accept}
 }
 
 func (s *simulation) endExercise() {
@@ -229,6 +248,12 @@ func (s *simulation) moveIfSynced(p *program) {
 	got, _ := query[struct{ Group struct{ State string } }](s, fmt.Sprintf("groups show %s --link %s", p.name, s.link))
 	s.logf("the group is %s", got.Group.State)
 	if got.Group.State == "synced" {
+		s.awaitNone(func() []oracle.Violation { // a node finds another producer's records only at its next check
+			link, _ := s.status()
+			s.observe()
+			return s.oracle.Unannounced(p.name, link)
+		})
+		s.oracle.MovesEarly(p.name)
 		s.start(p, s.target())
 	}
 }
