@@ -66,6 +66,8 @@ func (o *groupOffset) past() outcome.Past {
 func (o *groupOffset) read(p outcome.Partition, l *Lane) {
 	if o.translated < 0 || o.base.Past.Rewound {
 		o.translated = p.At(o.source, o.target).Translated
+	} else if o.base.Home && !p.Map.Reorders(o.source) { // the offset that a failback has left may be from before a rewind
+		o.translated = max(o.translated, p.At(o.source, o.target).Translated)
 	}
 	o.Outcome = p.Of(outcome.Offsets{Source: o.source, Translated: o.translated, Target: o.target, ByMember: o.committer == checkpoint.Member, Past: o.past()})
 	o.readAhead = o.ReadAhead > 0
