@@ -121,7 +121,7 @@ func selectCases(pattern string) ([]string, error) {
 	for _, c := range throughputCases() {
 		all = append(all, c.name)
 	}
-	all = append(all, caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, casePreserveNear, casePreserveFar, caseHoles, caseWhole, caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar, caseIdle, caseLimits)
+	all = append(all, caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, casePreserveNear, casePreserveFar, caseHoles, caseWhole, caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar, caseGroups, caseIdle, caseLimits)
 	names := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !re.MatchString(name) || isTCP(name) != isTCP(pattern) })
 	if len(names) == 0 {
 		return nil, fmt.Errorf("no case matches %q; the cases are %s", pattern, strings.Join(all, ", "))

@@ -134,9 +134,9 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		if err == nil {
 			res.Checks = append(res.Checks, judgeVerify(res.Verify)...)
 		}
-	case caseAdopt, caseRate, caseWhole, caseHoles:
+	case caseAdopt, caseRate, caseWhole, caseHoles, caseGroups:
 		if slices.Contains(s.copiers, lockstep) {
-			measures := map[string]func(context.Context) ([]check, error){caseAdopt: s.adopt, caseRate: s.rate, caseWhole: s.whole, caseHoles: s.holes}
+			measures := map[string]func(context.Context) ([]check, error){caseAdopt: s.adopt, caseRate: s.rate, caseWhole: s.whole, caseHoles: s.holes, caseGroups: s.groups}
 			var checks []check
 			checks, err = measures[name](ctx)
 			res.Checks = append(res.Checks, checks...)

@@ -19,7 +19,7 @@ func (r *result) markdown() string {
 	}
 	other := [][]string{{"check", "measured", "limit", "met"}}
 	for _, c := range r.Checks {
-		if slices.Contains([]string{caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, caseWhole, caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar, caseIdle}, c.Case) || c.What == floorCheck {
+		if slices.Contains([]string{caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, caseWhole, caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar, caseGroups, caseIdle}, c.Case) || c.What == floorCheck {
 			other = append(other, c.row())
 		}
 	}
