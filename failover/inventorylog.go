@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/internal/feature/reads"
 	"lockstep/internal/statelog"
 )
 
@@ -15,6 +16,7 @@ import (
 //	source/topic/NAME    a SourceTopic
 //	source/group/NAME    a SourceGroup
 //	source/members/NAME  a membersRecord
+//	source/reads/NAME    a reads.Group
 //	source/listed        which of the two lists exist, and the Evidence; written after their records
 const (
 	kindSource = "source"
@@ -22,6 +24,7 @@ const (
 	keyTopic   = "topic"
 	keyGroup   = "group"
 	keyMembers = "members"
+	keyReads   = "reads"
 	keyListed  = "listed"
 )
 
@@ -52,6 +55,7 @@ type InventoryLog struct {
 	groups  *statelog.Table[string, SourceGroup]
 	members *statelog.Table[string, membersRecord]
 	listed  *statelog.Table[statelog.Only, listedRecord]
+	reads   *reads.Log
 }
 
 // NewInventoryLog returns the inventory log of the view's link. It has to be called before the view runs.
@@ -61,8 +65,9 @@ func NewInventoryLog(view View, log Writer) *InventoryLog {
 		groups:  statelog.NewTable(statelog.Named(kindSource, keyGroup), statelog.Strict[SourceGroup](unmarshal)),
 		members: statelog.NewTable(statelog.Named(kindSource, keyMembers), statelog.Lenient[membersRecord]),
 		listed:  statelog.NewTable(statelog.Single(kindSource, keyListed), statelog.Strict[listedRecord](unmarshal))}
+	l.reads = reads.NewLog(statelog.Named(kindSource, keyReads), view, log)
 	view.Handle(kindSource, func(e statelog.Entry) error {
-		return cmp.Or(l.topics.Read(e), l.groups.Read(e), l.members.Read(e), l.listed.Read(e))
+		return cmp.Or(l.topics.Read(e), l.groups.Read(e), l.members.Read(e), l.listed.Read(e), l.reads.Read(e))
 	})
 	return l
 }
@@ -87,6 +92,14 @@ func (l *InventoryLog) Stored() (inv Inventory) {
 		inv.Members[name] = r.Kind
 	}
 	return inv
+}
+
+// Reads returns the log of the partitions that groups read without a committed offset. It is nil for a nil log.
+func (l *InventoryLog) Reads() *reads.Log {
+	if l == nil {
+		return nil
+	}
+	return l.reads
 }
 
 // Store writes what differs between inv and the stored inventory, and returns when Stored shows it.

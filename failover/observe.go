@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/readers"
+	"lockstep/internal/feature/reads"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -73,6 +74,7 @@ type Picture struct {
 	undeleted map[model.Lane]bool            // see findUndeleted
 	waves     map[string]waveLoss
 	offsets   offsetFacts
+	reads     map[string]reads.Group
 	cut       *cutFacts // nil without transactions: whole, and in a planned failover
 }
 
@@ -160,6 +162,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	var ends map[kafka.Part]kafka.Offset
 	var open map[kafka.Part]bool
 	var listed listing
+	var reading map[string]reads.Group
 	var schemaStatus model.SchemaStatus
 	var ofSrc, ofDst brokerFacts
 	evidence := p.Inventory.Evidence
@@ -196,6 +199,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 		p.Silent = !s.awaitHeartbeat(ctx, beat, p.At.Add(heartbeatWait))
 	}
 	listed.apply(&p, o.Topics)
+	link := p.Link
+	wg.Go(func() { reading = s.observeReads(ctx, link, listed.groups) })
 	s.markRecreatedSources(ctx, &p)
 	p.markExtra()
 	s.applySourceEnds(ctx, &p, ends)
@@ -213,7 +218,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.TargetGroups = s.readUnplannedGroups(ctx, &p)
 	p.counted = s.countUnread(ctx, &p)
 	wg.Wait()
-	p.Promotes = promotes
+	p.Promotes, p.reads = promotes, reading
 	p.Inventory.Evidence = evidence
 	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
@@ -277,7 +282,7 @@ func (s *Standby) readStoredState(ctx context.Context, o model.FailoverOptions, 
 // storedState returns the link-wide fields of a Picture from the state topic. The inventory is narrowed to the topics of a wave.
 func (s *Standby) storedState(scope linkstate.Scope) Picture {
 	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
-		Problems: slices.Clone(s.Problems), cut: s.storedCut(), scope: scope, account: s.Differences.Account(), FailedOver: slices.Sorted(maps.Keys(s.State().Stopped())),
+		Problems: slices.Clone(s.Problems), cut: s.storedCut(), reads: s.Inventory.Reads().All(), scope: scope, account: s.Differences.Account(), FailedOver: slices.Sorted(maps.Keys(s.State().Stopped())),
 		Pauses: xslices.Filter(s.View.Pauses(), func(p model.Pause) bool { return !p.Final })}
 	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
 		p.Reported = beat.At

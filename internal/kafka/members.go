@@ -15,13 +15,7 @@ type Member struct{ ClientID, Host string }
 func (c *Cluster) Members(ctx context.Context, coordinator int32, group, groupType string) ([]Member, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	var req kmsg.Request = &kmsg.DescribeGroupsRequest{Groups: []string{group}}
-	switch groupType {
-	case "consumer":
-		req = &kmsg.ConsumerGroupDescribeRequest{Groups: []string{group}}
-	case "streams":
-		req = &kmsg.StreamsGroupDescribeRequest{Groups: []string{group}}
-	}
+	req := describeRequest(groupType, []string{group})
 	resp, err := twice(ctx, func() (kmsg.Response, error) { return BrokerOf(ctx, c.admin, coordinator).Request(ctx, req) })
 	var members []Member
 	if err == nil {
@@ -31,6 +25,16 @@ func (c *Cluster) Members(ctx context.Context, coordinator int32, group, groupTy
 		return nil, fmt.Errorf("describe group %s on cluster %s: %w", group, c.Name(), err)
 	}
 	return members, nil
+}
+
+func describeRequest(groupType string, groups []string) kmsg.Request {
+	switch groupType {
+	case "consumer":
+		return &kmsg.ConsumerGroupDescribeRequest{Groups: groups}
+	case "streams":
+		return &kmsg.StreamsGroupDescribeRequest{Groups: groups}
+	}
+	return &kmsg.DescribeGroupsRequest{Groups: groups}
 }
 
 func membersIn(resp kmsg.Response) (members []Member, err error) {

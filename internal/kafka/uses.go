@@ -94,7 +94,7 @@ func adminUses() []Use {
 // commandUses are the requests that no running link depends on.
 func commandUses() []Use {
 	const (
-		members = "the members of a group are not named when they prevent a reset"
+		members = "the members of a group are not named when they prevent a reset, and a failover misses the partitions that they read without a commit"
 		drill   = "a drill cannot consume with copies of groups"
 		metrics = "the brokers get no client metrics"
 		age     = "an archive counts the age of an open transaction from the first commit that sees it, and a run cannot tell that one hangs"

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/reads"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -127,6 +128,7 @@ func (l *link) noteOnce(ctx context.Context) {
 	if err := l.inventoryKeeper.store(ctx, l.groups.Last()); err != nil && ctx.Err() == nil {
 		l.log.Warn("cannot store the source's topics and groups", "error", err)
 	}
+	l.inventoryKeeper.storeReads(ctx, new(reads.Tracker))
 	if l.View.Barrier(ctx) == nil { // for the report on the lanes, which says whether any is transactional
 		newStableOffsets(&l.linkEnv).store(ctx)
 		l.inventoryKeeper.expireShiftAcks(ctx)

@@ -1,0 +1,197 @@
+package reads
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/kafka"
+)
+
+const (
+	// describeEvery is how often a group is described while its state stays the same, and targetEvery how often the target is read.
+	describeEvery, targetEvery = 30 * time.Second, 10 * time.Second
+	// settleAfter is three of the clients' default intervals between commits.
+	settleAfter = 15 * time.Second
+	// keepGone is how long a group is kept that the source no longer lists. Without offsets, a group vanishes with its last member.
+	keepGone = time.Hour
+	// maxPartitions keeps a group's record below a megabyte.
+	maxPartitions = 2000
+)
+
+// Source is what a Tracker requests from the source.
+type Source interface {
+	Assignments(ctx context.Context, types map[string]string) map[string][]kafka.Part
+	ListOffsets(ctx context.Context, parts []kafka.Part, at int64, committed bool) map[kafka.Part]kafka.Offset
+}
+
+// Tracker updates the groups of one link, and remembers which requests are not due yet. The zero value is ready to use, by one
+// goroutine. Its methods do not change the groups that they are given.
+type Tracker struct {
+	described map[string]description
+	targetDue time.Time
+}
+
+// description says when a group was last described, and in which state.
+type description struct {
+	state string
+	at    time.Time
+}
+
+// ReadSource returns the groups after a read of the source's groups and committed offsets, listed.
+func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, stored map[string]Group, listed checkpoint.Picture, now time.Time) map[string]Group {
+	filter, err := link.Groups.Filter()
+	if err != nil || !link.Groups.Sync {
+		return nil
+	}
+	now = now.UTC().Truncate(time.Second)
+	selects := xslices.Cached(func(topic string) bool { ok, _ := link.Selects(topic); return ok })
+	wanted := func(group string, k checkpoint.Key) bool {
+		_, committed := listed.Groups[group].Offsets[k]
+		return !committed && selects(k.Topic)
+	}
+	next := make(map[string]Group, len(stored))
+	for name, g := range stored {
+		g.Partitions = xslices.Filter(g.Partitions, func(p Partition) bool { return wanted(name, p.Key()) })
+		if filter.Excludes(name) == "" {
+			next[name] = g
+		}
+	}
+	due := t.due(listed, now, func(group string) bool { return filter.Excludes(group) == "" })
+	t.describe(ctx, src, next, due, wanted)
+	for name, g := range next {
+		if g = g.seenIn(listed, name, now); len(g.Partitions) == 0 || !g.Gone.IsZero() && now.Sub(g.Gone) >= keepGone {
+			delete(next, name)
+		} else {
+			next[name] = g
+		}
+	}
+	return next
+}
+
+// due returns the synced groups that are to be described now.
+func (t *Tracker) due(listed checkpoint.Picture, now time.Time, synced func(group string) bool) map[string]checkpoint.Group {
+	if t.described == nil {
+		t.described = make(map[string]description)
+	}
+	maps.DeleteFunc(t.described, func(name string, d description) bool {
+		return d.state != listed.Groups[name].State || now.Sub(d.at).Abs() >= describeEvery
+	})
+	due := make(map[string]checkpoint.Group)
+	for name, g := range listed.Groups {
+		if _, recent := t.described[name]; !recent {
+			t.described[name] = description{g.State, now}
+			if synced(name) {
+				due[name] = g
+			}
+		}
+	}
+	return due
+}
+
+// describe adds to next the wanted partitions that the due groups are assigned, and checks those that they had.
+func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Group, due map[string]checkpoint.Group, wanted func(string, checkpoint.Key) bool) {
+	types := make(map[string]string)
+	for name, g := range due {
+		if g.Supported() && !g.Idle() {
+			types[name] = string(g.Type)
+		}
+	}
+	assigned := src.Assignments(ctx, types)
+	reading, all := make(map[string]map[kafka.Part]bool), make(map[kafka.Part]bool)
+	for name, g := range due {
+		for _, part := range append(xslices.Map(next[name].Partitions, Partition.part), assigned[name]...) {
+			if g.Supported() && wanted(name, checkpoint.Key{Topic: part.Topic, Partition: part.Partition}) {
+				xslices.PutIn(reading, name, part, true)
+				all[part] = true
+			}
+		}
+	}
+	if len(all) == 0 {
+		return
+	}
+	ends := src.ListOffsets(ctx, slices.Collect(maps.Keys(all)), kafka.AtEnd, true)
+	for name, parts := range reading {
+		g := next[name]
+		had := len(g.Partitions)
+		g.Partitions = withEnds(g.Partitions, parts, ends)
+		next[name] = g
+		if len(g.Partitions) > had {
+			t.targetDue = time.Time{}
+		}
+	}
+}
+
+func (p Partition) part() kafka.Part { return kafka.Part{Topic: p.Topic, Partition: p.Partition} }
+
+// withEnds returns the entries of parts. A known one keeps its offset, unless the log has been truncated or recreated below it.
+func withEnds(known []Partition, parts map[kafka.Part]bool, ends map[kafka.Part]kafka.Offset) (out []Partition) {
+	entries := make(map[kafka.Part]Partition, len(known))
+	for _, p := range known {
+		entries[p.part()] = p
+	}
+	for part := range parts {
+		p, had := entries[part]
+		switch end, listed := ends[part]; {
+		case listed && end.Err == nil && (!had || end.Offset < p.Offset):
+			out = append(out, Partition{Topic: part.Topic, Partition: part.Partition, Offset: end.Offset, OnTarget: p.OnTarget})
+		case had && !errors.Is(end.Err, kerr.UnknownTopicOrPartition):
+			out = append(out, p)
+		}
+	}
+	return bounded(out)
+}
+
+// bounded sorts partitions, and returns as many as a record holds.
+func bounded(partitions []Partition) []Partition {
+	slices.SortFunc(partitions, func(a, b Partition) int { return a.Key().Compare(b.Key()) })
+	return partitions[:min(len(partitions), maxPartitions)]
+}
+
+// seenIn returns the group with what the source's list of groups says of it.
+func (g Group) seenIn(listed checkpoint.Picture, name string, now time.Time) Group {
+	seen, exists := listed.Groups[name]
+	switch {
+	case exists:
+		if g.Since.IsZero() || !g.Gone.IsZero() && !g.Settled {
+			g.Since = now
+		}
+		g.Gone = time.Time{}
+		g.Commits = len(seen.Offsets) > 0
+		g.Settled = g.Settled || g.Commits || !seen.Idle() && now.Sub(g.Since) >= settleAfter
+	case g.Gone.IsZero() && listed.Partial == nil && listed.Failed[name] == nil:
+		g.Gone = now
+	}
+	return g
+}
+
+// ReadTarget returns the groups with what the target has of them, if that is due. read reads groups by their names there.
+func (t *Tracker) ReadTarget(link config.Link, groups map[string]Group, now time.Time, read func(names []string) checkpoint.Picture) map[string]Group {
+	filter, err := link.Groups.Filter()
+	if err != nil || len(groups) == 0 || now.Before(t.targetDue) {
+		return groups
+	}
+	t.targetDue = now.Add(targetEvery)
+	target := read(xslices.Map(slices.Sorted(maps.Keys(groups)), filter.Target))
+	next := maps.Clone(groups)
+	for name, g := range groups {
+		if target.Failed[filter.Target(name)] != nil {
+			continue
+		}
+		there, exists := target.Groups[filter.Target(name)]
+		g.Blocked = exists && (!there.Idle() || !there.Supported())
+		g.Partitions = xslices.Map(g.Partitions, func(p Partition) Partition {
+			_, p.OnTarget = there.Offsets[checkpoint.Key{Topic: link.TargetTopic(p.Topic), Partition: p.Partition}]
+			return p
+		})
+		next[name] = g
+	}
+	return next
+}
