@@ -33,7 +33,7 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result,
 		})
 		if !retry || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
 			j.checkGroupsAtCut(run, rows)
-			res := j.groupsResult(rows, unread)
+			res := j.commitLogStarts(ctx, run, rows, j.groupsResult(rows, unread))
 			res.Detail = phrase.Clauses(res.Detail, j.convertGroups(ctx, run, rows))
 			return res, ctx.Err()
 		}

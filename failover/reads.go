@@ -2,13 +2,146 @@ package failover
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/reads"
+	"lockstep/internal/model"
 )
+
+const (
+	// commitStartsTimeout bounds the commits for partitions without a committed offset.
+	commitStartsTimeout = 15 * time.Second
+	// neverCommitsAfter is how long a group may read without any commit before it is taken for one that keeps no offsets in Kafka.
+	neverCommitsAfter = time.Hour
+)
+
+// uncommittedRead is a copied partition that a group reads, and in which it has no committed offset on either cluster.
+type uncommittedRead struct {
+	group        string
+	key          checkpoint.Key
+	lane         *Lane
+	sourceOffset int64 // the partition's end offset when the assignment was first seen
+	targetOffset int64 // where the group should start on the mirror
+	records      int64 // copied from there on: what it skips if it starts at the latest offset
+	automatic    bool  // a failover commits targetOffset, which is right for any auto.offset.reset
+	settled      bool  // the group has had the time for its first commit
+	blocked      bool  // the target would reject a commit
+}
+
+// uncommitted returns such partitions of the topics that have not failed over, sorted by group and partition.
+func (p *Picture) uncommitted() []uncommittedRead {
+	return slices.DeleteFunc(p.readsWithout(p.Groups), func(r uncommittedRead) bool {
+		return slices.Contains(p.FailedOver, "") || slices.Contains(p.FailedOver, r.key.Topic)
+	})
+}
+
+// readsWithout returns the stored reads for which neither rows nor the inventory have an offset.
+func (p *Picture) readsWithout(rows []checkpoint.Row) (out []uncommittedRead) {
+	filter, err := p.Link.Groups.Filter()
+	if len(p.reads) == 0 || err != nil || !p.Link.Groups.Sync {
+		return nil
+	}
+	committed := make(map[string]map[checkpoint.Key]bool)
+	for i := range rows {
+		if r := &rows[i]; len(p.reads[r.Group].Partitions) > 0 && (r.Source >= 0 || r.Target >= 0 || r.Write) {
+			xslices.PutIn(committed, r.Group, r.Key, true)
+		}
+	}
+	lanes := p.lanesByKey()
+	for _, name := range slices.Sorted(maps.Keys(p.reads)) {
+		if filter.Excludes(name) != "" {
+			continue
+		}
+		for _, o := range p.Inventory.Groups[name].Unsynced {
+			xslices.PutIn(committed, name, o.key(), true)
+		}
+		for _, part := range p.reads[name].Partitions {
+			if l := lanes[part.Key()]; l != nil && !part.OnTarget && !committed[name][part.Key()] {
+				out = append(out, p.readOf(name, part, l))
+			}
+		}
+	}
+	return out
+}
+
+// lanesByKey returns the lanes that a failover could move, by their source partitions.
+func (p *Picture) lanesByKey() map[checkpoint.Key]*Lane {
+	lanes := make(map[checkpoint.Key]*Lane, len(p.Lanes))
+	for i := range p.Lanes {
+		if l := &p.Lanes[i]; !l.Moved && !l.deleted() {
+			lanes[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] = l
+		}
+	}
+	return lanes
+}
+
+func (p *Picture) readOf(group string, part reads.Partition, l *Lane) uncommittedRead {
+	g := p.reads[group]
+	r := uncommittedRead{group: group, key: part.Key(), lane: l, sourceOffset: part.Offset, settled: g.Settled, blocked: g.Blocked}
+	r.targetOffset, r.records = l.copiesFrom(part.Offset)
+	start, empty := l.TargetStart, l.Seen.State != model.StateStopped
+	if m := l.State.Map; m != nil {
+		_, first := m.Start()
+		start = max(start, first)
+		empty = l.Err == nil && !m.HasUnmapped() && m.Records(start, r.targetOffset) == 0
+	}
+	// A group that never commits has read those records long ago, and would read all of them again.
+	replays := !g.Commits && r.records > 0 && p.At.Sub(g.Since) > neverCommitsAfter
+	if empty && !replays {
+		r.targetOffset, r.automatic = start, !g.Blocked
+	}
+	return r
+}
+
+// copiesFrom returns the mirror's offset for a source offset, and how many copied records the mirror has from there on.
+func (l *Lane) copiesFrom(src int64) (dst, records int64) {
+	m := l.State.Map
+	if m == nil {
+		return l.TargetStart, 0
+	}
+	_, end := m.End()
+	dst = max(m.Translate(src).Offset, l.TargetStart)
+	return dst, m.Records(dst, end)
+}
+
+// commitLogStarts commits the mirror's log start for each group that has read a partition since it was empty, without a
+// commit. rows are the offsets that the run has committed. It adds the outcome to res; a failure is only a warning.
+func (j *job) commitLogStarts(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row, res Result) Result {
+	filter, err := j.Link.Groups.Filter()
+	due := xslices.Filter(j.observed.readsWithout(rows), func(r uncommittedRead) bool { return r.automatic })
+	if err != nil || len(due) == 0 {
+		return res
+	}
+	committing, done := waiting.Optional(ctx, commitStartsTimeout)
+	defer done()
+	applied := checkpoint.Apply(committing, j.Dst, xslices.Map(due, func(r uncommittedRead) checkpoint.Row {
+		return checkpoint.Row{Group: r.group, DstGroup: filter.Target(r.group), Key: r.key, DstTopic: r.lane.Part.Topic,
+			Source: -1, Translated: r.targetOffset, Target: -1, State: checkpoint.StatePending, Write: true}
+	}))
+	var failed []uncommittedRead
+	for i, r := range applied {
+		if r.State != checkpoint.StateSynced && r.State != checkpoint.StateExistsOnTarget {
+			failed = append(failed, due[i])
+		}
+	}
+	if n := xslices.Count(applied, func(r checkpoint.Row) bool { return r.State == checkpoint.StateSynced }); n > 0 {
+		res.Detail, res.Skipped = phrase.Clauses(res.Detail, "the log start for "+phrase.Count(n, "partition")+" without a commit"), false
+	}
+	if len(failed) > 0 && ctx.Err() == nil {
+		names := xslices.Map(failed, func(r uncommittedRead) string { return r.subject().Label() })
+		res.Detail, res.Skipped = phrase.Clauses(res.Detail, run.Warn(fmt.Sprintf("no offset could be committed for %s, so auto.offset.reset decides where to start; %s",
+			phrase.List(names), failed[0].resetCommand(j.Link).In("", " sets it")))), false
+	}
+	return res
+}
 
 // observeReads returns the partitions that groups read without a committed offset: the stored ones, brought up to date as far
 // as the clusters respond. listed is nil if the source's groups were not read.

@@ -41,6 +41,7 @@ func (v *verdict) checkGroups() {
 		v.checkGroup(offsets, lanes)
 	}
 	v.checkOutcomes()
+	v.checkReads()
 	v.checkResults()
 	for _, r := range v.Groups {
 		if r.DropsMetadata {
