@@ -68,14 +68,15 @@ type Picture struct {
 	// Problems are findings from outside [Judge], which adds them to the verdict.
 	Problems []model.Finding
 
-	scope     linkstate.Scope
-	account   difference.Account
-	counted   map[model.Lane]difference.List // see countUnread
-	undeleted map[model.Lane]bool            // see findUndeleted
-	waves     map[string]waveLoss
-	offsets   offsetFacts
-	reads     map[string]reads.Group
-	cut       *cutFacts // nil without transactions: whole, and in a planned failover
+	scope      linkstate.Scope
+	account    difference.Account
+	counted    map[model.Lane]difference.List // see countUnread
+	undeleted  map[model.Lane]bool            // see findUndeleted
+	waves      map[string]waveLoss
+	offsets    offsetFacts
+	reads      map[string]reads.Group
+	shareSince map[string]time.Time // see findShareTimes; nil on a node
+	cut        *cutFacts            // nil without transactions: whole, and in a planned failover
 }
 
 // Lane is the observed state of one lane.
@@ -219,6 +220,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.counted = s.countUnread(ctx, &p)
 	wg.Wait()
 	p.Promotes, p.reads = promotes, reading
+	p.shareSince = s.findShareTimes(ctx, &p)
 	p.Inventory.Evidence = evidence
 	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))

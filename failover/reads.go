@@ -57,7 +57,7 @@ func (p *Picture) readsWithout(rows []checkpoint.Row) (out []uncommittedRead) {
 	}
 	lanes := p.lanesByKey()
 	for _, name := range slices.Sorted(maps.Keys(p.reads)) {
-		if filter.Excludes(name) != "" {
+		if p.reads[name].Share || filter.Excludes(name) != "" {
 			continue
 		}
 		for _, o := range p.Inventory.Groups[name].Unsynced {

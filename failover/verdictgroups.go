@@ -80,6 +80,7 @@ func (v *verdict) checkListing() {
 				Remedy: model.Say("if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target")}, model.OfGroup(name))
 		case why != "":
 			v.Add(finding.Draft{Kind: finding.GroupExcluded, Key: why, Text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, model.OfGroup(name))
+		case v.reads[name].Share && g.Type == checkpoint.TypeShare && v.addShareGroup(name, filter.Target(name)):
 		case g.Type != "":
 			v.Add(finding.Draft{Kind: finding.GroupUnsupported.For(string(g.Type)),
 				Text: "of type " + string(g.Type) + ", without committed offsets that could be synced: on the target, the group's reset policy decides where to start"}, model.OfGroup(name))

@@ -86,7 +86,7 @@ func adminUses() []Use {
 		{Key: kmsg.DeleteACLs, Sides: Target, Effect: Weaker, If: syncsACLs, Without: "ACLs that are deleted on the source stay on the target"},
 		{Key: kmsg.DescribeClientQuotas, Sides: Source | Target, Effect: Weaker, If: syncsQuotas, Without: quotas},
 		{Key: kmsg.AlterClientQuotas, Sides: Target, Effect: Weaker, If: syncsQuotas, Without: quotas},
-		{Key: kmsg.DescribeShareGroupOffsets, Sides: Source | Target, Without: "batches are merged although a share group may read them"},
+		{Key: kmsg.DescribeShareGroupOffsets, Sides: Source | Target, Without: "batches are merged although a share group may read them, and a failover plan does not count its backlog"},
 		{Key: kmsg.DescribeUserSCRAMCredentials, Sides: Source | Target, Without: "SCRAM users are not compared"},
 	}
 }

@@ -210,7 +210,7 @@ var (
 		Action:  "Export them with `lockstep gaps`, and produce those that are needed again."})
 	GroupUnsupported = Failover.add(Kind{Name: "group_unsupported", Level: warning,
 		Meaning: "A group, such as a share group, has no committed offsets that could be synced.",
-		Action:  "Choose its starting point on the target yourself."})
+		Action:  "Choose its starting point on the target yourself. For a [share group](failover.md#share-groups), the plan prints the command."})
 	GroupUnmapped = Failover.add(Kind{Name: "group_unmapped", Level: warning,
 		Meaning: "A group is before the offset map of an adopted topic, so it would resume at the mirror's log start and read records again.",
 		Action:  "Let it catch up on the source, or accept the repeats."})

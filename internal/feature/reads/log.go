@@ -19,6 +19,8 @@ import (
 type Group struct {
 	// Partitions are sorted by topic and partition.
 	Partitions []Partition `json:"partitions"`
+	// Share says that it is a share group.
+	Share bool `json:"share,omitempty"`
 	// Since is when its members were first seen, and Gone since when the source has not listed it.
 	Since time.Time `json:"since,omitzero"`
 	Gone  time.Time `json:"gone,omitzero"`
@@ -34,7 +36,7 @@ type Group struct {
 type Partition struct {
 	Topic     string `json:"t"`
 	Partition int32  `json:"p"`
-	// Offset is the partition's end offset when the assignment was first seen.
+	// Offset is the partition's end offset when the assignment was first seen, or a share group's start offset.
 	Offset int64 `json:"o"`
 	// OnTarget says that the group has a committed offset in the mirror.
 	OnTarget bool `json:"on_target,omitempty"`
@@ -47,7 +49,7 @@ func (p Partition) Key() checkpoint.Key {
 
 func (g Group) equal(o Group) bool {
 	return slices.Equal(g.Partitions, o.Partitions) && g.Since.Equal(o.Since) && g.Gone.Equal(o.Gone) &&
-		g.Commits == o.Commits && g.Settled == o.Settled && g.Blocked == o.Blocked
+		g.Share == o.Share && g.Commits == o.Commits && g.Settled == o.Settled && g.Blocked == o.Blocked
 }
 
 // Log stores the groups in the state topic, by their names on the source. A damaged or newer record counts as none.

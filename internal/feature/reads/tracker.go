@@ -29,6 +29,7 @@ const (
 // Source is what a Tracker requests from the source.
 type Source interface {
 	Assignments(ctx context.Context, types map[string]string) map[string][]kafka.Part
+	ShareStarts(ctx context.Context, groups []string) map[string]map[kafka.Part]kafka.Offset
 	ListOffsets(ctx context.Context, parts []kafka.Part, at int64, committed bool) map[kafka.Part]kafka.Offset
 }
 
@@ -60,12 +61,14 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 	next := make(map[string]Group, len(stored))
 	for name, g := range stored {
 		g.Partitions = xslices.Filter(g.Partitions, func(p Partition) bool { return wanted(name, p.Key()) })
-		if filter.Excludes(name) == "" {
+		seen, exists := listed.Groups[name]
+		if filter.Excludes(name) == "" && (!exists || g.Share == (seen.Type == checkpoint.TypeShare)) {
 			next[name] = g
 		}
 	}
 	due := t.due(listed, now, func(group string) bool { return filter.Excludes(group) == "" })
 	t.describe(ctx, src, next, due, wanted)
+	describeShares(ctx, src, next, due, selects)
 	for name, g := range next {
 		if g = g.seenIn(listed, name, now); len(g.Partitions) == 0 || !g.Gone.IsZero() && now.Sub(g.Gone) >= keepGone {
 			delete(next, name)
@@ -129,6 +132,22 @@ func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Grou
 	}
 }
 
+// describeShares puts into next the start offsets of the due share groups. A partition that cannot be read keeps its entry.
+func describeShares(ctx context.Context, src Source, next map[string]Group, due map[string]checkpoint.Group, selects func(topic string) bool) {
+	names := xslices.Filter(slices.Collect(maps.Keys(due)), func(name string) bool { return due[name].Type == checkpoint.TypeShare })
+	for name, starts := range src.ShareStarts(ctx, names) {
+		g := next[name]
+		partitions := xslices.Filter(g.Partitions, func(p Partition) bool { return starts[p.part()].Err != nil })
+		for part, start := range starts {
+			if start.Err == nil && selects(part.Topic) {
+				partitions = append(partitions, Partition{Topic: part.Topic, Partition: part.Partition, Offset: start.Offset})
+			}
+		}
+		g.Share, g.Partitions = true, bounded(partitions)
+		next[name] = g
+	}
+}
+
 func (p Partition) part() kafka.Part { return kafka.Part{Topic: p.Topic, Partition: p.Partition} }
 
 // withEnds returns the entries of parts. A known one keeps its offset, unless the log has been truncated or recreated below it.
@@ -175,13 +194,15 @@ func (g Group) seenIn(listed checkpoint.Picture, name string, now time.Time) Gro
 // ReadTarget returns the groups with what the target has of them, if that is due. read reads groups by their names there.
 func (t *Tracker) ReadTarget(link config.Link, groups map[string]Group, now time.Time, read func(names []string) checkpoint.Picture) map[string]Group {
 	filter, err := link.Groups.Filter()
-	if err != nil || len(groups) == 0 || now.Before(t.targetDue) {
+	names := xslices.Filter(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !groups[name].Share })
+	if err != nil || len(names) == 0 || now.Before(t.targetDue) {
 		return groups
 	}
 	t.targetDue = now.Add(targetEvery)
-	target := read(xslices.Map(slices.Sorted(maps.Keys(groups)), filter.Target))
+	target := read(xslices.Map(names, filter.Target))
 	next := maps.Clone(groups)
-	for name, g := range groups {
+	for _, name := range names {
+		g := groups[name]
 		if target.Failed[filter.Target(name)] != nil {
 			continue
 		}
