@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/api"
+	"lockstep/internal/app/service/servicetest"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
+)
+
+// newQuietTopic is a link whose group app has committed in topic one, and has a member that is assigned topic two, which has some records.
+func newQuietTopic(t *testing.T, records int) (sharedGroup, *servicetest.Node) {
+	t.Helper()
+	src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
+	for topic, n := range map[string]int{"one": 20, "two": records} {
+		if kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic, Partitions: 1}); n > 0 {
+			kafkatest.Produce(t, src, topic, 0, kafkatest.Records(n, 1))
+		}
+	}
+	commitOne(t, src, "app", "one", 10)
+	node := servicetest.Configure(t, src, dst, sharedLinks)
+	g := sharedGroup{t, src, dst, node.File}
+	g.join(src, "two")
+	return g, node
+}
+
+func (g sharedGroup) wantQuietOffset(want int64) {
+	g.Helper()
+	offsets, err := kadm.NewClient(g.dst.Admin()).FetchOffsets(g.Context(), "app")
+	got, ok := offsets.Lookup("two", 0)
+	if !ok {
+		got.At = -1
+	}
+	if err != nil || got.At != want {
+		g.Errorf("the target has offset %d, want %d: %v", got.At, want, err)
+	}
+}
+
+func TestQuietPartition_GetsTheLogStartIfItWasEmpty(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		line   string
+		before func(sharedGroup)
+		want   int64
+	}{
+		"planned":                  {plannedRun, func(sharedGroup) {}, 0},
+		"the source is down":       {"failover run dr --yes", func(g sharedGroup) { g.src.Close() }, 0},
+		"the target has an offset": {plannedRun, func(g sharedGroup) { commitOne(g.T, g.dst, "app", "two", 3) }, 3},
+		"the target rejects it":    {plannedRun, func(g sharedGroup) { rejectCommits(g.dst, kerr.GroupAuthorizationFailed) }, -1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g, _ := newQuietTopic(t, 0)
+			g.run(ui.ExitOK, "run --once")
+			kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
+			g.run(ui.ExitOK, "run --once")
+			g.wantQuietOffset(-1)
+			c.before(g)
+			out := g.run(ui.ExitOK, c.line)
+			if strings.Contains(out, "without a committed offset") || strings.Contains(out, "no offset could be committed for app in two/0") != (c.want < 0) {
+				t.Errorf("the run has the wrong warnings: %s", out)
+			}
+			g.wantQuietOffset(c.want)
+		})
+	}
+}
+
+func TestQuietPartition_RemedyWorksWithoutTheSource(t *testing.T) {
+	t.Parallel()
+	g, _ := newQuietTopic(t, 7)
+	g.run(ui.ExitOK, "run --once")
+	kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
+	g.run(ui.ExitOK, "run --once")
+	g.src.Close()
+	const reset = "offsets reset --link dr --group=app --topic two:0 --to-offset 7"
+	g.run(ui.ExitOK, "failover plan dr", "app in two/0 with 5 copied records", "if it starts at the latest offset", reset)
+	g.run(ui.ExitOK, reset+" --yes")
+	if out := g.run(ui.ExitOK, "failover run dr --yes"); strings.Contains(out, "without a committed offset") {
+		t.Errorf("the warning stays: %s", out)
+	}
+	g.wantQuietOffset(7)
+}
+
+func TestQuietPartition_StatusFollowsTheTarget(t *testing.T) {
+	t.Parallel()
+	g, node := newQuietTopic(t, 7)
+	node.Run(sharedLinks)
+	await := func(warns bool) {
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+			l, err := node.Client.Link(t.Context(), "dr")
+			return err == nil && l.SafeToFailOver.Answer == "yes" && warnsOfQuietPartition(l) == warns, strings.Join(l.SafeToFailOver.Warnings, "\n")
+		})
+	}
+	await(true)
+	commitOne(t, g.dst, "app", "two", 7)
+	await(false)
+}
+
+func warnsOfQuietPartition(l api.Link) bool {
+	return strings.Contains(strings.Join(l.SafeToFailOver.Warnings, "\n"), "app in two/0 with 0 copied records")
+}
+
+func TestQuietPartition_DeniedDescribeFailsNothing(t *testing.T) {
+	t.Parallel()
+	g, _ := newQuietTopic(t, 7)
+	g.src.ControlKey(kmsg.DescribeGroups.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		g.src.KeepControl()
+		resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
+		resp.Groups = []kmsg.DescribeGroupsResponseGroup{{Group: "app", ErrorCode: kerr.GroupAuthorizationFailed.Code}}
+		return resp, nil, true
+	})
+	g.run(ui.ExitOK, "run --once")
+	g.run(ui.ExitOK, plannedRun)
+	g.wantQuietOffset(-1)
+}
