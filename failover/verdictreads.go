@@ -17,15 +17,15 @@ func (v *verdict) checkReads() {
 		if r.automatic || !v.covers(r.key.Topic) {
 			continue
 		}
-		d := finding.Draft{Kind: finding.GroupNoOffset, Noun: "assignment", Remedy: r.resetCommand(v.Link).In("if it does, ", " sets its offset"),
-			Text: "without a committed offset: if it starts at the latest offset, the group skips those records, and whatever is written before it starts"}
+		d := finding.Draft{Kind: finding.GroupNoOffset, Remedy: r.resetCommand(v.Link).In("if it does, ", " sets its offset"),
+			Text: "without a committed offset: if it starts at the latest offset, it skips those records, and whatever is written before it starts"}
 		if r.blocked {
 			d.Key, d.Remedy = "blocked", r.resetCommand(v.Link).In("unless its members on the target already read that partition, stop them; then ", " sets its offset")
 		}
 		if !r.settled {
 			d.Kind = d.Kind.At(model.LevelNote)
 		}
-		v.Add(d, r.subject().Saying("with "+phrase.Count(int(r.records), "copied record")))
+		v.Add(d, r.subject().Saying("("+phrase.Count(int(r.records), "copied record")+")"))
 	}
 }
 

@@ -25,7 +25,7 @@ func newQuietTopic(t *testing.T, records int) (sharedGroup, *servicetest.Node) {
 			kafkatest.Produce(t, src, topic, 0, kafkatest.Records(n, 1))
 		}
 	}
-	commitOne(t, src, "app", "one", 10)
+	commitOne(t, src, "app", "one", 20)
 	node := servicetest.Configure(t, src, dst, sharedLinks)
 	g := sharedGroup{t, src, dst, node.File}
 	g.join(src, "two")
@@ -58,66 +58,74 @@ func TestQuietPartition_GetsTheLogStartIfItWasEmpty(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g, _ := newQuietTopic(t, 0)
-			g.run(ui.ExitOK, "run --once")
-			kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
-			g.run(ui.ExitOK, "run --once")
-			g.wantQuietOffset(-1)
-			c.before(g)
-			out := g.run(ui.ExitOK, c.line)
-			if strings.Contains(out, "without a committed offset") || strings.Contains(out, "no offset could be committed for app in two/0") != (c.want < 0) {
-				t.Errorf("the run has the wrong warnings: %s", out)
-			}
-			g.wantQuietOffset(c.want)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				g, _ := newQuietTopic(t, 0)
+				g.run(ui.ExitOK, "run --once")
+				kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
+				g.run(ui.ExitOK, "run --once")
+				g.wantQuietOffset(-1)
+				c.before(g)
+				out := g.run(ui.ExitOK, c.line)
+				if strings.Contains(out, "without a committed offset") || strings.Contains(out, "no offset could be committed for app in two/0") != (c.want < 0) {
+					t.Errorf("the run has the wrong warnings: %s", out)
+				}
+				g.wantQuietOffset(c.want)
+			})
 		})
 	}
 }
 
 func TestQuietPartition_RemedyWorksWithoutTheSource(t *testing.T) {
 	t.Parallel()
-	g, _ := newQuietTopic(t, 7)
-	g.run(ui.ExitOK, "run --once")
-	kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
-	g.run(ui.ExitOK, "run --once")
-	g.src.Close()
-	const reset = "offsets reset --link dr --group=app --topic two:0 --to-offset 7"
-	g.run(ui.ExitOK, "failover plan dr", "app in two/0 with 5 copied records", "if it starts at the latest offset", reset)
-	g.run(ui.ExitOK, reset+" --yes")
-	if out := g.run(ui.ExitOK, "failover run dr --yes"); strings.Contains(out, "without a committed offset") {
-		t.Errorf("the warning stays: %s", out)
-	}
-	g.wantQuietOffset(7)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g, _ := newQuietTopic(t, 7)
+		g.run(ui.ExitOK, "run --once")
+		kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
+		g.run(ui.ExitOK, "run --once")
+		g.src.Close()
+		const reset = "offsets reset --link dr --group=app --topic two:0 --to-offset 7"
+		g.run(ui.ExitOK, "failover plan dr", "app in two/0 (5 copied records)", "if it starts at the latest offset", reset)
+		g.run(ui.ExitOK, reset+" --yes")
+		if out := g.run(ui.ExitOK, "failover run dr --yes"); strings.Contains(out, "without a committed offset") {
+			t.Errorf("the warning stays: %s", out)
+		}
+		g.wantQuietOffset(7)
+	})
 }
 
 func TestQuietPartition_StatusFollowsTheTarget(t *testing.T) {
 	t.Parallel()
-	g, node := newQuietTopic(t, 7)
-	node.Run(sharedLinks)
-	await := func(warns bool) {
-		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-			l, err := node.Client.Link(t.Context(), "dr")
-			return err == nil && l.SafeToFailOver.Answer == "yes" && warnsOfQuietPartition(l) == warns, strings.Join(l.SafeToFailOver.Warnings, "\n")
-		})
-	}
-	await(true)
-	commitOne(t, g.dst, "app", "two", 7)
-	await(false)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g, node := newQuietTopic(t, 7)
+		node.Run(sharedLinks)
+		await := func(warns bool) {
+			kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+				l, err := node.Client.Link(t.Context(), "dr")
+				return err == nil && l.SafeToFailOver.Answer == "yes" && warnsOfQuietPartition(l) == warns, strings.Join(l.SafeToFailOver.Warnings, "\n")
+			})
+		}
+		await(true)
+		commitOne(t, g.dst, "app", "two", 7)
+		await(false)
+	})
 }
 
 func warnsOfQuietPartition(l api.Link) bool {
-	return strings.Contains(strings.Join(l.SafeToFailOver.Warnings, "\n"), "app in two/0 with 0 copied records")
+	return strings.Contains(strings.Join(l.SafeToFailOver.Warnings, "\n"), "app in two/0 (0 copied records)")
 }
 
 func TestQuietPartition_DeniedDescribeFailsNothing(t *testing.T) {
 	t.Parallel()
-	g, _ := newQuietTopic(t, 7)
-	g.src.ControlKey(kmsg.DescribeGroups.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		g.src.KeepControl()
-		resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
-		resp.Groups = []kmsg.DescribeGroupsResponseGroup{{Group: "app", ErrorCode: kerr.GroupAuthorizationFailed.Code}}
-		return resp, nil, true
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g, _ := newQuietTopic(t, 7)
+		g.src.ControlKey(kmsg.DescribeGroups.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			g.src.KeepControl()
+			resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
+			resp.Groups = []kmsg.DescribeGroupsResponseGroup{{Group: "app", ErrorCode: kerr.GroupAuthorizationFailed.Code}}
+			return resp, nil, true
+		})
+		g.run(ui.ExitOK, "run --once")
+		g.run(ui.ExitOK, plannedRun)
+		g.wantQuietOffset(-1)
 	})
-	g.run(ui.ExitOK, "run --once")
-	g.run(ui.ExitOK, plannedRun)
-	g.wantQuietOffset(-1)
 }
