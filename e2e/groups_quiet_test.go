@@ -44,7 +44,7 @@ func TestGroups_QuietPartitionsWithoutACommit(t *testing.T) {
 	s.stop()
 	src.Stop(t, 1)
 
-	remedy := regexp.MustCompile(`lockstep (offsets reset [^"]* --to-offset 5)`)
+	remedy := regexp.MustCompile(`lockstep (groups repair [^" ]+ --link [\w.-]+)`)
 	for range uncommitted {
 		plan := s.command("failover", "plan", s.link(), "-o", "json").want(t, 0)
 		command := remedy.FindStringSubmatch(plan.String())

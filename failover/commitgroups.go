@@ -95,7 +95,7 @@ func (j *job) readsAfter(rows []checkpoint.Row) []outcome.Group {
 	p.Lanes, p.Groups, p.account = j.endedLanes(), rows, j.Differences.Account()
 	p.Inventory.Groups, p.FailedOver = nil, nil
 	v := newVerdict(p, j.opts)
-	return byGroup(v.groupOffsets(v.lanesByKey()))
+	return v.withUnset(byGroup(v.groupOffsets(v.lanesByKey())))
 }
 
 // storeUncommitted stores the offsets that are still to be committed. If there are none, an older list stays. That is

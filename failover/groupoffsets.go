@@ -52,7 +52,7 @@ func (v *verdict) joinOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 				all = append(all, v.unplannedOffset(name, s))
 			case all[i].state == checkpoint.StateSuspectSource:
 				continue // a suspect offset has its own finding
-			case s.State == checkpoint.StateSyncOff && all[i].target < 0 && (all[i].state == s.State || all[i].state == checkpoint.StateSourceUnreadable):
+			case s.State == checkpoint.StateSyncOff && all[i].target < 0 && all[i].state == checkpoint.StateSourceUnreadable:
 				all[i].state = checkpoint.StateNotYetCopied // the link is paused, and a failover commits the stored offset
 				continue
 			case s.State == checkpoint.StateSynced && all[i].target < 0 && all[i].state == s.State:
@@ -78,8 +78,8 @@ func (v *verdict) joinOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 func plannedOffset(r *checkpoint.Row) groupOffset {
 	o := groupOffset{group: r.Group, Key: r.Key, source: r.Source, target: r.Target, state: r.State, translated: r.Translated, resumeAt: r.Translated, base: r.Base,
 		unknown: r.TargetUnknown || r.State == checkpoint.StateTargetUnreadable, detail: r.Detail, blocked: r.Blocked, committer: r.Committer}
-	o.Ahead = max(0, -r.Again)                                          // an opposite link's mirror has no lane, and so no other count
-	if r.Write || r.State == checkpoint.StateSyncOff && r.Target >= 0 { // a failover commits what a pause has held back
+	o.Ahead = max(0, -r.Again)                         // an opposite link's mirror has no lane, and so no other count
+	if r.Write || r.State == checkpoint.StateSyncOff { // a failover commits what a pause has held back
 		o.target, o.Ahead = r.Translated, 0
 	}
 	if r.State == checkpoint.StateSuspectSource && !r.Base.At.IsZero() {

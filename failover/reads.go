@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/reads"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 )
 
 const (
@@ -32,14 +33,16 @@ type uncommittedRead struct {
 	targetOffset int64 // where the group should start on the mirror
 	records      int64 // copied from there on: what it skips if it starts at the latest offset
 	automatic    bool  // a failover commits targetOffset, which is right for any auto.offset.reset
-	settled      bool  // the group has had the time for its first commit
-	blocked      bool  // the target would reject a commit
+	commits      bool  // the group has committed offsets in other partitions
+	// doubtful says that the group has only just joined, or keeps no offsets in Kafka. It then starts the same way after any restart.
+	doubtful bool
+	blocked  bool // the target would reject a commit
 }
 
 // uncommitted returns such partitions of the topics that have not failed over, sorted by group and partition.
 func (p *Picture) uncommitted() []uncommittedRead {
 	return slices.DeleteFunc(p.readsWithout(p.Groups), func(r uncommittedRead) bool {
-		return slices.Contains(p.FailedOver, "") || slices.Contains(p.FailedOver, r.key.Topic)
+		return r.lane.Moved || slices.Contains(p.FailedOver, r.key.Topic)
 	})
 }
 
@@ -64,7 +67,7 @@ func (p *Picture) readsWithout(rows []checkpoint.Row) (out []uncommittedRead) {
 			xslices.PutIn(committed, name, o.key(), true)
 		}
 		for _, part := range p.reads[name].Partitions {
-			if l := lanes[part.Key()]; l != nil && !part.OnTarget && !committed[name][part.Key()] {
+			if l := lanes[part.Key()]; l != nil && !l.deleted() && !part.OnTarget && !committed[name][part.Key()] {
 				out = append(out, p.readOf(name, part, l))
 			}
 		}
@@ -72,20 +75,9 @@ func (p *Picture) readsWithout(rows []checkpoint.Row) (out []uncommittedRead) {
 	return out
 }
 
-// lanesByKey returns the lanes that a failover could move, by their source partitions.
-func (p *Picture) lanesByKey() map[checkpoint.Key]*Lane {
-	lanes := make(map[checkpoint.Key]*Lane, len(p.Lanes))
-	for i := range p.Lanes {
-		if l := &p.Lanes[i]; !l.Moved && !l.deleted() {
-			lanes[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] = l
-		}
-	}
-	return lanes
-}
-
 func (p *Picture) readOf(group string, part reads.Partition, l *Lane) uncommittedRead {
 	g := p.reads[group]
-	r := uncommittedRead{group: group, key: part.Key(), lane: l, sourceOffset: part.Offset, settled: g.Settled, blocked: g.Blocked}
+	r := uncommittedRead{group: group, key: part.Key(), lane: l, sourceOffset: part.Offset, commits: g.Commits, blocked: g.Blocked}
 	r.targetOffset, r.records = l.copiesFrom(part.Offset)
 	start, empty := l.TargetStart, l.Seen.State != model.StateStopped
 	if m := l.State.Map; m != nil {
@@ -93,8 +85,9 @@ func (p *Picture) readOf(group string, part reads.Partition, l *Lane) uncommitte
 		start = max(start, first)
 		empty = l.Err == nil && !m.HasUnmapped() && m.Records(start, r.targetOffset) == 0
 	}
-	// A group that never commits has read those records long ago, and would read all of them again.
-	replays := !g.Commits && r.records > 0 && p.At.Sub(g.Since) > neverCommitsAfter
+	// The group may have read those records long ago, and would read all of them again.
+	replays := r.records > 0 && p.At.Sub(g.Since) > neverCommitsAfter
+	r.doubtful = !g.Settled || replays && !g.Commits
 	if empty && !replays {
 		r.targetOffset, r.automatic = start, !g.Blocked
 	}
@@ -107,25 +100,38 @@ func (l *Lane) copiesFrom(src int64) (dst, records int64) {
 	if m == nil {
 		return l.TargetStart, 0
 	}
-	_, end := m.End()
-	dst = max(m.Translate(src).Offset, l.TargetStart)
-	return dst, m.Records(dst, end)
+	p := outcome.Partition{Map: m, TargetStart: l.TargetStart}
+	at := p.At(src, -1)
+	return at.Translated, p.Of(at).Unset
+}
+
+// row plans the commit of targetOffset. Its base is that of an expired offset: the sync ignores it until the group commits on the
+// source, and then knows that the target's offset is its own.
+func (r uncommittedRead) row(link config.Link) checkpoint.Row {
+	now := time.Now()
+	row := checkpoint.Row{Group: r.group, DstGroup: r.group, Key: r.key, DstTopic: r.lane.Part.Topic, Source: -1, Translated: r.targetOffset, Target: -1,
+		State: checkpoint.StatePending, Save: true, Write: true,
+		Base: checkpoint.Base{Source: r.sourceOffset, Next: r.targetOffset, At: now, Opening: r.lane.State.Opening.N, Expired: now}}
+	if filter, err := link.Groups.Filter(); err == nil && filter.Target(r.group) != r.group {
+		row.DstGroup = filter.Target(r.group)
+		row.Base.DstGroup = row.DstGroup
+	}
+	return row
 }
 
 // commitLogStarts commits the mirror's log start for each group that has read a partition since it was empty, without a
 // commit. rows are the offsets that the run has committed. It adds the outcome to res; a failure is only a warning.
 func (j *job) commitLogStarts(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row, res Result) Result {
-	filter, err := j.Link.Groups.Filter()
-	due := xslices.Filter(j.observed.readsWithout(rows), func(r uncommittedRead) bool { return r.automatic })
-	if err != nil || len(due) == 0 {
+	due := xslices.Filter(j.observed.readsWithout(rows), func(r uncommittedRead) bool { return r.automatic && !r.lane.Moved })
+	if len(due) == 0 {
 		return res
 	}
 	committing, done := waiting.Optional(ctx, commitStartsTimeout)
 	defer done()
-	applied := checkpoint.Apply(committing, j.Dst, xslices.Map(due, func(r uncommittedRead) checkpoint.Row {
-		return checkpoint.Row{Group: r.group, DstGroup: filter.Target(r.group), Key: r.key, DstTopic: r.lane.Part.Topic,
-			Source: -1, Translated: r.targetOffset, Target: -1, State: checkpoint.StatePending, Write: true}
-	}))
+	applied := xslices.Map(due, func(r uncommittedRead) checkpoint.Row { return r.row(j.Link) })
+	if j.Bases.Save(committing, applied) == nil {
+		applied = checkpoint.Apply(committing, j.Dst, applied)
+	}
 	var failed []uncommittedRead
 	for i, r := range applied {
 		if r.State != checkpoint.StateSynced && r.State != checkpoint.StateExistsOnTarget {
@@ -138,7 +144,7 @@ func (j *job) commitLogStarts(ctx context.Context, run *model.FailoverRun, rows 
 	if len(failed) > 0 && ctx.Err() == nil {
 		names := xslices.Map(failed, func(r uncommittedRead) string { return r.subject().Label() })
 		res.Detail, res.Skipped = phrase.Clauses(res.Detail, run.Warn(fmt.Sprintf("no offset could be committed for %s, so auto.offset.reset decides where to start; %s",
-			phrase.List(names), failed[0].resetCommand(j.Link).In("", " sets it")))), false
+			phrase.List(names), model.CmdRepairGroups.With(checkpoint.GroupArgument(failed[0].group), j.Link.Name).In("", " sets it")))), false
 	}
 	return res
 }

@@ -88,13 +88,14 @@ func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []re
 		return nil, false, err
 	}
 	v := newVerdict(p, model.FailoverOptions{})
-	lanes, seen := v.lanesByKey(), make(map[string]bool)
+	lanes, why := v.lanesByKey(), make(map[string]string)
 	rows := xslices.Group(p.Groups, func(r checkpoint.Row) string { return r.Group })
 	for offsets := range eachGroup(v.groupOffsets(lanes)) {
-		name, before := offsets[0].group, len(repairs)
-		if seen[name] = true; len(names) > 0 && !slices.Contains(names, name) {
+		name := offsets[0].group
+		if len(names) > 0 && !slices.Contains(names, name) {
 			continue
 		}
+		why[name] = v.whyNoRepair(offsets)
 		for i := range offsets {
 			o := &offsets[i]
 			at := slices.IndexFunc(rows[name], func(r checkpoint.Row) bool { return r.Key == o.Key })
@@ -102,12 +103,19 @@ func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []re
 				repairs = append(repairs, s.repairOf(o, rows[name][at], lanes[o.Key], to))
 			}
 		}
-		if len(names) > 0 && len(repairs) == before {
-			repairs = append(repairs, s.noRepair(name, v.whyNoRepair(offsets)))
+	}
+	p.reads = s.observeReads(ctx, p.Link, nil)
+	for _, r := range p.readsWithout(p.Groups) {
+		// A group without any commit may be meant to start at the earliest offset, so it has to be named.
+		chosen := slices.Contains(names, r.group) || len(names) == 0 && (r.commits || r.automatic)
+		if chosen && (!r.automatic || replicator.Ended(r.lane.State)) {
+			repairs = append(repairs, s.firstOffset(r))
 		}
 	}
-	for _, name := range xslices.Filter(names, func(name string) bool { return !seen[name] }) {
-		repairs = append(repairs, s.noRepair(name, "no committed offsets of that group are stored"))
+	for _, name := range names {
+		if !slices.ContainsFunc(repairs, func(r repair) bool { return r.row.Group == name }) {
+			repairs = append(repairs, s.noRepair(name, cmp.Or(why[name], "no committed offsets of that group are stored")))
+		}
 	}
 	return repairs, p.linkRunning(), nil
 }
@@ -126,7 +134,8 @@ func (s *Standby) observeStoredGroups(ctx context.Context) (Picture, error) {
 	p.Source, p.FailedOver, p.Lanes = errSourceNotAsked, nil, s.buildLanes(parts, meta)
 	s.markRecreatedMirrors(ctx, p.Lanes)
 	s.readTargetStarts(ctx, p.Lanes)
-	if p.Groups, _, err = s.planAllGroups(ctx, model.FailoverOptions{}, scope, p.Lanes, nil, nil, false); err != nil {
+	p.Groups, _, err = s.planAllGroups(ctx, model.FailoverOptions{}, scope, p.Lanes, nil, nil, false)
+	if err != nil {
 		return p, err
 	}
 	lanes := p.lanesByKey()
@@ -155,10 +164,24 @@ func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64) 
 	step := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", s.Link.Name, r.Group, r.Key), State: string(r.State),
 		Does: fmt.Sprintf("target %s/%d: %s -> %d, %s", r.DstTopic, r.Partition, from, to, repairEffect(o, l, to))}
 	if r.State == checkpoint.StateActiveOnTarget {
-		step.Does, step.Refused = "", "the group has members on "+s.Dst.Name()+": stop them first"
+		step.Does, step.Refused = "", s.hasMembers()
 	}
 	return repair{step: step, row: checkpoint.Row{Group: r.Group, DstGroup: r.DstGroup, Key: r.Key, DstTopic: r.DstTopic, Source: r.Source, Target: r.Target,
 		Translated: to, State: checkpoint.StatePending, Base: base, Save: true, Write: true}}
+}
+
+// firstOffset plans the commit for a partition that a group reads without one.
+func (s *Standby) firstOffset(r uncommittedRead) repair {
+	step := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", s.Link.Name, r.group, r.key), State: "-",
+		Does: fmt.Sprintf("target %s/%d: no offset -> %d, before %s and whatever is written next", r.lane.Part.Topic, r.key.Partition, r.targetOffset, phrase.GroupedCount(r.records, "record"))}
+	if r.blocked {
+		step.Does, step.Refused = "", s.hasMembers()
+	}
+	return repair{step: step, row: r.row(s.Link)}
+}
+
+func (s *Standby) hasMembers() string {
+	return "the group has members on " + s.Dst.Name() + ": stop them first"
 }
 
 func repairEffect(o *groupOffset, l *Lane, to int64) string {

@@ -30,7 +30,7 @@ type shareBacklog struct {
 
 func (p *Picture) shareBacklogs(group string, lanes map[checkpoint.Key]*Lane) (out []shareBacklog) {
 	for _, part := range p.reads[group].Partitions {
-		if l := lanes[part.Key()]; l != nil {
+		if l := lanes[part.Key()]; l != nil && !l.Moved && !l.deleted() {
 			from, records := l.copiesFrom(part.Offset)
 			out = append(out, shareBacklog{l, from, records})
 		}

@@ -21,7 +21,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding { return judge(p,
 // JudgeGroups is [Judge], and also returns what the groups would skip and repeat. It leaves out those that do neither.
 func JudgeGroups(p Picture, o model.FailoverOptions) ([]model.Finding, []outcome.Group) {
 	v := judge(p, o)
-	return v.Findings(), byGroup(v.outcomes)
+	return v.Findings(), v.withUnset(byGroup(v.outcomes))
 }
 
 func judge(p Picture, o model.FailoverOptions) *verdict {

@@ -1,44 +1,53 @@
 package failover
 
 import (
-	"fmt"
-	"strconv"
+	"cmp"
+	"slices"
 
 	"lockstep/checkpoint"
-	"lockstep/config"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 )
 
 // checkReads names the partitions that groups read without a committed offset, unless the failover gives them one.
 func (v *verdict) checkReads() {
-	for _, r := range v.uncommitted() {
-		if r.automatic || !v.covers(r.key.Topic) {
-			continue
-		}
-		d := finding.Draft{Kind: finding.GroupNoOffset, Remedy: r.resetCommand(v.Link).In("if it does, ", " sets its offset"),
+	for _, r := range v.unsetReads() {
+		repair := model.CmdRepairGroups.With(checkpoint.GroupArgument(r.group), v.link)
+		d := finding.Draft{Kind: finding.GroupNoOffset, Remedy: repair.In("if it does, ", " sets its offset"),
 			Text: "without a committed offset: if it starts at the latest offset, it skips those records, and whatever is written before it starts"}
 		if r.blocked {
-			d.Key, d.Remedy = "blocked", r.resetCommand(v.Link).In("unless its members on the target already read that partition, stop them; then ", " sets its offset")
+			d.Key, d.Remedy = "blocked", repair.In("unless its members on the target already read that partition, stop them; then ", " sets its offset")
 		}
-		if !r.settled {
+		if r.doubtful {
 			d.Kind = d.Kind.At(model.LevelNote)
 		}
 		v.Add(d, r.subject().Saying("("+phrase.Count(int(r.records), "copied record")+")"))
 	}
 }
 
-func (r uncommittedRead) subject() model.Subject {
-	return model.Subject{Group: r.group, Topic: r.key.Topic, Partition: new(r.key.Partition), Records: r.records}
+func (v *verdict) unsetReads() []uncommittedRead {
+	return xslices.Filter(v.uncommitted(), func(r uncommittedRead) bool { return !r.automatic && v.covers(r.key.Topic) })
 }
 
-// resetCommand commits the offset on the target. It does not need the source.
-func (r uncommittedRead) resetCommand(link config.Link) model.Command {
-	group := r.group
-	if filter, err := link.Groups.Filter(); err == nil {
-		group = filter.Target(group)
+// withUnset adds to the groups' outcomes those of the partitions that checkReads warns of.
+func (v *verdict) withUnset(groups []outcome.Group) []outcome.Group {
+	for _, r := range v.unsetReads() {
+		if r.doubtful || r.records == 0 {
+			continue
+		}
+		i, listed := slices.BinarySearchFunc(groups, r.group, func(g outcome.Group, name string) int { return cmp.Compare(g.Name, name) })
+		if !listed {
+			groups = slices.Insert(groups, i, outcome.Group{Name: r.group})
+		}
+		groups[i].Repairable = true
+		groups[i].Partitions = append(groups[i].Partitions, outcome.InPartition{Topic: r.key.Topic, Partition: r.key.Partition, Outcome: outcome.Outcome{Unset: r.records, Best: r.targetOffset}})
 	}
-	return model.CmdResetOffset.With(link.Name, "--group="+checkpoint.ShellWord(group), fmt.Sprintf("%s:%d", r.lane.Part.Topic, r.key.Partition),
-		strconv.FormatInt(r.targetOffset, 10))
+	return groups
+}
+
+func (r uncommittedRead) subject() model.Subject {
+	return model.Subject{Group: r.group, Topic: r.key.Topic, Partition: new(r.key.Partition), Records: r.records}
 }

@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/reads"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/offsetsync"
 )
 
@@ -32,7 +33,7 @@ func findingsOfKind(p Picture, o model.FailoverOptions, kind string) []model.Fin
 
 func TestJudge_PartitionWithoutACommit(t *testing.T) {
 	t.Parallel()
-	const reset = "lockstep offsets reset --link dr --group=dr-app --topic a.orders:0 --to-offset "
+	const repair = "lockstep groups repair app --link dr"
 	for name, c := range map[string]struct {
 		offset  int64
 		change  func(*Picture, *reads.Group)
@@ -41,7 +42,7 @@ func TestJudge_PartitionWithoutACommit(t *testing.T) {
 		remedy  string
 	}{
 		"it was empty":                 {offset: 10},
-		"it had records":               {offset: 80, level: model.LevelWarning, records: 10, remedy: reset + "70"},
+		"it had records":               {offset: 80, level: model.LevelWarning, records: 10, remedy: repair},
 		"the mirror has deleted those": {offset: 80, change: func(p *Picture, _ *reads.Group) { p.Lanes[0].TargetStart = 70 }},
 		"the group has just joined":    {offset: 80, change: func(_ *Picture, g *reads.Group) { g.Settled = false }, level: model.LevelNote, records: 10},
 		"the target has an offset":     {offset: 80, change: func(_ *Picture, g *reads.Group) { g.Partitions[0].OnTarget = true }},
@@ -51,10 +52,11 @@ func TestJudge_PartitionWithoutACommit(t *testing.T) {
 			p.Groups = []checkpoint.Row{{Group: "app", Key: checkpoint.Key{Topic: "orders"}, Source: 85, Target: 75, State: checkpoint.StateSynced}}
 		}},
 		"it was empty, and the target has members": {offset: 10, change: func(_ *Picture, g *reads.Group) { g.Blocked = true },
-			level: model.LevelWarning, records: 80, remedy: "stop them; then " + reset + "0"},
+			level: model.LevelWarning, records: 80, remedy: "stop them; then " + repair},
 		"it was empty, and the group never commits": {offset: 10, change: func(_ *Picture, g *reads.Group) { g.Since = t0.Add(-2 * time.Hour) },
-			level: model.LevelWarning, records: 80, remedy: reset + "0"},
-		"it was empty long ago, and the group commits elsewhere": {offset: 10, change: func(_ *Picture, g *reads.Group) { g.Since, g.Commits = t0.Add(-2*time.Hour), true }},
+			level: model.LevelNote, records: 80, remedy: repair},
+		"it was empty long ago, and the group commits elsewhere": {offset: 10, change: func(_ *Picture, g *reads.Group) { g.Since, g.Commits = t0.Add(-2*time.Hour), true },
+			level: model.LevelWarning, records: 80, remedy: repair},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -64,6 +66,10 @@ func TestJudge_PartitionWithoutACommit(t *testing.T) {
 				p.reads["app"] = g
 			}
 			got := findingsOfKind(p, model.FailoverOptions{}, "group_no_offset")
+			_, groups := JudgeGroups(p, model.FailoverOptions{})
+			if skips := outcome.Find(groups, "app").Skips().Records; (skips == c.records && skips > 0) != (c.level == model.LevelWarning) {
+				t.Errorf("the group skips %d records", skips)
+			}
 			if c.level == "" && len(got) == 0 {
 				return
 			}

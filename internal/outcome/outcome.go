@@ -171,7 +171,7 @@ func Sum(list []model.Difference) model.Tally {
 	return sum
 }
 
-// Group is the outcomes of one group, in the order of topic and partition.
+// Group is the outcomes of one group.
 type Group struct {
 	Name       string // on the source
 	Partitions []InPartition
@@ -218,7 +218,7 @@ func (o Outcome) Cause() string {
 	case o.Ahead > 0:
 		return "its offset on the target is ahead of the source's"
 	case o.Unset > 0:
-		return "it has no offset on the target"
+		return "it has no offset on the target, and may start at the latest"
 	case o.Jumped > 0:
 		return "it passed records while its offset was lost"
 	case len(o.OnTarget) > 0:

@@ -19,6 +19,14 @@ import (
 // newQuietTopic is a link whose group app has committed in topic one, and has a member that is assigned topic two, which has some records.
 func newQuietTopic(t *testing.T, records int) (sharedGroup, *servicetest.Node) {
 	t.Helper()
+	g, node := newQuietLink(t, records)
+	g.join(g.src, "two")
+	return g, node
+}
+
+// newQuietLink is newQuietTopic without the member.
+func newQuietLink(t *testing.T, records int) (sharedGroup, *servicetest.Node) {
+	t.Helper()
 	src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
 	for topic, n := range map[string]int{"one": 20, "two": records} {
 		if kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic, Partitions: 1}); n > 0 {
@@ -27,9 +35,7 @@ func newQuietTopic(t *testing.T, records int) (sharedGroup, *servicetest.Node) {
 	}
 	commitOne(t, src, "app", "one", 20)
 	node := servicetest.Configure(t, src, dst, sharedLinks)
-	g := sharedGroup{t, src, dst, node.File}
-	g.join(src, "two")
-	return g, node
+	return sharedGroup{t, src, dst, node.File}, node
 }
 
 func (g sharedGroup) wantQuietOffset(want int64) {
@@ -83,14 +89,49 @@ func TestQuietPartition_RemedyWorksWithoutTheSource(t *testing.T) {
 		kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
 		g.run(ui.ExitOK, "run --once")
 		g.src.Close()
-		const reset = "offsets reset --link dr --group=app --topic two:0 --to-offset 7"
-		g.run(ui.ExitOK, "failover plan dr", "app in two/0 (5 copied records)", "if it starts at the latest offset", reset)
-		g.run(ui.ExitOK, reset+" --yes")
+		const repair = "groups repair app --link dr"
+		g.run(ui.ExitOK, "failover plan dr", "app in two/0 (5 copied records)", "if it starts at the latest offset", repair)
+		g.run(ui.ExitOK, repair+" --yes", "no offset -> 7, before 5 records")
 		if out := g.run(ui.ExitOK, "failover run dr --yes"); strings.Contains(out, "without a committed offset") {
 			t.Errorf("the warning stays: %s", out)
 		}
 		g.wantQuietOffset(7)
 	})
+}
+
+func TestQuietPartition_SyncReplacesTheOffsetThatItWasGiven(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		records int
+		lines   []string
+		end     int64 // of the mirror, where a failover leaves a marker
+	}{
+		"by a repair":             {7, []string{"groups repair --all --link dr --yes"}, 12},
+		"by a discarded failover": {0, []string{"failover run dr --force --yes", "failover discard dr --yes"}, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				g, _ := newQuietLink(t, c.records)
+				member := g.join(g.src, "two")
+				g.run(ui.ExitOK, "run --once")
+				member.Close()
+				g.run(ui.ExitOK, c.lines[0])
+				g.wantQuietOffset(int64(c.records))
+				for _, line := range c.lines[1:] {
+					g.run(ui.ExitOK, line)
+				}
+				g.run(ui.ExitOK, "run --once")
+				kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
+				commitOne(t, g.src, "app", "two", int64(c.records)+5)
+				g.run(ui.ExitOK, "run --once")
+				g.wantQuietOffset(c.end)
+				if out := g.run(ui.ExitOK, "failover plan dr", "safe: yes"); strings.Contains(out, "WARNING: group") {
+					t.Errorf("the plan warns: %s", out)
+				}
+			})
+		})
+	}
 }
 
 func TestQuietPartition_StatusFollowsTheTarget(t *testing.T) {

@@ -239,8 +239,8 @@ var (
 		Meaning: "A group's [commit metadata](groups.md#commit-metadata) is not copied, because offsets do not map one to one.",
 		Action:  "Expect its consumers to repeat finished work."})
 	GroupNoOffset = Failover.add(Kind{Name: "group_no_offset", Level: warning, Runbook: "failover#partitions-without-a-commit",
-		Meaning: "A group reads a partition [without a committed offset](failover.md#partitions-without-a-commit), and would skip records there if it starts at the latest offset. It is a note if the group has only just joined.",
-		Action:  "Set the offset with the printed `offsets reset`, or start the group on the target before the producers."})
+		Meaning: "A group reads a partition [without a committed offset](failover.md#partitions-without-a-commit), and would skip records there if it starts at the latest offset. It is a note if the group has only just joined, or never commits.",
+		Action:  "Set the offset with `lockstep groups repair`, or start the group on the target before the producers."})
 
 	// Configs, ACLs, quotas and schemas.
 	PromotionBlocked = Failover.add(Kind{Name: "promotion_blocked", Level: unsafe, Restore: warning,
