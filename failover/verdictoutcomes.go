@@ -66,7 +66,7 @@ func (m *misreads) add(offsets []groupOffset) {
 			needless += o.Behind
 		case o.base.Past.Rewound:
 			rewound += o.Behind
-		case overwritten(o.state):
+		case overwritten(o.state) && !o.blocked: // a blocked commit has its own finding
 			kept += o.Behind
 		}
 	}

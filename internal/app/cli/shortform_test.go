@@ -17,7 +17,6 @@ import (
 	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -84,9 +83,9 @@ func TestShortPlan_BlockedGroup(t *testing.T) {
 		i := atScreen(t)
 		sharedGroup{T: t}.join(i.dst, "clicks", kgo.ConsumerGroup("billing"))
 		commitOne(t, i.src, "billing", "orders", 18)
-		kafkatest.Eventually(t, time.Minute, func() (bool, string) { // the plan reads the source, but the run takes what the node has seen
-			g, err := i.Client.Group(t.Context(), "dr", "billing")
-			return err == nil && xslices.ValueOr(g.RecordsAgain, 0) == 3, fmt.Sprint(g, err)
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) { // the plan reads the source, but a run and a repair take what is stored
+			out := i.output("groups", "repair", "billing", "--link", "dr", "--dry-run")
+			return strings.Contains(out, "billing orders/0 is refused"), out
 		})
 		i.plans("blocked-group", 20)
 		out, err := i.command("failover", "run", "dr", "--yes")
