@@ -71,6 +71,9 @@ func (run *passRun) isDue(name string, changed, longer map[Key]bool) bool {
 	if exists != existed || exists && !sameOffsets(old, now) {
 		return true
 	}
+	if cached.hasNewerBase(run.bases[name]) {
+		return true
+	}
 	dst := run.settings.Filter.Target(name)
 	if is, exists := run.targetList.Groups[dst]; changedOnTarget(run.cache.target[dst], is, exists) {
 		return true
@@ -79,6 +82,15 @@ func (run *passRun) isDue(name string, changed, longer map[Key]bool) bool {
 		return true
 	}
 	return len(changed) > 0 && slices.ContainsFunc(cached.rows, func(r Row) bool { return changed[r.Key] })
+}
+
+// hasNewerBase reports whether a command, such as a repair, has stored a base since the group was planned.
+func (g *cachedGroup) hasNewerBase(bases map[Key]Base) bool {
+	if sameMap(g.checkedBases, bases) {
+		return false
+	}
+	g.checkedBases = bases
+	return slices.ContainsFunc(g.rows, func(r Row) bool { return bases[r.Key].At.After(r.Base.At) })
 }
 
 // changedOnTarget reports whether a target group was deleted, changed its type, or became active or idle. A new group without
@@ -97,7 +109,7 @@ func sameOffsets(a, b Group) bool {
 }
 
 // sameMap reports whether a and b are the same map in memory. It does not compare their contents.
-func sameMap[V Committed | Lane](a, b map[Key]V) bool {
+func sameMap[V Committed | Lane | Base](a, b map[Key]V) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 

@@ -63,7 +63,7 @@ func (pp *partitionPlan) carryMetadata() {
 	fromBeforeFailback := unmoved && pp.base.Home
 	consumerAtTranslation := r.Target == r.Translated && targetCommit.LeaderEpoch >= 0
 	foreignCommitKept := r.State == StateSynced && pp.hasForeignCommit() && r.Target != r.Translated
-	if fromBeforeFailback || consumerAtTranslation || foreignCommitKept {
+	if fromBeforeFailback || consumerAtTranslation || foreignCommitKept || pp.past.Rewound { // the source's does not fit a rewound offset
 		r.Metadata = onTarget
 		return
 	}

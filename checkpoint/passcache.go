@@ -49,7 +49,8 @@ type cachedGroup struct {
 	// ahead are the partitions whose offset is beyond the lane's cursor. The group is planned again when those lanes advance.
 	ahead []Key
 	// staleSince is when the offsets were last read; zero if the newest pass read them.
-	staleSince time.Time
+	staleSince   time.Time
+	checkedBases map[Key]Base // see hasNewerBase
 }
 
 func newPassCache() passCache {

@@ -21,6 +21,25 @@ func TestSyncer_RemedyFollowsTheCommitter(t *testing.T) {
 	}
 }
 
+func TestSyncer_FollowsARepairInTheNextPass(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.sides.put("src", "billing", 500)
+	r.pass()
+	for range 2 { // one of two passes in a row may be the group's turn anyway
+		r.sides.put("dst", "billing", 700)
+		r.passes()
+		row := r.wants("billing", StateMovedOnTarget, 700).Rows[0]
+		row.Base.At, row.Save = r.sides.now, true
+		r.sides.put("dst", "billing", row.Translated)
+		if err := r.store.Save(t.Context(), []Row{row}); err != nil {
+			t.Fatal(err)
+		}
+		r.pass()
+		r.wants("billing", StateSynced, row.Translated)
+	}
+}
+
 func TestPassCache_PublishesAChangedFlag(t *testing.T) {
 	t.Parallel()
 	for _, want := range []Row{{Blocked: true}, {Unmapped: true}} {

@@ -58,5 +58,13 @@ func (pp *partitionPlan) withOwnReads(past outcome.Past) outcome.Past {
 	if pp.committer() != Member {
 		return past
 	}
-	return past.WithRead(pp.base.Next, pp.row.Target)
+	return past.WithMembers(pp.base.Next, pp.row.Target)
+}
+
+// noteVisit stores what tells whether another client's commit, which has no members left, is that of a test.
+func (pp *partitionPlan) noteVisit() {
+	r := pp.row
+	if visit := pp.base.Past.Visit.Seen(r.Source, r.Target); pp.committer() == Member && visit != pp.base.Past.Visit {
+		r.Base.Past.Visit, r.Save = visit, true
+	}
 }

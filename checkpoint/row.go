@@ -77,7 +77,7 @@ type Base struct {
 	Home bool
 	// Expired is when the offset was found to have expired on the source, zero while it has not.
 	Expired time.Time
-	// Past passes from one base to the next.
+	// Past passes from one base to the next. With Past.Rewound, Next is below the translation of Source.
 	Past outcome.Past
 }
 

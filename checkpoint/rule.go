@@ -210,6 +210,7 @@ func (pp *partitionPlan) decide() {
 		}
 	case onTarget >= 0 && !pp.base.isOwnCommit(onTarget, pp.planner.Now):
 		r.State, r.Detail = StateMovedOnTarget, fmt.Sprintf("lockstep wrote %d, another client committed %d", pp.base.Next, onTarget)
+		pp.noteVisit()
 	case pp.baseApplies && pp.base.Expired.IsZero() && translated < pp.base.Next:
 		pp.planRewind()
 	default:
@@ -327,6 +328,7 @@ func (pp *partitionPlan) nextBase() Base {
 		was = Base{}
 	} else {
 		b.Past = pp.past
+		b.Past.Visit = outcome.Visit{}
 	}
 	b.Was = was.priorCommits(pp.baseApplies, pp.row.Translated, pp.row.Target, pp.planner.Now)
 	b.Home = was.Home && b.Source == was.Source && b.Next == was.Next

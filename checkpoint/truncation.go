@@ -164,7 +164,7 @@ func truncatedAt(end, committed int64) string {
 func (pp *partitionPlan) truncationFromMap() (end int64, ok bool) {
 	b := pp.base
 	untranslated := b.Opening == 0 && pp.lane.Opening > 0 // a failback found the offset on the target, maybe among records that were never copied
-	if !pp.sourceUnchanged() || b.Ahead || untranslated || pp.group.src.Offsets[pp.row.Key].LeaderEpoch >= 0 {
+	if !pp.sourceUnchanged() || b.Ahead || b.Past.Rewound || untranslated || pp.group.src.Offsets[pp.row.Key].LeaderEpoch >= 0 {
 		return 0, false
 	}
 	m := pp.lane.Map

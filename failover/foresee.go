@@ -75,9 +75,7 @@ func (v *verdict) outcomesAt(offsets map[string]map[checkpoint.Key]int64) (group
 			}
 		}
 		if len(g.Partitions) > 0 {
-			slices.SortFunc(g.Partitions, func(a, b outcome.InPartition) int {
-				return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-			})
+			slices.SortFunc(g.Partitions, outcome.InPartition.Compare)
 			groups = append(groups, g)
 		}
 	}

@@ -206,6 +206,8 @@ func outcomes(rows []checkpoint.Row) []model.GroupOutcome {
 // outcomeDetail explains a row's state, and says how far the group is ahead on the target.
 func outcomeDetail(r checkpoint.Row) string {
 	switch ahead := phrase.Count(int(-r.Again), "record"); {
+	case r.AheadBy(checkpoint.Member) && r.Base.Past.Visit.Tested > r.Translated:
+		return fmt.Sprintf("members have read %s ahead in %s, and the group has stayed on the source", ahead, r.Key)
 	case r.AheadBy(checkpoint.Member):
 		return fmt.Sprintf("it has read %s ahead in %s", ahead, r.Key)
 	case r.Again < 0:

@@ -59,7 +59,7 @@ func (o *groupOffset) past() outcome.Past {
 	if o.committer != checkpoint.Member {
 		return o.base.Past
 	}
-	return o.base.Past.WithRead(o.base.Next, o.target)
+	return o.base.Past.WithMembers(o.base.Next, o.target)
 }
 
 // read sets the outcome.

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/replicator"
 )
 
@@ -81,7 +82,7 @@ func (s *Standby) commitRepairs(ctx context.Context, due []repair, steps []model
 	return nil
 }
 
-// planRepairs returns the repairs of the named groups, and a refusal for each that has none. running says that a node may be syncing.
+// planRepairs returns the repairs of the named groups, and a refusal for each that cannot be judged. running says that a node may be syncing.
 func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []repair, running bool, err error) {
 	p, err := s.observeStoredGroups(ctx)
 	if err != nil {
@@ -113,8 +114,12 @@ func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []re
 		}
 	}
 	for _, name := range names {
-		if !slices.ContainsFunc(repairs, func(r repair) bool { return r.row.Group == name }) {
-			repairs = append(repairs, s.noRepair(name, cmp.Or(why[name], "no committed offsets of that group are stored")))
+		refusal, known := why[name]
+		if _, reads := p.reads[name]; !known && !reads {
+			refusal = "no committed offsets of that group are stored"
+		}
+		if refusal != "" && !slices.ContainsFunc(repairs, func(r repair) bool { return r.row.Group == name }) {
+			repairs = append(repairs, s.noRepair(name, refusal))
 		}
 	}
 	return repairs, p.linkRunning(), nil
@@ -141,7 +146,7 @@ func (s *Standby) observeStoredGroups(ctx context.Context) (Picture, error) {
 	lanes := p.lanesByKey()
 	for i := range p.Groups {
 		if r := &p.Groups[i]; r.Again < 0 && lanes[r.Key] != nil && replicator.Ended(lanes[r.Key].State) && !r.Write {
-			r.Committer = checkpoint.Member // whoever commits further after a failover is the application
+			r.Committer = checkpoint.Member // after a failover, a higher commit is the application's
 		}
 	}
 	p.counted = s.countUnread(ctx, &p)
@@ -152,7 +157,7 @@ func (s *Standby) observeStoredGroups(ctx context.Context) (Picture, error) {
 func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64) repair {
 	now := time.Now()
 	base := checkpoint.Base{Source: r.Source, Next: to, At: now, Opening: l.State.Opening.N, Past: o.past()}
-	base.Past.Rewound = to < o.translated && to == o.Best
+	base.Past.Rewound, base.Past.Visit = to < o.translated && to == o.Best, outcome.Visit{}
 	if r.DstGroup != r.Group {
 		base.DstGroup = r.DstGroup
 	}
@@ -189,7 +194,7 @@ func repairEffect(o *groupOffset, l *Lane, to int64) string {
 		return "past " + phrase.GroupedCount(l.State.Map.Records(o.target, to), "record") + " that it has read"
 	}
 	effect := "before " + phrase.Records(o.Avoidable()) + " that it would skip"
-	if again := l.State.Map.Records(to, o.target) - o.Ahead - o.Jumped; again > 0 {
+	if again := l.State.Map.Records(to, o.target) - o.Ahead - o.Jumped - o.Tested; again > 0 {
 		effect += "; it reads " + phrase.GroupedCount(again, "record") + " again"
 	}
 	if _, end := l.State.Map.End(); replicator.Ended(l.State) && o.target > end {
@@ -202,7 +207,7 @@ func (s *Standby) noRepair(group, why string) repair {
 	return repair{step: model.OrderStep{Subject: s.Link.Name + ":" + group, State: "-", Refused: why}}
 }
 
-// whyNoRepair explains why none of a group's offsets is moved.
+// whyNoRepair explains why none of a group's offsets may be moved; "" if that is not needed.
 func (v *verdict) whyNoRepair(offsets []groupOffset) string {
 	for i := range offsets {
 		switch o := &offsets[i]; {
@@ -214,5 +219,5 @@ func (v *verdict) whyNoRepair(offsets []groupOffset) string {
 			return "its members may have read further on the target: " + v.command(model.CmdFailoverPlan).Line + " names the command that moves it back"
 		}
 	}
-	return "no other offset on the target would spare the group a skip or a repeat"
+	return ""
 }

@@ -42,7 +42,7 @@ func (c *counted) repeats(group string, n int64) {
 
 // misreads are the groups that skip or repeat records for other reasons than those of checkGroup, by reason.
 type misreads struct {
-	onTarget, onSource, jumped         counted
+	onTarget, onSource, jumped, tested counted
 	needless, rewound, kept, reordered counted
 	active                             map[string]bool // the groups with members on the target
 }
@@ -50,7 +50,7 @@ type misreads struct {
 // add sums up the outcomes of one group.
 func (m *misreads) add(offsets []groupOffset) {
 	var onTarget, onSource []model.Difference
-	var jumped, needless, rewound, kept, reordered int64
+	var jumped, tested, needless, rewound, kept, reordered int64
 	name := offsets[0].group
 	for i := range offsets {
 		o := &offsets[i]
@@ -60,6 +60,7 @@ func (m *misreads) add(offsets []groupOffset) {
 		onTarget = append(onTarget, o.OnTarget...)
 		onSource = append(onSource, xslices.Filter(o.OnSource, func(d model.Difference) bool { return d.Earlier || d.Reason == model.DiffersBySkip })...)
 		jumped += o.Jumped
+		tested += o.Tested
 		reordered += o.Reordered
 		switch to, moves := o.repaired(); {
 		case moves && to > o.target && o.state.CommittedOnTarget():
@@ -73,6 +74,7 @@ func (m *misreads) add(offsets []groupOffset) {
 	m.onTarget.skips(name, outcome.Sum(onTarget))
 	m.onSource.skips(name, outcome.Sum(onSource))
 	m.jumped.skips(name, model.Tally{Records: jumped, Count: model.CountExact})
+	m.tested.skips(name, outcome.AtMost(tested))
 	m.needless.repeats(name, needless)
 	m.rewound.repeats(name, rewound)
 	m.kept.repeats(name, kept)
@@ -106,6 +108,8 @@ func (v *verdict) checkOutcomes() {
 	}
 	add(finding.GroupMisses.For("only_on_target"), m.onTarget, "that only the target has", rewind(m.onTarget))
 	add(finding.GroupMisses.For("jumped"), m.jumped, "that were passed on the source while the committed offset was lost", rewind(m.jumped))
+	add(finding.GroupMisses.For("tested"), m.tested, "that members have read on the target while the group stayed on the source, as in a test with its group id",
+		repair(m.tested, " replaces their commit"))
 	add(finding.GroupMisses.For("only_on_source"), m.onSource, "that only the source has, and that no lane will copy",
 		model.CmdGaps.With(v.link).In("let the consumers catch up on the source, or ", " lists them, with their export"))
 	add(finding.GroupRepeats, m.needless, "after a failover: an earlier commit on the target stays", repair(m.needless, " replaces that commit"))

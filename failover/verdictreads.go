@@ -44,6 +44,7 @@ func (v *verdict) withUnset(groups []outcome.Group) []outcome.Group {
 		}
 		groups[i].Repairable = true
 		groups[i].Partitions = append(groups[i].Partitions, outcome.InPartition{Topic: r.key.Topic, Partition: r.key.Partition, Outcome: outcome.Outcome{Unset: r.records, Best: r.targetOffset}})
+		slices.SortFunc(groups[i].Partitions, outcome.InPartition.Compare)
 	}
 	return groups
 }

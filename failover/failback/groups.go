@@ -165,7 +165,8 @@ func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Tim
 			b := checkpoint.Base{Source: newOffset, Next: oldCommit.Offset, At: at}
 			logIntact := f.keepsRecords && !l.Lost && !l.recreated
 			unmoved := known && atFailover.Next == newOffset
-			b.Home = logIntact && unmoved
+			beforeJump := atFailover.Past.Rewound && atFailover.Past.Jump != model.OffsetRange{} // its old offset skips records
+			b.Home = logIntact && unmoved && !beforeJump
 			if logIntact {
 				b.Past = b.Past.WithRead(0, oldCommit.Offset)
 			}

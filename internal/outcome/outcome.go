@@ -42,6 +42,9 @@ type Outcome struct {
 	Unset int64
 	// Jumped counts the copies that it has jumped over on the source, and skips on the target too.
 	Jumped int64
+	// Tested counts the copies that members have read on the target, after which the group has stayed on the source. It skips them
+	// unless those members were the application.
+	Tested int64
 	// OnTarget are unread records below its offset that only the target has. OnSource are unread ones that only the source has.
 	OnTarget, OnSource []model.Difference
 
@@ -63,6 +66,8 @@ func (p Partition) Of(g Offsets) Outcome {
 	switch _, end := m.End(); {
 	case g.Target < 0:
 		out.Unset = m.Records(g.Translated, end)
+	case g.Target > g.Translated && g.ByMember && g.Past.Visit.Tested > g.Translated:
+		out.Tested = m.Records(g.Translated, min(g.Past.Visit.Tested, g.Target))
 	case g.Target > g.Translated && g.ByMember:
 		out.ReadAhead = m.Records(g.Translated, g.Target)
 		out.Best = g.Target
@@ -151,7 +156,15 @@ func precedesCopies(d model.Difference) bool {
 
 // Avoidable counts the skipped records that the target has below the group's offset.
 func (o Outcome) Avoidable() model.Tally {
-	return Sum(o.OnTarget).Plus(model.Tally{Records: o.Ahead + o.Jumped})
+	return Sum(o.OnTarget).Plus(model.Tally{Records: o.Ahead + o.Jumped}).Plus(AtMost(o.Tested))
+}
+
+// AtMost is the tally of records that may not be skipped after all.
+func AtMost(records int64) model.Tally {
+	if records == 0 {
+		return Sum(nil)
+	}
+	return model.Tally{Records: records, Count: model.CountAtMost}
 }
 
 // Skips counts the records that the group would never read.
@@ -171,7 +184,7 @@ func Sum(list []model.Difference) model.Tally {
 	return sum
 }
 
-// Group is the outcomes of one group.
+// Group is the outcomes of one group, in the order of topic and partition.
 type Group struct {
 	Name       string // on the source
 	Partitions []InPartition
@@ -184,6 +197,11 @@ type InPartition struct {
 	Topic     string
 	Partition int32
 	Outcome
+}
+
+// Compare orders outcomes by topic and partition.
+func (p InPartition) Compare(o InPartition) int {
+	return cmp.Or(cmp.Compare(p.Topic, o.Topic), cmp.Compare(p.Partition, o.Partition))
 }
 
 // Skips counts the records that the group would never read.
@@ -219,6 +237,8 @@ func (o Outcome) Cause() string {
 		return "its offset on the target is ahead of the source's"
 	case o.Unset > 0:
 		return "it has no offset on the target, and may start at the latest"
+	case o.Tested > 0:
+		return "members have read ahead on the target, and it has stayed on the source"
 	case o.Jumped > 0:
 		return "it passed records while its offset was lost"
 	case len(o.OnTarget) > 0:

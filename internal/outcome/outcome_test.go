@@ -53,6 +53,8 @@ func TestOf(t *testing.T) {
 		"it has read some":               {15, 45, read(0, 30), "9 at_most, 0, 30"},
 		"a member has read ahead": {5, 45, func(_ *Partition, g *Offsets) { g.ByMember, g.Past = true, g.Past.WithRead(5, 45) },
 			"0 exact, 0, 45"},
+		"a test has read ahead":                {5, 8, func(_ *Partition, g *Offsets) { g.ByMember, g.Past.Visit = true, Visit{}.Seen(4, 8).Seen(5, 8) }, "3 at_most, 0, 5"},
+		"an application has moved and stopped": {5, 8, func(_ *Partition, g *Offsets) { g.ByMember, g.Past.Visit = true, Visit{}.Seen(5, 7).Seen(5, 8) }, "0 exact, 0, 8"},
 		"a member started past them": {12, 45, func(_ *Partition, g *Offsets) { g.ByMember, g.Past = true, g.Past.WithRead(42, 45) },
 			"29 exact, 0, 10"},
 		"retention has deleted them":      {15, 45, func(p *Partition, _ *Offsets) { p.TargetStart = 39 }, "0 exact, 0, 45"},

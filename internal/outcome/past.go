@@ -15,7 +15,32 @@ type Past struct {
 	Jump model.OffsetRange `json:"jump,omitzero"`
 	// Rewound says that an operator has moved the group back on the target, before records that it would skip. The sync leaves it there.
 	Rewound bool `json:"rewound,omitempty"`
+	// Visit is the commit that members have left on the target since.
+	Visit Visit `json:"visit,omitzero"`
 }
+
+// Visit tells a test on the target from an application that has moved there and is stopped: after a test, the group reads on at the source.
+type Visit struct {
+	// Source and Target are the group's offsets when the commit was first seen without members.
+	Source int64 `json:"source"`
+	Target int64 `json:"target"`
+	// Tested is the highest such commit after which the source's offset has advanced.
+	Tested int64 `json:"tested,omitempty"`
+}
+
+// Seen returns the visit of a group that has these offsets, and no members on the target.
+func (v Visit) Seen(source, target int64) Visit {
+	switch {
+	case target != v.Target:
+		v.Source, v.Target = source, target
+	case source > v.Source:
+		v.Tested = target
+	}
+	return v
+}
+
+// WithMembers returns the past of a group whose members have read the target offsets [from, to). What a test has read does not count.
+func (p Past) WithMembers(from, to int64) Past { return p.WithRead(max(from, p.Visit.Tested), to) }
 
 // maxRead bounds the ranges in Past.Read.
 const maxRead = 4
@@ -57,7 +82,7 @@ func (p Past) Below(end int64) Past {
 
 // Equal reports whether both are the same.
 func (p Past) Equal(o Past) bool {
-	return p.Jump == o.Jump && p.Rewound == o.Rewound && slices.Equal(p.Read, o.Read)
+	return p.Jump == o.Jump && p.Rewound == o.Rewound && p.Visit == o.Visit && slices.Equal(p.Read, o.Read)
 }
 
 // knowsTarget reports whether the group was reading the target when that was the source.

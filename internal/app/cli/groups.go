@@ -257,7 +257,7 @@ func groupTable(g api.GroupDetail) *ui.Table {
 	if g.Detail != "" {
 		t.Add("detail", g.Detail)
 	}
-	if g.Remedy != "" {
+	if g.Remedy != "" && (g.Remedy != checkpoint.ReadAheadRemedy || !wouldSkip(g.Outcome)) {
 		t.Add("what to do", remedyText(g.Remedy))
 	}
 	if g.Pipeline {

@@ -200,7 +200,7 @@ var (
 		Meaning: "A group has members on the target and is ahead of the source. Lockstep cannot tell whether they read or skipped the records between.",
 		Action:  "Compare the offsets in `lockstep groups show` with what the application has processed."})
 	GroupMisses = Failover.add(Kind{Name: "group_misses", Level: warning, Runbook: "groups#what-a-group-will-read",
-		Meaning: "A group would [never read](groups.md#what-a-group-will-read) records that only one cluster has, or that it passed while its offset was lost.",
+		Meaning: "A group would [never read](groups.md#what-a-group-will-read) records that only one cluster has, that it passed while its offset was lost, or that a test has read with its id.",
 		Action:  "If the target has them, `lockstep groups repair` moves the group before them, and `lockstep groups accept` lets it skip them. `lockstep gaps` exports the others."})
 	GroupRepeats = Failover.add(Kind{Name: "group_repeats", Level: warning, Runbook: "groups#what-a-group-will-read",
 		Meaning: "A group would read records again, because it keeps an earlier commit on the target. It is a note if the repeat is intended, or cannot be avoided.",
@@ -208,7 +208,7 @@ var (
 	ResultsLeft = Failover.add(Kind{Name: "results_left", Level: warning, Runbook: "groups#what-a-group-will-read",
 		Meaning: "The last failback left records on the source that may be a pipeline's results. On the target, the pipeline would not write them again.",
 		Action:  "Export them with `lockstep gaps`, and produce those that are needed again."})
-	GroupUnsupported = Failover.add(Kind{Name: "group_unsupported", Level: warning,
+	GroupUnsupported = Failover.add(Kind{Name: "group_unsupported", Level: warning, Runbook: "failover#share-groups",
 		Meaning: "A group, such as a share group, has no committed offsets that could be synced.",
 		Action:  "Choose its starting point on the target yourself. For a [share group](failover.md#share-groups), the plan prints the command."})
 	GroupUnmapped = Failover.add(Kind{Name: "group_unmapped", Level: warning,

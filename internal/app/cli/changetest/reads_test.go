@@ -73,7 +73,7 @@ func TestReads_ARepairedGroupStaysBeforeRecordsThatOnlyTheTargetHas(t *testing.T
 		w.says(w.must("failover", "plan", w.link), "lockstep groups repair reads-t.orders --link dr")
 		w.says(w.withoutSource().Want(0, "groups", "repair", groupOf(orders), "--link", w.link, "--yes").Text(), "before 1 record that it would skip; it reads 3 records again")
 		w.wantNext("early")
-		w.says(w.refused("groups", "repair", groupOf(orders), "--link", w.link, "--yes"), "no other offset")
+		w.says(w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes"), "nothing to do")
 
 		w.restart()
 		w.src.use(orders)
@@ -92,6 +92,11 @@ func TestReads_ASkipIsKeptWithTheRunAndCanBeRepairedAfterIt(t *testing.T) {
 				w.says(w.must("failover", "status", w.link, "-o", "json"), `"skips": { "records": 1, "count": "exact" }`, "lockstep groups repair reads-t.orders --link dr")
 				w.must("groups", "repair", "--all", "--link", w.link, "--yes")
 				w.wantNext("early")
+				w.says(w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes"), "nothing to do")
+				for _, status := range []string{w.must("failover", "status", w.link), w.server().Want(0, "failover", "status", w.link).Text()} {
+					w.says(status, "synced 1 0", "nothing is left to repair")
+					w.omits(status, "groups repair")
+				}
 			}, orders)
 		})
 	}
@@ -168,6 +173,43 @@ func TestReads_AnEarlierCommitOnTheTargetIsReplacedWithoutTheSource(t *testing.T
 	}
 }
 
+func TestReads_ATestOnTheTargetIsASkipOnceTheGroupReadsOnAtTheSource(t *testing.T) {
+	for name, afterFailover := range map[string]bool{"before the failover": false, "after it": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.synced()
+				kafkatest.Produce(w.t, w.src.Target, orders, 0, []*kgo.Record{kgo.StringRecord("a"), kgo.StringRecord("b"), kgo.StringRecord("c")})
+				w.await(func() error { return same(kafkatest.End(w.t, w.dst.Target, orders, 0), 6) })
+				test := w.dst.join(orders)
+				w.dst.check(test.CommitRecords(w.t.Context(), &kgo.Record{Topic: orders, Offset: 5}))
+				test.Close()
+				w.await(func() error {
+					g, err := w.node.Client.Group(w.t.Context(), w.link, groupOf(orders))
+					return errors.Join(err, same(g.State, "moved_on_target"))
+				}, w.warnsOfReads())
+				w.src.commit(orders, 4)
+				w.await(w.warnsOfReads("warning group_misses tested: reads-t.orders skips up to 2 records"), w.hasCause("group_misses", true))
+				w.omits(w.must("groups", "show", w.link, groupOf(orders)), "none: the group has read ahead")
+				if afterFailover {
+					w.failOver()
+				}
+				w.withoutSource().Want(0, "groups", "repair", "--all", "--link", w.link, "--yes")
+				w.wantNext("b")
+				if !afterFailover {
+					w.await(w.warnsOfReads(), w.shows("copying", "yes", ""))
+				}
+			}, orders)
+		})
+	}
+}
+
+func same[T comparable](got, want T) error {
+	if got != want {
+		return fmt.Errorf("got %v, want %v", got, want)
+	}
+	return nil
+}
+
 func TestReads_AJumpAfterALostOffsetIsNamedUntilItEnds(t *testing.T) {
 	group := groupOf(orders)
 	for name, end := range map[string]func(w *world){
@@ -191,6 +233,34 @@ func TestReads_AJumpAfterALostOffsetIsNamedUntilItEnds(t *testing.T) {
 			}, orders)
 		})
 	}
+}
+
+// The jump starts after a marker, so the offset before it looks like one whose records the source has lost.
+func TestReads_ARepairedJumpStays(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.src.commit(orders, 3)
+		w.await(func() error { return same(w.dst.committed(orders), 3) })
+		w.must("failover", "run", w.link, "--force", "--yes") // seals the mirror
+		w.must("failover", "discard", w.link, "--yes", "--export", w.t.TempDir())
+		w.src.deleteGroup(orders)
+		w.await(w.hasCause("suspect_source", true))
+		first := w.src.use(orders)[0]
+		w.await(w.copied, w.warnsOfReads("warning group_misses jumped: reads-t.orders skips 2 records"))
+		w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes")
+		w.await(w.warnsOfReads())
+		w.src.use(orders)
+		w.await(w.warnsOfReads("note group_repeats rewound: reads-t.orders reads 3 records again"))
+		w.wantNext(first)
+		if got := w.dst.commitOf(orders).Metadata; got != "" {
+			w.t.Errorf("the rewound offset has the metadata %q of another offset", got)
+		}
+
+		w.failOver()
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", w.t.TempDir())
+		w.turn()
+		w.await(func() error { return same(w.dst.committed(orders), 3) })
+	}, orders)
 }
 
 func TestReads_CommandsThatSetOffsetsWarnOfASkip(t *testing.T) {

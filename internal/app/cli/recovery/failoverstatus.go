@@ -71,6 +71,7 @@ func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, run model.
 	if a.Output == "json" {
 		return a.Print(after.FailoverRunAnswer, nil)
 	}
+	after.Run.Plan.Groups = sinceRepairs(cmd.Context(), d, run.Plan)
 	a.writeAftermath(after)
 	return nil
 }

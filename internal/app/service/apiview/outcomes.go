@@ -20,9 +20,7 @@ func (v Groups) groupOutcome(s checkpoint.Summary) *model.ReadOutcome {
 // partitionOutcome is groupOutcome for one row.
 func (v Groups) partitionOutcome(r checkpoint.Row) *model.ReadOutcome {
 	partitions := outcome.Find(v.Outcomes, r.Group).Partitions
-	i, found := slices.BinarySearchFunc(partitions, r.Key, func(p outcome.InPartition, k checkpoint.Key) int {
-		return checkpoint.Key{Topic: p.Topic, Partition: p.Partition}.Compare(k)
-	})
+	i, found := slices.BinarySearchFunc(partitions, outcome.InPartition{Topic: r.Topic, Partition: r.Partition}, outcome.InPartition.Compare)
 	var o outcome.Outcome
 	if found {
 		o = partitions[i].Outcome
