@@ -93,13 +93,13 @@ func (g *cachedGroup) hasNewerBase(bases map[Key]Base) bool {
 	return slices.ContainsFunc(g.rows, func(r Row) bool { return bases[r.Key].At.After(r.Base.At) })
 }
 
-// changedOnTarget reports whether a target group was deleted, changed its type, or became active or idle. A new group without
-// members does not count: most likely lockstep's own commit created it.
+// changedOnTarget reports whether a target group was deleted, changed its type or protocol, or became active or idle. A new group that
+// has never had members does not count: most likely lockstep's own commit created it.
 func changedOnTarget(was, is Group, exists bool) bool {
 	if was.Name == "" {
-		return exists && !is.Idle()
+		return exists && (!is.Idle() || is.Protocol != "")
 	}
-	return !exists || was.Idle() != is.Idle() || was.Type != is.Type
+	return !exists || was.Idle() != is.Idle() || was.Type != is.Type || was.Protocol != is.Protocol
 }
 
 // sameOffsets reports whether two reads of a group agree in offsets, type, protocol and the number of unstable offsets.

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/outcome"
+	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/replicator/term"
 )
@@ -60,19 +61,25 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 	return rows, unread, j.storeUncommitted(ctx, rows)
 }
 
-// noteSourceOffset stores the source offset of a group that keeps an earlier commit on the target. A repair then needs no source, and
-// the offset does not pass for one that was committed after the failover.
+// noteSourceOffset stores the source offset of a group that keeps an earlier commit on the target, or that of a test. A repair then
+// needs no source, and the offset does not pass for one that was committed after the failover.
 func noteSourceOffset(r *checkpoint.Row) {
-	if !r.State.CommittedOnTarget() || r.Again <= 0 || r.Base.Suspect != nil {
+	repeats := r.State.CommittedOnTarget() && r.Again > 0
+	tested := r.Committer == checkpoint.Member && r.Base.Past.Visit.Tested > 0
+	if !repeats && !tested || r.Translated < 0 || r.Write || r.Base.Suspect != nil {
 		return
 	}
-	if r.Base.At.IsZero() {
-		r.Base = checkpoint.Base{Next: r.Translated, At: time.Now()}
+	b := &r.Base
+	if b.At.IsZero() {
+		b.At = time.Now()
 		if r.DstGroup != r.Group {
-			r.Base.DstGroup = r.DstGroup
+			b.DstGroup = r.DstGroup
 		}
+	} else if r.Committer == checkpoint.Member {
+		b.Past = b.Past.WithMembers(b.Next, r.Target)
 	}
-	r.Base.Source, r.Base.Home = r.Source, false
+	b.Source, b.Next = r.Source, r.Translated
+	b.Home, b.Past.Rewound, b.Ahead = false, false, r.Kind == offsetsync.Ahead
 	r.Save = true
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -174,33 +175,66 @@ func TestReads_AnEarlierCommitOnTheTargetIsReplacedWithoutTheSource(t *testing.T
 }
 
 func TestReads_ATestOnTheTargetIsASkipOnceTheGroupReadsOnAtTheSource(t *testing.T) {
-	for name, afterFailover := range map[string]bool{"before the failover": false, "after it": true} {
+	for name, flags := range map[string][]string{"before the failover": nil, "after it": {}, "after a wave": {"--topics", orders}} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
-				w.synced()
-				kafkatest.Produce(w.t, w.src.Target, orders, 0, []*kgo.Record{kgo.StringRecord("a"), kgo.StringRecord("b"), kgo.StringRecord("c")})
-				w.await(func() error { return same(kafkatest.End(w.t, w.dst.Target, orders, 0), 6) })
-				test := w.dst.join(orders)
-				w.dst.check(test.CommitRecords(w.t.Context(), &kgo.Record{Topic: orders, Offset: 5}))
-				test.Close()
-				w.await(func() error {
-					g, err := w.node.Client.Group(w.t.Context(), w.link, groupOf(orders))
-					return errors.Join(err, same(g.State, "moved_on_target"))
-				}, w.warnsOfReads())
-				w.src.commit(orders, 4)
-				w.await(w.warnsOfReads("warning group_misses tested: reads-t.orders skips up to 2 records"), w.hasCause("group_misses", true))
+				w.testAhead()
 				w.omits(w.must("groups", "show", w.link, groupOf(orders)), "none: the group has read ahead")
-				if afterFailover {
-					w.failOver()
+				if flags != nil {
+					w.failOverAndSettle(flags...)
 				}
 				w.withoutSource().Want(0, "groups", "repair", "--all", "--link", w.link, "--yes")
 				w.wantNext("b")
-				if !afterFailover {
+				if flags == nil {
 					w.await(w.warnsOfReads(), w.shows("copying", "yes", ""))
+				} else {
+					w.omits(w.must("failover", "status", w.link), "after the failover")
 				}
 			}, orders)
 		})
 	}
+}
+
+func TestReads_AGroupThatHasOvertakenATestIsNotRewound(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.testAhead()
+		kafkatest.Produce(w.t, w.src.Target, orders, 0, kafkatest.Records(3, 1))
+		w.await(func() error { return same(kafkatest.End(w.t, w.dst.Target, orders, 0), 9) })
+		w.src.commit(orders, 8)
+		w.await(w.warnsOfReads("warning group_repeats: reads-t.orders reads 2 records again"))
+		w.readOnTarget(9)
+		w.await(w.warnsOfReads())
+		w.failOverAndSettle("--topics", orders)
+		w.says(w.must("groups", "repair", "--all", "--link", w.link, "--yes"), "nothing to do")
+	}, orders)
+}
+
+// testAhead has a test read all six records on the target, after which the group commits offset 4 on the source.
+func (w *world) testAhead() {
+	w.synced()
+	kafkatest.Produce(w.t, w.src.Target, orders, 0, []*kgo.Record{kgo.StringRecord("a"), kgo.StringRecord("b"), kgo.StringRecord("c")})
+	w.await(func() error { return same(kafkatest.End(w.t, w.dst.Target, orders, 0), 6) })
+	w.readOnTarget(6)
+	w.await(func() error {
+		g, err := w.node.Client.Group(w.t.Context(), w.link, groupOf(orders))
+		return errors.Join(err, same(g.State, "moved_on_target"))
+	}, w.warnsOfReads())
+	w.src.commit(orders, 4)
+	w.await(w.warnsOfReads("warning group_misses tested: reads-t.orders skips up to 2 records"), w.hasCause("group_misses", true))
+}
+
+// readOnTarget has a member commit an offset with a leader epoch, and leave.
+func (w *world) readOnTarget(next int64) {
+	member := w.dst.join(orders)
+	defer member.Close()
+	w.dst.check(member.CommitRecords(w.t.Context(), &kgo.Record{Topic: orders, Offset: next - 1}))
+}
+
+// failOverAndSettle fails over, and lets the node store its inventory without the offsets of those topics.
+func (w *world) failOverAndSettle(flags ...string) {
+	w.failOver(flags...)
+	until := time.Now().Add(time.Minute)
+	kafkatest.Eventually(w.t, 2*time.Minute, func() (bool, string) { return time.Now().After(until), "a minute has not passed" })
 }
 
 func same[T comparable](got, want T) error {
