@@ -31,9 +31,10 @@ type uncommittedRead struct {
 	lane         *Lane
 	sourceOffset int64 // the partition's end offset when the assignment was first seen
 	targetOffset int64 // where the group should start on the mirror
-	records      int64 // copied from there on: what it skips if it starts at the latest offset
-	automatic    bool  // a failover commits targetOffset, which is right for any auto.offset.reset
-	commits      bool  // the group has committed offsets in other partitions
+	records      int64 // what it skips if it starts at the latest offset, at most
+	outcome.Outcome
+	automatic bool // a failover commits targetOffset, which is right for any auto.offset.reset
+	commits   bool // the group has committed offsets in other partitions
 	// doubtful says that the group has only just joined, or keeps no offsets in Kafka. It then starts the same way after any restart.
 	doubtful bool
 	blocked  bool // the target would reject a commit
@@ -78,12 +79,15 @@ func (p *Picture) readsWithout(rows []checkpoint.Row) (out []uncommittedRead) {
 func (p *Picture) readOf(group string, part reads.Partition, l *Lane) uncommittedRead {
 	g := p.reads[group]
 	r := uncommittedRead{group: group, key: part.Key(), lane: l, sourceOffset: part.Offset, commits: g.Commits, blocked: g.Blocked}
-	r.targetOffset, r.records = l.copiesFrom(part.Offset)
+	r.targetOffset = l.TargetStart
 	start, empty := l.TargetStart, l.Seen.State != model.StateStopped
 	if m := l.State.Map; m != nil {
+		logs := outcome.Partition{Map: m, TargetStart: l.TargetStart, Differences: p.skippable(l)}
+		r.Outcome = logs.AtLatest(part.Offset)
+		r.targetOffset, r.records = r.Best, r.Skips().Records
 		_, first := m.Start()
-		start = max(start, first)
-		empty = l.Err == nil && !m.HasUnmapped() && m.Records(start, r.targetOffset) == 0
+		start = min(max(start, first), r.Best)
+		empty = l.Err == nil && !m.HasUnmapped() && m.Records(start, logs.At(part.Offset, -1).Translated) == 0
 	}
 	// The group may have read those records long ago, and would read all of them again.
 	replays := r.records > 0 && p.At.Sub(g.Since) > neverCommitsAfter
@@ -92,17 +96,6 @@ func (p *Picture) readOf(group string, part reads.Partition, l *Lane) uncommitte
 		r.targetOffset, r.automatic = start, !g.Blocked
 	}
 	return r
-}
-
-// copiesFrom returns the mirror's offset for a source offset, and how many copied records the mirror has from there on.
-func (l *Lane) copiesFrom(src int64) (dst, records int64) {
-	m := l.State.Map
-	if m == nil {
-		return l.TargetStart, 0
-	}
-	p := outcome.Partition{Map: m, TargetStart: l.TargetStart}
-	at := p.At(src, -1)
-	return at.Translated, p.Of(at).Unset
 }
 
 // row plans the commit of targetOffset. Its base is that of an expired offset: the sync ignores it until the group commits on the
@@ -159,9 +152,7 @@ func (s *Standby) observeReads(ctx context.Context, link config.Link, listed *ch
 		groups = tracker.ReadSource(describing, s.Src, link, groups, *listed, time.Now())
 		done()
 	}
-	return tracker.ReadTarget(link, groups, time.Now(), func(names []string) checkpoint.Picture {
-		reading, done := waiting.Optional(ctx, listTimeout)
-		defer done()
-		return checkpoint.Reread(reading, s.Dst, names)
-	})
+	reading, done := waiting.Optional(ctx, listTimeout)
+	defer done()
+	return tracker.ReadTarget(reading, s.Dst, link, groups, time.Now())
 }

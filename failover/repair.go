@@ -178,7 +178,7 @@ func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64) 
 // firstOffset plans the commit for a partition that a group reads without one.
 func (s *Standby) firstOffset(r uncommittedRead) repair {
 	step := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", s.Link.Name, r.group, r.key), State: "-",
-		Does: fmt.Sprintf("target %s/%d: no offset -> %d, before %s and whatever is written next", r.lane.Part.Topic, r.key.Partition, r.targetOffset, phrase.GroupedCount(r.records, "record"))}
+		Does: fmt.Sprintf("target %s/%d: no offset -> %d, before %s and whatever is written next", r.lane.Part.Topic, r.key.Partition, r.targetOffset, phrase.Records(r.Skips()))}
 	if r.blocked {
 		step.Does, step.Refused = "", s.hasMembers()
 	}

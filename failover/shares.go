@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
+	"lockstep/internal/outcome"
 	"lockstep/replicator"
 )
 
@@ -31,8 +32,12 @@ type shareBacklog struct {
 func (p *Picture) shareBacklogs(group string, lanes map[checkpoint.Key]*Lane) (out []shareBacklog) {
 	for _, part := range p.reads[group].Partitions {
 		if l := lanes[part.Key()]; l != nil && !l.Moved && !l.deleted() {
-			from, records := l.copiesFrom(part.Offset)
-			out = append(out, shareBacklog{l, from, records})
+			b := shareBacklog{lane: l, from: l.TargetStart}
+			if l.State.Map != nil {
+				o := outcome.Partition{Map: l.State.Map, TargetStart: l.TargetStart}.AtLatest(part.Offset)
+				b.from, b.records = o.Best, o.Unset
+			}
+			out = append(out, b)
 		}
 	}
 	return out

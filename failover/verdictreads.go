@@ -19,12 +19,12 @@ func (v *verdict) checkReads() {
 		d := finding.Draft{Kind: finding.GroupNoOffset, Remedy: repair.In("if it does, ", " sets its offset"),
 			Text: "without a committed offset: if it starts at the latest offset, it skips those records, and whatever is written before it starts"}
 		if r.blocked {
-			d.Key, d.Remedy = "blocked", repair.In("unless its members on the target already read that partition, stop them; then ", " sets its offset")
+			d.Key, d.Remedy = "blocked", repair.In("stop the members on the target; then ", " sets its offset")
 		}
 		if r.doubtful {
 			d.Kind = d.Kind.At(model.LevelNote)
 		}
-		v.Add(d, r.subject().Saying("("+phrase.Count(int(r.records), "copied record")+")"))
+		v.Add(d, r.subject().Saying("("+phrase.Records(r.Skips())+")"))
 	}
 }
 
@@ -43,7 +43,7 @@ func (v *verdict) withUnset(groups []outcome.Group) []outcome.Group {
 			groups = slices.Insert(groups, i, outcome.Group{Name: r.group})
 		}
 		groups[i].Repairable = true
-		groups[i].Partitions = append(groups[i].Partitions, outcome.InPartition{Topic: r.key.Topic, Partition: r.key.Partition, Outcome: outcome.Outcome{Unset: r.records, Best: r.targetOffset}})
+		groups[i].Partitions = append(groups[i].Partitions, outcome.InPartition{Topic: r.key.Topic, Partition: r.key.Partition, Outcome: r.Outcome})
 		slices.SortFunc(groups[i].Partitions, outcome.InPartition.Compare)
 	}
 	return groups

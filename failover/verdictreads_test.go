@@ -52,7 +52,7 @@ func TestJudge_PartitionWithoutACommit(t *testing.T) {
 			p.Groups = []checkpoint.Row{{Group: "app", Key: checkpoint.Key{Topic: "orders"}, Source: 85, Target: 75, State: checkpoint.StateSynced}}
 		}},
 		"it was empty, and the target has members": {offset: 10, change: func(_ *Picture, g *reads.Group) { g.Blocked = true },
-			level: model.LevelWarning, records: 80, remedy: "stop them; then " + repair},
+			level: model.LevelWarning, records: 80, remedy: "on the target; then " + repair},
 		"it was empty, and the group never commits": {offset: 10, change: func(_ *Picture, g *reads.Group) { g.Since = t0.Add(-2 * time.Hour) },
 			level: model.LevelNote, records: 80, remedy: repair},
 		"it was empty long ago, and the group commits elsewhere": {offset: 10, change: func(_ *Picture, g *reads.Group) { g.Since, g.Commits = t0.Add(-2*time.Hour), true },

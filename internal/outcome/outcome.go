@@ -5,6 +5,7 @@ package outcome
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"lockstep/internal/model"
@@ -94,6 +95,13 @@ func (p Partition) Of(g Offsets) Outcome {
 	return out
 }
 
+// AtLatest returns the outcome of a group that has read the source up to an offset, has none on the target, and starts at the latest there.
+func (p Partition) AtLatest(source int64) Outcome {
+	out := p.Of(p.At(source, math.MaxInt64))
+	out.Unset, out.Ahead, out.OnSource = out.Ahead, 0, nil
+	return out
+}
+
 // addJump accounts for the copies at the target offsets [from, to), which the group has not read.
 func (p Partition) addJump(out *Outcome, g Offsets, from, to int64) {
 	for _, unread := range g.Past.unread(from, to) {
@@ -113,6 +121,9 @@ func (p Partition) addOnTarget(out *Outcome, g Offsets, d model.Difference) {
 	for _, unread := range g.Past.unread(max(d.From, p.TargetStart), d.To) {
 		for _, part := range p.parts(d, unread.From, unread.To) {
 			out.Best = min(out.Best, part.From)
+			if part.From < g.Past.Visit.Tested { // the test may have been the application
+				part.Count = model.CountAtMost
+			}
 			out.OnTarget = append(out.OnTarget, p.parts(part, part.From, g.Target)...)
 		}
 	}

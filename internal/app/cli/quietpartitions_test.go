@@ -90,7 +90,7 @@ func TestQuietPartition_RemedyWorksWithoutTheSource(t *testing.T) {
 		g.run(ui.ExitOK, "run --once")
 		g.src.Close()
 		const repair = "groups repair app --link dr"
-		g.run(ui.ExitOK, "failover plan dr", "app in two/0 (5 copied records)", "if it starts at the latest offset", repair)
+		g.run(ui.ExitOK, "failover plan dr", "app in two/0 (5 records)", "if it starts at the latest offset", repair)
 		g.run(ui.ExitOK, repair+" --yes", "no offset -> 7, before 5 records")
 		if out := g.run(ui.ExitOK, "failover run dr --yes"); strings.Contains(out, "without a committed offset") {
 			t.Errorf("the warning stays: %s", out)
@@ -152,7 +152,36 @@ func TestQuietPartition_StatusFollowsTheTarget(t *testing.T) {
 }
 
 func warnsOfQuietPartition(l api.Link) bool {
-	return strings.Contains(strings.Join(l.SafeToFailOver.Warnings, "\n"), "app in two/0 (0 copied records)")
+	return strings.Contains(strings.Join(l.SafeToFailOver.Warnings, "\n"), "app in two/0 (0 records)")
+}
+
+func TestQuietPartition_WarnsOnlyOfMembersOnTheTargetThatDoNotReadIt(t *testing.T) {
+	t.Parallel()
+	for topic, warns := range map[string]bool{"one": true, "two": false} {
+		t.Run(topic, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				g, _ := newQuietTopic(t, 0)
+				g.run(ui.ExitOK, "run --once")
+				g.join(g.dst, topic)
+				if out := g.run(ui.ExitOK, "failover plan dr"); strings.Contains(out, "app in two/0") != warns {
+					t.Errorf("the plan should warn: %t\n%s", warns, out)
+				}
+			})
+		})
+	}
+}
+
+func TestQuietPartition_OffsetIsBeforeAnotherProducersRecords(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g, _ := newQuietTopic(t, 7)
+		g.run(ui.ExitOK, "run --once")
+		kafkatest.Produce(t, g.dst, "two", 0, kafkatest.Records(3, 1))
+		kafkatest.Produce(t, g.src, "two", 0, kafkatest.Records(5, 1))
+		lockstep(t).Run("run", "--once", "-c", g.file)
+		g.run(ui.ExitOK, "groups repair app --link dr --yes", "no offset -> 7, before up to 8 records")
+	})
 }
 
 func TestQuietPartition_DeniedDescribeFailsNothing(t *testing.T) {

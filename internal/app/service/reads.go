@@ -37,7 +37,7 @@ func (k *inventoryKeeper) storeReads(ctx context.Context, tracker *reads.Tracker
 		defer cancel()
 		groups = tracker.ReadSource(describing, k.src, link, groups, listed, time.Now())
 	}
-	groups = tracker.ReadTarget(link, groups, time.Now(), func(names []string) checkpoint.Picture { return checkpoint.Reread(ctx, k.Dst, names) })
+	groups = tracker.ReadTarget(ctx, k.Dst, link, groups, time.Now())
 	if err := k.Inventory.Reads().Store(ctx, groups); err != nil && ctx.Err() == nil {
 		k.log.Debug("cannot store the partitions that groups read without a commit", "error", err)
 	}

@@ -38,7 +38,7 @@ type Partition struct {
 	Partition int32  `json:"p"`
 	// Offset is the partition's end offset when the assignment was first seen, or a share group's start offset.
 	Offset int64 `json:"o"`
-	// OnTarget says that the group has a committed offset in the mirror.
+	// OnTarget says that the group has a committed offset in the mirror, or a member that reads it.
 	OnTarget bool `json:"on_target,omitempty"`
 }
 

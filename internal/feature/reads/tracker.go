@@ -101,13 +101,7 @@ func (t *Tracker) due(listed checkpoint.Picture, now time.Time, synced func(grou
 
 // describe adds to next the wanted partitions that the due groups are assigned, and checks those that they had.
 func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Group, due map[string]checkpoint.Group, wanted func(string, checkpoint.Key) bool) {
-	types := make(map[string]string)
-	for name, g := range due {
-		if g.Supported() && !g.Idle() {
-			types[name] = string(g.Type)
-		}
-	}
-	assigned := src.Assignments(ctx, types)
+	assigned := src.Assignments(ctx, withMembers(due))
 	reading, all := make(map[string]map[kafka.Part]bool), make(map[kafka.Part]bool)
 	for name, g := range due {
 		for _, part := range append(xslices.Map(next[name].Partitions, Partition.part), assigned[name]...) {
@@ -130,6 +124,17 @@ func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Grou
 			t.targetDue = time.Time{}
 		}
 	}
+}
+
+// withMembers returns the types of the groups that have assignments.
+func withMembers(groups map[string]checkpoint.Group) map[string]string {
+	types := make(map[string]string)
+	for name, g := range groups {
+		if g.Supported() && !g.Idle() {
+			types[name] = string(g.Type)
+		}
+	}
+	return types
 }
 
 // describeShares puts into next the start offsets of the due share groups. A partition that cannot be read keeps its entry.
@@ -191,15 +196,16 @@ func (g Group) seenIn(listed checkpoint.Picture, name string, now time.Time) Gro
 	return g
 }
 
-// ReadTarget returns the groups with what the target has of them, if that is due. read reads groups by their names there.
-func (t *Tracker) ReadTarget(link config.Link, groups map[string]Group, now time.Time, read func(names []string) checkpoint.Picture) map[string]Group {
+// ReadTarget returns the groups with what the target has of them, if that is due.
+func (t *Tracker) ReadTarget(ctx context.Context, dst *kafka.Cluster, link config.Link, groups map[string]Group, now time.Time) map[string]Group {
 	filter, err := link.Groups.Filter()
 	names := xslices.Filter(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !groups[name].Share })
 	if err != nil || len(names) == 0 || now.Before(t.targetDue) {
 		return groups
 	}
 	t.targetDue = now.Add(targetEvery)
-	target := read(xslices.Map(names, filter.Target))
+	target := checkpoint.Reread(ctx, dst, xslices.Map(names, filter.Target))
+	assigned := dst.Assignments(ctx, withMembers(target.Groups))
 	next := maps.Clone(groups)
 	for _, name := range names {
 		g := groups[name]
@@ -209,7 +215,9 @@ func (t *Tracker) ReadTarget(link config.Link, groups map[string]Group, now time
 		there, exists := target.Groups[filter.Target(name)]
 		g.Blocked = exists && (!there.Idle() || !there.Supported())
 		g.Partitions = xslices.Map(g.Partitions, func(p Partition) Partition {
-			_, p.OnTarget = there.Offsets[checkpoint.Key{Topic: link.TargetTopic(p.Topic), Partition: p.Partition}]
+			mirror := Partition{Topic: link.TargetTopic(p.Topic), Partition: p.Partition}
+			_, committed := there.Offsets[mirror.Key()]
+			p.OnTarget = committed || slices.Contains(assigned[filter.Target(name)], mirror.part())
 			return p
 		})
 		next[name] = g

@@ -14,16 +14,17 @@ type consumer struct {
 	// announced are the excused records that a repair can still give it: those since the last failback or acceptance.
 	announced map[int]bool
 	pipeline  bool
-	job       bool       // it has no group
-	untraced  bool       // it has lost commits, from which Lockstep could tell what it has read
-	warned    bool       // the latest failover said that it may skip records, without a count
-	left      [2]Offsets // its commits on the cluster where it ran last, which Lockstep must not change
+	job       bool          // it has no group
+	untraced  bool          // it has lost commits, from which Lockstep could tell what it has read, or they look like those of a test
+	started   map[Lane]bool // the lanes in which it has started without a commit
+	warned    bool          // the latest failover said that it may skip records, without a count
+	left      [2]Offsets    // its commits on the cluster where it ran last, which Lockstep must not change
 }
 
 func (o *Oracle) consumer(name string) *consumer {
 	if o.consumers[name] == nil {
 		o.consumers[name] = &consumer{got: map[int]bool{}, tested: map[int]bool{}, excused: map[int]bool{}, announced: map[int]bool{},
-			left: [2]Offsets{{}, {}}}
+			started: map[Lane]bool{}, left: [2]Offsets{{}, {}}}
 	}
 	return o.consumers[name]
 }
@@ -64,19 +65,24 @@ func (o *Oracle) Replaced(name string, c Cluster) {
 	consumer.untraced = true
 }
 
+// Returned notes that a group which had moved early runs on the source again.
+func (o *Oracle) Returned(name string) { o.consumer(name).untraced = true }
+
 // seemsUnread reports whether Lockstep may take a record for one that a consumer has not read. It holds a pipeline before its commits.
 func (c *consumer) seemsUnread(r *record) bool {
 	return !c.got[r.id] || r.Origin != Ordinary && (c.untraced || c.pipeline)
 }
 
 // StartsAtEnd notes that a group has no offset in a lane, and starts after the records of the latest moment. Unless it has just
-// moved from the other cluster, that is its own doing. It returns the offset after those records.
+// moved from the other cluster, where it has read that lane, that is its own doing. It returns the offset after those records.
 func (o *Oracle) StartsAtEnd(name string, c Cluster, lane Lane, moved bool) (end int64) {
 	consumer := o.consumer(name)
 	skipped := o.acknowledged(func(r *record) bool {
 		return r.lane == lane && r.present[c] && !consumer.got[r.id] && !consumer.excused[r.id]
 	})
 	consumer.excuse(skipped)
+	moved = moved && consumer.started[lane]
+	consumer.started[lane] = true
 	if moved && !consumer.warned && len(skipped) > 0 {
 		o.Report(Violation{ConsumersResume, "a group that starts at the latest offset skips records in a partition where it had no commit",
 			fmt.Sprintf("%s on %s: %d, such as %s", name, c, len(skipped), skipped[0])})

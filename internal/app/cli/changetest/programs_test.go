@@ -59,9 +59,10 @@ type program struct {
 	stored        oracle.Offsets // of a job that has no group
 
 	app        *app
-	at         oracle.Cluster // where it runs, or ran last
-	on         bool           // it should run, though its cluster may be down
-	client     *kgo.Client    // nil unless it runs
+	at         oracle.Cluster  // where it runs, or ran last
+	earlyFrom  *oracle.Cluster // where it belonged when it started on the other cluster
+	on         bool            // it should run, though its cluster may be down
+	client     *kgo.Client     // nil unless it runs
 	partitions int32
 	rounds     int
 	late       bool          // it has read on the old source since a failover
@@ -121,6 +122,14 @@ func (s *simulation) start(p *program, c oracle.Cluster) {
 	moved := p.at != c
 	if moved && p.stored != nil && !s.translateStored(p, c) {
 		return
+	}
+	if returns := moved && p.earlyFrom != nil && *p.earlyFrom == c && c == p.app.home; returns && p.reads != "" {
+		s.oracle.Returned(p.name)
+		moved = false // Lockstep has no part in that move
+	}
+	p.earlyFrom = nil
+	if c != p.app.home {
+		p.earlyFrom = new(p.app.home)
 	}
 	p.at, p.on, p.partitions = c, true, partitions[p.writes]
 	if site.fault == lost {

@@ -199,7 +199,9 @@ func TestReads_AGroupThatHasOvertakenATestIsNotRewound(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.testAhead()
 		kafkatest.Produce(w.t, w.src.Target, orders, 0, kafkatest.Records(3, 1))
-		w.await(func() error { return same(kafkatest.End(w.t, w.dst.Target, orders, 0), 9) })
+		w.await(func() error { // until the offset map is stored, offset 8 translates to the test's
+			return same(strings.Contains(w.must("translate", "--link", w.link, "--topic", orders, "--partition", "0", "--offset", "8"), "exact"), true)
+		})
 		w.src.commit(orders, 8)
 		w.await(w.warnsOfReads("warning group_repeats: reads-t.orders reads 2 records again"))
 		w.readOnTarget(9)
