@@ -45,6 +45,8 @@ type Row struct {
 	// Base is the partition's base after this plan. Save says that it is to be stored.
 	Base Base
 	Save bool
+	// SuspectUnstored says that the offset has become suspect while nothing is stored, as in a pause. A failover does not know of that.
+	SuspectUnstored bool
 	// Forget says that the stored base is to be removed, as when an operator accepts that the offset has vanished.
 	Forget bool
 	// Backwards says that the commit rewinds the group on the target. Detail gives the reason.

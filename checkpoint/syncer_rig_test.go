@@ -284,7 +284,7 @@ func (f *fakeSides) Apply(ctx context.Context, rows []Row) []Row {
 		}
 		g := f.dst[r.DstGroup]
 		if g.Name == "" {
-			g = Group{Name: r.DstGroup, Type: TypeClassic, Protocol: "consumer", State: "Empty"}
+			g = Group{Name: r.DstGroup, Type: TypeClassic, State: "Empty"} // Kafka gives a group a protocol only when a member joins
 		}
 		g.Offsets = maps.Clone(g.Offsets)
 		if g.Offsets == nil {

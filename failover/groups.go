@@ -219,7 +219,7 @@ func outcomeDetail(r checkpoint.Row) string {
 // suspects returns the groups with a suspect committed offset that no operator has accepted.
 func suspects(rows []checkpoint.Row) (names []string) {
 	for _, r := range rows {
-		if r.State == checkpoint.StateSuspectSource && !slices.Contains(names, r.Group) {
+		if r.State == checkpoint.StateSuspectSource && !r.SuspectUnstored && !slices.Contains(names, r.Group) {
 			names = append(names, r.Group)
 		}
 	}

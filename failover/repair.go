@@ -101,7 +101,7 @@ func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []re
 			o := &offsets[i]
 			at := slices.IndexFunc(rows[name], func(r checkpoint.Row) bool { return r.Key == o.Key })
 			if to, moves := o.repaired(); moves && at >= 0 {
-				repairs = append(repairs, s.repairOf(o, rows[name][at], lanes[o.Key], to))
+				repairs = append(repairs, s.repairOf(o, rows[name][at], lanes[o.Key], to, v.pastBelow(o, lanes[o.Key], to)))
 			}
 		}
 	}
@@ -153,10 +153,22 @@ func (s *Standby) observeStoredGroups(ctx context.Context) (Picture, error) {
 	return p, s.recognizeOwnCommits(ctx, p.Groups)
 }
 
+// pastBelow returns the past of a group that is repaired to a target offset. What is listed below that offset and was not read has turned
+// out to hold no record, as with an aborted transaction. A node does not count, so it is told that the group has read it.
+func (p *Picture) pastBelow(o *groupOffset, l *Lane, to int64) outcome.Past {
+	past := o.past()
+	for _, d := range p.skippable(l) {
+		if d.Side == model.SideTarget && d.Reason == model.DiffersByProducer {
+			past = past.WithRead(max(d.From, l.TargetStart), min(d.To, to))
+		}
+	}
+	return past
+}
+
 // repairOf plans to move a group to a target offset.
-func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64) repair {
+func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64, past outcome.Past) repair {
 	now := time.Now()
-	base := checkpoint.Base{Source: r.Source, Next: to, At: now, Opening: l.State.Opening.N, Past: o.past()}
+	base := checkpoint.Base{Source: r.Source, Next: to, At: now, Opening: l.State.Opening.N, Past: past}
 	base.Past.Rewound, base.Past.Visit = to < o.translated && to == o.Best, outcome.Visit{}
 	if r.DstGroup != r.Group {
 		base.DstGroup = r.DstGroup
