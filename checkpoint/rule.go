@@ -265,7 +265,9 @@ func (pp *partitionPlan) replaceDeleted(onTarget int64) {
 // to one of those offsets is deliberate.
 func (pp *partitionPlan) markSynced() {
 	pp.row.State = StateSynced
-	if !pp.baseApplies || pp.base.Next != pp.row.Translated || pp.row.Source < pp.base.Source || pp.base.Suspect != nil || !pp.base.Expired.IsZero() || pp.pastIsOutdated() {
+	// Once the group is past the cursor, a return to the base's offset is a new commit, not one from before a truncation.
+	otherSource := pp.row.Source < pp.base.Source || pp.row.Source > pp.base.Source && pp.row.Kind == offsetsync.Ahead && !pp.base.Ahead
+	if !pp.baseApplies || pp.base.Next != pp.row.Translated || otherSource || pp.base.Suspect != nil || !pp.base.Expired.IsZero() || pp.pastIsOutdated() {
 		pp.past = pp.withOwnReads(pp.past)
 		pp.row.Base, pp.row.Save = pp.nextBase(), true
 		return

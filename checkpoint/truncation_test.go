@@ -102,3 +102,18 @@ func TestTruncation_StaleEpochIsNoTruncation(t *testing.T) {
 	r.after(staleEpochAfter + time.Second)
 	r.wants("g", StateSynced, 1920)
 }
+
+func TestTruncation_ReturnToATruncatedOffsetIsANewCommit(t *testing.T) {
+	t.Parallel()
+	reopened := func(copied int64) Lane {
+		m := mapOf(t, 1500+copied, 2001+copied, model.Span{N: 1500}, model.Span{Src: 1500, Dst: 2001, N: copied})
+		return laneOf(m).with(func(l *Lane) { l.Opening = 2 })
+	}
+	base := &Base{Source: 1800, Next: 2001, At: start, Opening: 2}
+	if r := planOne(reopened(0), start, group(1900), new(group(2001)), base); r.Save {
+		base = &r.Base
+	}
+	if r := planOne(reopened(700), start, group(1800), new(group(2001)), base); r.Translated != 2301 {
+		t.Errorf("source offset 1800 translates to %d, want 2301: %s", r.Translated, r.Detail)
+	}
+}

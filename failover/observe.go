@@ -213,11 +213,9 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	if err != nil {
 		return p, err
 	}
-	if err := s.recognizeOwnCommits(ctx, p.Groups); err != nil {
+	if err := s.observeTargetGroups(ctx, &p); err != nil {
 		return p, err
 	}
-	p.TargetGroups = s.readUnplannedGroups(ctx, &p)
-	p.counted = s.countUnread(ctx, &p)
 	wg.Wait()
 	p.Promotes, p.reads = promotes, reading
 	p.shareSince = s.findShareTimes(ctx, &p)
@@ -229,6 +227,16 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.Lacks = slices.Concat(ofSrc.lacks, ofDst.lacks)
 	p.Schemas = schemaStatus
 	return p, ctx.Err()
+}
+
+// observeTargetGroups reads from the target what the outcomes of the planned groups depend on.
+func (s *Standby) observeTargetGroups(ctx context.Context, p *Picture) error {
+	if err := s.recognizeOwnCommits(ctx, p.Groups); err != nil {
+		return err
+	}
+	p.TargetGroups = s.readUnplannedGroups(ctx, p)
+	p.counted = s.countUnread(ctx, p)
+	return nil
 }
 
 // brokerFacts is what a plan checks on both clusters.
