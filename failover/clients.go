@@ -49,10 +49,7 @@ func (j *job) checkClients(ctx context.Context) (found []model.Finding) {
 
 // groupsOf returns, sorted, the rows' groups that have that kind of members on the source.
 func (j *job) groupsOf(rows []checkpoint.Row, kind MemberKind) []string {
-	rows = xslices.Filter(rows, func(r checkpoint.Row) bool {
-		return r.Topic != "" && j.observed.Inventory.Members[r.Group] == kind && !j.Src.IsArchive()
-	})
-	return xslices.SortedKeys(rows, func(r checkpoint.Row) string { return r.Group })
+	return xslices.Filter(groupsWithOffsets(rows), func(group string) bool { return j.observed.Inventory.Members[group] == kind && !j.Src.IsArchive() })
 }
 
 // onTarget returns the names that source groups have on the target.

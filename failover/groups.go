@@ -104,10 +104,10 @@ func (s *Standby) planAllGroups(ctx context.Context, o model.FailoverOptions, sc
 	rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !scope.Has(r.Topic) })
 	sinkExcluded := excludedSinks(s.Link)
 	own := xslices.Set(lanes, func(l Lane) string { return l.Topic }) // not the opposite link's mirrors
-	unsynced := func(r checkpoint.Row) bool {                         // the stored offset is stale, because the link no longer syncs it
-		selected, _ := s.Link.Selects(r.Topic)
+	selected, excludes := selector(s.Link), xslices.Cached(filter.Excludes)
+	unsynced := func(r checkpoint.Row) bool { // the stored offset is stale, because the link no longer syncs it
 		_, known := bases[r.Group][r.Key]
-		return known && !r.Write && (own[r.Topic] && !selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
+		return known && !r.Write && (own[r.Topic] && !selected(r.Topic) || excludes(r.Group) != "" && sinks[r.Group] == "")
 	}
 	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return sinkExcluded(r.Group) || unsynced(r) }), unread, ctx.Err()
 }
@@ -226,7 +226,11 @@ func suspects(rows []checkpoint.Row) (names []string) {
 	return names
 }
 
-func countGroups(rows []checkpoint.Row) int {
-	withOffset := xslices.Filter(rows, func(r checkpoint.Row) bool { return r.Topic != "" })
-	return len(xslices.Set(withOffset, func(r checkpoint.Row) string { return r.Group }))
+func countGroups(rows []checkpoint.Row) int { return len(groupsWithOffsets(rows)) }
+
+// groupsWithOffsets returns the names of the groups that have a row for a partition, sorted.
+func groupsWithOffsets(rows []checkpoint.Row) []string {
+	names := xslices.Pick(rows, func(r *checkpoint.Row) (string, bool) { return r.Group, r.Topic != "" })
+	slices.Sort(names)
+	return slices.Compact(names)
 }

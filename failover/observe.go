@@ -323,11 +323,11 @@ func (p *Picture) markExtra() {
 
 // listTargetStarts lists the log start offsets of the mirrors that have been copied to and have a leader.
 func (s *Standby) listTargetStarts(ctx context.Context, lanes []Lane) map[kafka.Part]kafka.Offset {
-	led := xslices.Filter(lanes, func(l Lane) bool { return l.Found && l.Led })
+	led := xslices.Pick(lanes, func(l *Lane) (kafka.Part, bool) { return l.Part, l.Found && l.Led })
 	if len(led) == 0 {
 		return nil
 	}
-	return s.Dst.ListOffsets(ctx, xslices.Map(led, func(l Lane) kafka.Part { return l.Part }), kafka.AtStart, false)
+	return s.Dst.ListOffsets(ctx, led, kafka.AtStart, false)
 }
 
 // readTargetStarts sets the lanes' TargetStart, or Err where it cannot.

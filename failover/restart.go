@@ -99,7 +99,9 @@ func (j *job) unlistedTopics() []string {
 
 // topicsWhere returns the source topics with a matching lane, except those of completed waves.
 func topicsWhere(lanes []Lane, match func(Lane) bool) []string {
-	return xslices.SortedKeys(xslices.Filter(lanes, func(l Lane) bool { return !l.Moved && match(l) }), func(l Lane) string { return l.Topic })
+	topics := xslices.Pick(lanes, func(l *Lane) (string, bool) { return l.Topic, !l.Moved && match(*l) })
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }
 
 func protocolWarning(groups []string, cause error) model.Finding {

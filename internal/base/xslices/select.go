@@ -20,6 +20,16 @@ func Filter[T any](items []T, keep func(T) bool) (kept []T) {
 // SetOf returns the items as a set. It never returns nil.
 func SetOf[K comparable](items []K) map[K]bool { return Set(items, func(k K) K { return k }) }
 
+// Pick returns the value of each item that has one, or nil if none has. Unlike Filter, it copies no item.
+func Pick[T, V any](items []T, value func(*T) (V, bool)) (values []V) {
+	for i := range items {
+		if v, ok := value(&items[i]); ok {
+			values = append(values, v)
+		}
+	}
+	return values
+}
+
 // SortedKeys returns the items' keys in order, each once, or nil if there are none.
 func SortedKeys[T any, K cmp.Ordered](items []T, key func(T) K) []K {
 	return slices.Sorted(maps.Keys(Set(items, key)))

@@ -15,6 +15,7 @@ func TestFiltersSetsAndGroups(t *testing.T) {
 	// Nil and empty differ in JSON and in a Metadata request, and cmp.Diff tells them apart.
 	for name, tc := range map[string]struct{ got, want any }{
 		"Filter":             {Filter(words, long), []string{"ccc", "bbb"}},
+		"Pick":               {Pick(words, func(w *string) (string, bool) { return (*w)[:1], long(*w) }), []string{"c", "b"}},
 		"Filter keeps none":  {Filter(words[1:2], long), []string(nil)},
 		"SetOf":              {SetOf(words), map[string]bool{"a": true, "bbb": true, "ccc": true}},
 		"SetOf of none":      {SetOf[int](nil), map[int]bool{}},
