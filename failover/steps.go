@@ -10,6 +10,7 @@ import (
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/reads"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -119,6 +120,7 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 		if err != nil {
 			return Result{}, err
 		}
+		p.reads = reads.WithEarlier(p.reads, j.observed.reads) // the members have been stopped meanwhile
 		j.observed = p
 	}
 	run.Plan.Excluded = j.observed.scope.Excluded

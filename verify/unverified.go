@@ -106,9 +106,13 @@ func Unreported(f model.Foreign, known []Mismatch) model.Foreign {
 func (r *Results) Differences() map[model.Lane]difference.List {
 	out := make(map[model.Lane]difference.List)
 	for _, m := range slices.DeleteFunc(r.stored(), r.void) {
+		reason := model.DiffersByMismatch
+		if m.Foreign {
+			reason = model.DiffersByProducer
+		}
 		for side, at := range map[model.Side]Range{model.SideSource: m.Source, model.SideTarget: m.Target} {
 			if at.Len() > 0 && m.Kind != Reordered && m.Kind != kindUnreadable {
-				out[m.Lane] = append(out[m.Lane], model.Difference{Topic: m.Lane.Topic, Partition: m.Lane.Partition, Side: side, Reason: model.DiffersByMismatch,
+				out[m.Lane] = append(out[m.Lane], model.Difference{Topic: m.Lane.Topic, Partition: m.Lane.Partition, Side: side, Reason: reason,
 					From: at.From, To: at.To, Tally: model.Tally{Records: min(m.Records, at.Len()), Count: model.CountAtMost}})
 			}
 		}

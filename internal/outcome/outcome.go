@@ -151,6 +151,8 @@ func MayBeSkipped(d model.Difference) bool {
 	switch d.Reason {
 	case model.DiffersByProducer:
 		return d.Side == model.SideTarget || d.Earlier
+	case model.DiffersByMismatch: // only its offsets without a copy count
+		return d.Side == model.SideTarget
 	case model.DiffersBySkip, model.DiffersByHole, model.DiffersBeforeStart, model.DiffersByDeletion:
 		return d.Side == model.SideSource || d.Earlier
 	case model.DiffersByTail, model.DiffersByCut, model.DiffersSeveral:

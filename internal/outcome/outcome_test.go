@@ -57,10 +57,16 @@ func TestOf(t *testing.T) {
 		"an application has moved and stopped": {5, 8, func(_ *Partition, g *Offsets) { g.ByMember, g.Past.Visit = true, Visit{}.Seen(5, 7).Seen(5, 8) }, "0 exact, 0, 8"},
 		"a member started past them": {12, 45, func(_ *Partition, g *Offsets) { g.ByMember, g.Past = true, g.Past.WithRead(42, 45) },
 			"29 exact, 0, 10"},
-		"retention has deleted them":      {15, 45, func(p *Partition, _ *Offsets) { p.TargetStart = 39 }, "0 exact, 0, 45"},
-		"a jump":                          {15, 45, jumped, "8 exact, 0, 4"},
-		"rewound before a jump":           {15, 4, jumped, "0 exact, 3, 4"},
-		"a kept tail":                     {15, 45, is(model.SideTarget, model.DiffersByTail, true), "29 exact, 0, 10"},
+		"retention has deleted them": {15, 45, func(p *Partition, _ *Offsets) { p.TargetStart = 39 }, "0 exact, 0, 45"},
+		"a jump":                     {15, 45, jumped, "8 exact, 0, 4"},
+		"rewound before a jump":      {15, 4, jumped, "0 exact, 3, 4"},
+		"a kept tail":                {15, 45, is(model.SideTarget, model.DiffersByTail, true), "29 exact, 0, 10"},
+		"a mismatch that has copies too": {15, 45, func(p *Partition, _ *Offsets) {
+			p.Differences = []model.Difference{{Side: model.SideTarget, Reason: model.DiffersByMismatch, From: 8, To: 42, Tally: model.Tally{Records: 34, Count: model.CountAtMost}}}
+		}, "30 at_most, 0, 8"},
+		"changed copies": {15, 45, func(p *Partition, _ *Offsets) {
+			p.Differences = []model.Difference{{Side: model.SideTarget, Reason: model.DiffersByMismatch, From: 2, To: 6, Tally: model.Tally{Records: 4, Count: model.CountAtMost}}}
+		}, "0 exact, 0, 45"},
 		"unchecked offsets":               {15, 45, is(model.SideTarget, model.DiffersUnchecked, false), "0 exact, 0, 45"},
 		"the source has withdrawn them":   {15, 45, is(model.SideTarget, model.DiffersByTruncation, false), "0 exact, 0, 45"},
 		"history of a log it never read":  {15, 45, is(model.SideTarget, model.DiffersBeforeStart, true), "0 exact, 0, 45"},

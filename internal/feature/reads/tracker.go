@@ -179,6 +179,18 @@ func bounded(partitions []Partition) []Partition {
 	return partitions[:min(len(partitions), maxPartitions)]
 }
 
+// WithEarlier adds to groups the partitions that only an earlier read has found, and that may not have been stored since.
+func WithEarlier(groups, earlier map[string]Group) map[string]Group {
+	all := make(map[string]Group, len(groups))
+	maps.Copy(all, earlier)
+	for name, g := range groups {
+		known := xslices.Set(g.Partitions, Partition.Key)
+		g.Partitions = bounded(append(xslices.Filter(earlier[name].Partitions, func(p Partition) bool { return !known[p.Key()] }), g.Partitions...))
+		all[name] = g
+	}
+	return all
+}
+
 // seenIn returns the group with what the source's list of groups says of it.
 func (g Group) seenIn(listed checkpoint.Picture, name string, now time.Time) Group {
 	seen, exists := listed.Groups[name]

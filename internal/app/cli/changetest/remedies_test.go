@@ -42,7 +42,7 @@ func (s *simulation) look() {
 	s.oracle.Shown(link.Causes)
 	var account oracle.Account
 	var listed bool
-	if settled {
+	if settled && !slices.ContainsFunc(link.Causes, func(c oracle.Cause) bool { return c.Kind == "target_down" }) { // a node takes seconds to notice a recovery
 		account, listed = s.gaps()
 	}
 	if hasPlan {
