@@ -109,7 +109,7 @@ func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []re
 	for _, r := range p.readsWithout(p.Groups) {
 		// A group without any commit may be meant to start at the earliest offset, so it has to be named.
 		chosen := slices.Contains(names, r.group) || len(names) == 0 && (r.commits || r.automatic)
-		if chosen && (!r.automatic || replicator.Ended(r.lane.State)) {
+		if chosen && (r.needsRepair() || replicator.Ended(r.lane.State)) {
 			repairs = append(repairs, s.firstOffset(r))
 		}
 	}

@@ -7,14 +7,16 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/outcome"
 )
 
 // checkReads names the partitions that groups read without a committed offset, unless the failover gives them one.
 func (v *verdict) checkReads() {
-	for _, r := range v.unsetReads() {
+	for _, r := range v.uncommitted() {
+		if !r.needsRepair() || !v.covers(r.key.Topic) {
+			continue
+		}
 		repair := model.CmdRepairGroups.With(checkpoint.GroupArgument(r.group), v.link)
 		d := finding.Draft{Kind: finding.GroupNoOffset, Remedy: repair.In("if it does, ", " sets its offset"),
 			Text: "without a committed offset: if it starts at the latest offset, it skips those records, and whatever is written before it starts"}
@@ -28,14 +30,13 @@ func (v *verdict) checkReads() {
 	}
 }
 
-func (v *verdict) unsetReads() []uncommittedRead {
-	return xslices.Filter(v.uncommitted(), func(r uncommittedRead) bool { return !r.automatic && v.covers(r.key.Topic) })
-}
+// needsRepair reports whether the failover's commit is not enough. Where another producer writes to the mirror, the group may follow it early.
+func (r uncommittedRead) needsRepair() bool { return !r.automatic || len(r.OnTarget) > 0 }
 
-// withUnset adds to the groups' outcomes those of the partitions that checkReads warns of.
+// withUnset adds to the groups' outcomes those of the partitions that a failover leaves without an offset.
 func (v *verdict) withUnset(groups []outcome.Group) []outcome.Group {
-	for _, r := range v.unsetReads() {
-		if r.doubtful || r.records == 0 {
+	for _, r := range v.uncommitted() {
+		if r.automatic || r.doubtful || r.records == 0 || !v.covers(r.key.Topic) {
 			continue
 		}
 		i, listed := slices.BinarySearchFunc(groups, r.group, func(g outcome.Group, name string) int { return cmp.Compare(g.Name, name) })

@@ -1,6 +1,10 @@
 package offsetsync
 
-import "lockstep/internal/model"
+import (
+	"slices"
+
+	"lockstep/internal/model"
+)
 
 // Prior describes source records that the target already has, although they come after records that it lacks. This happens at
 // a failback (see Turned): the records originated on the new target, and reached the new source late, among the applications'
@@ -44,6 +48,14 @@ func (p *Prior) translate(src int64) (Translation, bool) {
 func (m *Map) Reorders(src int64) bool {
 	_, ok := m.prior.translate(src)
 	return ok
+}
+
+// PriorSpans returns the records of the newest Prior, in ascending order. The lane has passed those of earlier ones.
+func (m *Map) PriorSpans() []model.Span {
+	if m.prior == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Collect(m.prior.Where.Spans()), func(s model.Span) bool { return s.N == 0 })
 }
 
 // findByDst returns the Prior that has the record at target offset dst, or nil, and that record's source offset.

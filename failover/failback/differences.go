@@ -45,7 +45,8 @@ func inTail(d model.Difference) bool {
 
 // tail returns the part of the tail that the old source still has.
 func (l *lane) tail() difference.List {
-	return l.accounted().RetainedLoss().Where(inTail).Below(model.SideSource, l.End)
+	d := l.accounted()
+	return d.WithoutForwarded(d.RetainedLoss().Where(inTail).Below(model.SideSource, l.End))
 }
 
 func (l *lane) tailRanges() []cut.Range {

@@ -58,3 +58,19 @@ func (l Lane) pastCopies(d model.Difference, from int64) int64 {
 		return l.copiesWithin(model.Difference{Side: d.Side, From: from, To: from + int64(i) + 1}) <= int64(i)
 	}))
 }
+
+// WithoutForwarded splits differences of the source around the records that the last failback has forwarded, which both clusters have.
+func (l Lane) WithoutForwarded(list List) (parts List) {
+	var forwarded List
+	if l.describes() {
+		for _, s := range l.State.Map.PriorSpans() {
+			if s.Src < l.mappedTo(model.SideSource) {
+				forwarded = append(forwarded, model.Difference{Side: model.SideSource, From: s.Src, To: s.Src + s.N})
+			}
+		}
+	}
+	for _, d := range list {
+		parts = append(parts, forwarded.uncovered(d)...)
+	}
+	return parts
+}

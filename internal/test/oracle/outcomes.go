@@ -181,6 +181,9 @@ func (c *consumer) announce(missed []*record) {
 func (o *Oracle) Unannounced(name string, l Link) []Violation {
 	o.Checks[ConsumersResume]++
 	said := l.claimOf(name)
+	if slices.ContainsFunc(l.Causes, func(c Cause) bool { return c.Kind == "group_no_offset" && mention(c.Items, name) }) {
+		clear(o.consumer(name).started) // what it skips at the latest offset is its own doing now
+	}
 	return prefixed("status does not say that ", o.skips(name, o.now.Source.Other(), o.missed(name, o.now.Copied(), said), said))
 }
 

@@ -125,6 +125,8 @@ type Failover struct {
 	Plan   Plan // from just before; a stored run has no findings
 	After  Aftermath
 	Gaps   []Range
+	// SourceUnseen says that Lockstep cannot read the old source, and so cannot find a split brain.
+	SourceUnseen bool
 }
 
 // FailedOver judges a failover at the moment after it.
@@ -163,6 +165,13 @@ func (o *Oracle) FailedBack(topics []string, began time.Time, ofSwitchover bool)
 	for _, c := range o.consumers {
 		clear(c.announced)
 	}
+	for name, offsets := range o.now.Offsets[o.now.Source] { // a failback hands over only where a group has commits on both clusters
+		for lane := range offsets {
+			if _, both := o.now.Offsets[o.now.Source.Other()][name][lane]; !both {
+				o.consumer(name).untraced = true
+			}
+		}
+	}
 }
 
 // lacking returns the records of some topics that a cluster lacks.
@@ -185,7 +194,7 @@ func (o *Oracle) Counted(f Failover) {
 	o.Checks[RecordsArrive]++
 	source := o.now.Source
 	unreported := slices.DeleteFunc(o.lacking(source.Other(), f.Topics), func(r *record) bool {
-		late := f.After.SplitBrain != "" && !r.written.Before(f.Began)
+		late := (f.After.SplitBrain != "" || f.SourceUnseen) && !r.written.Before(f.Began)
 		return late || r.exported || covered(f.After.Lost, r, source) || covered(f.Gaps, r, source) || saysLacking(f.Plan, r.lane)
 	})
 	o.Report(byOrigin(RecordsArrive, "a failover does not report that the target lacks", "records", unreported)...)

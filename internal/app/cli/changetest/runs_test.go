@@ -197,7 +197,7 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 func (s *simulation) aftermath(id string) oracle.Failover {
 	note := s.runs[id]
 	account, _ := s.gaps()
-	f := oracle.Failover{Topics: topicsOf(note.apps), Began: note.began, Plan: note.plan, Gaps: account.Reported(note.plan, s.source)}
+	f := oracle.Failover{Topics: topicsOf(note.apps), Began: note.began, Plan: note.plan, Gaps: account.Reported(note.plan, s.source), SourceUnseen: !s.responds(s.source)}
 	f.After, _ = query[oracle.Aftermath](s, "failover status "+s.link+" "+id)
 	s.logf("failover status: loss %s in %s", asJSON(f.After.Loss), asJSON(f.After.Lost))
 	s.observe()
