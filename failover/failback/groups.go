@@ -11,6 +11,7 @@ import (
 	"lockstep/checkpoint/reset"
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -85,6 +86,11 @@ func (j *job) handOverGroups(ctx context.Context, run *model.FailoverRun) (failo
 		return failover.Result{}, err
 	}
 	f := j.newGroupHandover(filter)
+	checkpoint.MarkStreams(newGroups.Groups, slices.Values(xslices.Map(j.mappedLanes(), func(l *lane) string { return l.newPart.Topic })))
+	f.pipelines = make(map[string]bool)
+	for name, g := range newGroups.Groups {
+		f.pipelines[name] = g.Streams || filter.Pipeline(name)
+	}
 	if released { // the reverse link syncs the other groups already
 		f.reverseBases = j.reverseState.Bases.All()
 		f.runBegan = run.Began
@@ -126,6 +132,7 @@ type groupHandover struct {
 	forwardBases map[string]map[checkpoint.Key]checkpoint.Base // the forward link's commits on the new source, by the old source's names
 	lanes        map[checkpoint.Key]*lane                      // by partition on the new source
 	oldGroupName func(string) string                           // maps a group's name to that on the old source
+	pipelines    map[string]bool                               // by their names on the new source
 	keepsRecords bool                                          // false if the old source is emptied
 	// reverseBases is set once the reverse link is released. Bases stored after runBegan belong to this failback, and stay.
 	reverseBases map[string]map[checkpoint.Key]checkpoint.Base
@@ -167,6 +174,9 @@ func (f groupHandover) plan(newGroups, oldGroups checkpoint.Picture, at time.Tim
 			unmoved := known && atFailover.Next == newOffset
 			beforeJump := atFailover.Past.Rewound && atFailover.Past.Jump != model.OffsetRange{} // its old offset skips records
 			b.Home = logIntact && unmoved && !beforeJump
+			if known && f.pipelines[name] { // a base holds only offsets whose output is copied, and that since the failover is not
+				b.Source = min(newOffset, atFailover.Next)
+			}
 			if logIntact {
 				b.Past = b.Past.WithRead(0, oldCommit.Offset)
 			}

@@ -220,9 +220,8 @@ func (o *Oracle) checkConsumers(f Failover) {
 		missed := o.missed(name, f.Topics, said)
 		o.Report(o.skips(name, o.now.Source.Other(), missed, said)...)
 		c.announce(missed)
-		if said.readAhead { // the failover has made the commit of a test the group's own, and has said so
-			c.excuse(slices.DeleteFunc(o.unread(name, o.now.Source.Other()), func(r *record) bool { return !c.tested[r.id] || !slices.Contains(f.Topics, r.lane.Topic) }))
-		}
+		// The failover has made the commit of a test the group's own. What it had to say of that is judged above.
+		c.excuse(slices.DeleteFunc(o.unread(name, o.now.Source.Other()), func(r *record) bool { return !c.tested[r.id] || !slices.Contains(f.Topics, r.lane.Topic) }))
 	}
 }
 
