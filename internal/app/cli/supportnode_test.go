@@ -183,7 +183,7 @@ func absentMetrics(t *testing.T, exposed string) (absent []string) {
 		t.Fatal(err)
 	}
 	rare := regexp.MustCompile(`_(lanes_limited|gap_records_total|source_topics_gone_total|source_truncations_total|orphaned_records_total|` +
-		`throttle_seconds_total|fetch_clients_rebuilt_total|group_alarm|topic_items|open_transaction_seconds)$`)
+		`throttle_seconds_total|fetch_clients_rebuilt_total|group_alarm|group_skipped_records|group_repeated_records|topic_items|open_transaction_seconds)$`)
 	for _, row := range regexp.MustCompile("(?m)^\\| `(lockstep_\\w+)`").FindAllStringSubmatch(string(page), -1) {
 		if !rare.MatchString(row[1]) && !strings.Contains(exposed, "# TYPE "+row[1]+" ") {
 			absent = append(absent, row[1])
