@@ -68,10 +68,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	if o.Transactions == config.TransactionsWhole && p.cut == nil && !o.Planned && !s.Link.KeepsTransactions() {
 		return nil, fmt.Errorf("--transactions whole needs transactions: whole, which link %s does not have", s.Link.Name)
 	}
-	j := &job{Standby: s, opts: o, observed: p, completes: p.cut != nil}
-	if s.Link.PreservesOffsets() {
-		j.reserve = j.planReserve(ctx)
-	}
+	j := &job{Standby: s, opts: o, observed: p, completes: p.cut != nil, reserves: s.Link.PreservesOffsets()}
 	state := s.State()
 	switch r := state.Check(linkstate.RunFailover, o.Topics...); {
 	case r == nil:
@@ -138,9 +135,6 @@ func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true, completes: run.Step(StepComplete) != nil}
-	if run.Step(StepReserve) != nil {
-		j.reserve = &reservePlan{}
-	}
+	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true, completes: run.Step(StepComplete) != nil, reserves: run.Step(StepReserve) != nil}
 	return &Job{Plan: run.Plan, Standby: s, Picture: &j.observed, Unfinished: &run, Actions: j.actions}, nil
 }

@@ -16,6 +16,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/feature/reads"
@@ -74,6 +75,7 @@ type Picture struct {
 	undeleted  map[model.Lane]bool            // see findUndeleted
 	waves      map[string]waveLoss
 	offsets    offsetFacts
+	handOver   *handover.Plan // nil on a node, and on a link that maps offsets
 	reads      map[string]reads.Group
 	shareSince map[string]time.Time // see findShareTimes; nil on a node
 	cut        *cutFacts            // nil without transactions: whole, and in a planned failover
@@ -181,6 +183,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	wg.Go(func() { offsets = s.findConnectOffsets(ctx, o, scope) })
 	var sinks externalSinks
 	wg.Go(func() { sinks = s.findExternalSinks(ctx) })
+	var noMarkers bool
+	wg.Go(func() { noMarkers = s.Link.PreservesOffsets() && s.Dst.RefusesMarkers(ctx) })
 	var health TargetHealth
 	wg.Go(func() { health = s.checkTarget(ctx, scope) })
 	s.checkBrokers(ctx, &wg, s.Dst, kafka.Target, &ofDst)
@@ -222,7 +226,10 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.Inventory.Evidence = evidence
 	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
-	p.Problems = append(p.Problems, sinks.findings(&p, o)...)
+	if s.Link.PreservesOffsets() {
+		p.handOver = s.planHandOver(ctx, &p, p.Lanes, o, noMarkers)
+	}
+	p.Problems = append(p.Problems, sinks.findings(&p, o, s.Shifts)...)
 	p.Target = health
 	p.Lacks = slices.Concat(ofSrc.lacks, ofDst.lacks)
 	p.Schemas = schemaStatus

@@ -12,63 +12,77 @@ import (
 	"lockstep/internal/base/failpoint"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 )
 
-// keptReserve is the name under which a run stores its list of [reservation], so that a resumed run fills up to the same offsets.
+// keptReserve is the name under which a run stores its reservations, so that a resumed run fills up to the same offsets.
 const keptReserve = "reserve"
+
+// defaultReserveTimeout is enough for a distant broker's share, and for the retries.
+const defaultReserveTimeout = time.Minute
 
 // reserving is a partition whose reserve is being written.
 type reserving struct {
 	kafka.Marking
-	lane offsetsync.LaneState
-	to   int64
+	lane     offsetsync.LaneState
+	reserved handover.Reservation
 	// markersTo is the offset up to which only markers are known to follow the lane's cursor.
 	markersTo int64
+	cause     error // why the last attempt failed that had enough time
 }
 
 func (r *reserving) part() kafka.Part { return r.Part }
 func (r *reserving) failed() bool     { return r.Err != nil }
-func (r *reserving) finished() bool   { return r.failed() || r.End >= r.to }
+func (r *reserving) finished() bool   { return r.failed() || r.End >= r.reserved.To }
 
-// writeReserve fills the partitions of the lanes that the run has ended, and moves those ends behind the markers.
-func (j *job) writeReserve(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	kept, err := j.keepReserve(ctx, run)
-	if err != nil {
-		return Result{}, err
+// needed returns the end of the reserve without the minimum that idle partitions get.
+func (r *reserving) needed() int64 { return min(r.reserved.To, r.reserved.Wanted) }
+
+func (r *reserving) endAttempt(outOfTime bool) {
+	if !outOfTime || !r.failed() || kafka.MarkersRefused(r.Err) {
+		r.cause = r.Err
+	}
+}
+
+// keepReserve returns the run's reservations. The first call stores the given ones.
+func (j *job) keepReserve(ctx context.Context, run *model.FailoverRun, chosen []handover.Reservation) ([]handover.Reservation, error) {
+	if kept, err := KeptOf[handover.Reservation](j.Journal, run.ID, keptReserve); err != nil || len(kept) > 0 {
+		return kept, err
+	}
+	return chosen, KeepAll(ctx, j.hold, keptReserve, chosen)
+}
+
+// writeReserve writes the markers, and moves the lanes' ends behind them. A reserve that no operator has asked for is optional work.
+func (j *job) writeReserve(ctx context.Context, run *model.FailoverRun, kept []handover.Reservation) ([]*reserving, error) {
+	filling := ctx
+	if !j.opts.Planned && j.opts.Reserve == nil {
+		var done func()
+		filling, done = waiting.Optional(ctx, defaultReserveTimeout)
+		defer done()
 	}
 	all := j.unreserved(run, kept)
 	backoff := pause.Backoff{First: sealBackoff, Max: sealBackoffMax}
 	for todo, began := all, time.Now(); len(todo) > 0; {
-		j.fillPartitions(ctx, todo)
-		todo = xslices.Filter(todo, func(r *reserving) bool { return r.failed() && !kafka.MarkersRefused(r.Err) })
-		if len(todo) > 0 && (time.Since(began) > sealRetryFor || !backoff.Wait(ctx)) {
+		j.fillPartitions(filling, todo)
+		for _, r := range todo {
+			r.endAttempt(filling.Err() != nil)
+		}
+		todo = xslices.Filter(todo, func(r *reserving) bool { return r.cause != nil && !kafka.MarkersRefused(r.cause) })
+		if len(todo) > 0 && (time.Since(began) > sealRetryFor || !backoff.Wait(filling)) {
 			break
 		}
 	}
-	if err := cmp.Or(ctx.Err(), j.moveEnds(ctx, all)); err != nil {
-		return Result{}, err
-	}
-	return j.appendLateFillers(ctx, run, j.reserveResult(run, all, kept))
-}
-
-// keepReserve returns the run's reservations. The first call chooses them, from the lanes' final cursors.
-func (j *job) keepReserve(ctx context.Context, run *model.FailoverRun) ([]reservation, error) {
-	if kept, err := KeptOf[reservation](j.Journal, run.ID, keptReserve); err != nil || len(kept) > 0 {
-		return kept, err
-	}
-	settled := *j
-	settled.observed.Lanes = j.settledLanes()
-	lanes := settled.planReserve(ctx).lanes
-	return lanes, KeepAll(ctx, j.hold, keptReserve, lanes)
+	return all, cmp.Or(ctx.Err(), j.moveEnds(ctx, all))
 }
 
 // unreserved returns the partitions whose lanes the run has ended below their reserve's end.
-func (j *job) unreserved(run *model.FailoverRun, kept []reservation) (all []*reserving) {
+func (j *job) unreserved(run *model.FailoverRun, kept []handover.Reservation) (all []*reserving) {
 	terms := j.View.Terms()
 	for _, r := range kept {
 		st, _ := j.View.Lane(model.Lane{Link: j.Link.Name, Topic: r.Topic, Partition: r.Partition})
@@ -79,7 +93,7 @@ func (j *job) unreserved(run *model.FailoverRun, kept []reservation) (all []*res
 		}
 		newest := terms[len(terms)-1] // no seal has fenced it
 		marking := kafka.Marking{Part: mirror, Marker: kafka.Marker{PID: newest.PID, Epoch: newest.Epoch}}
-		all = append(all, &reserving{Marking: marking, lane: st, to: r.To, markersTo: st.Cursor.Dst})
+		all = append(all, &reserving{Marking: marking, lane: st, reserved: r, markersTo: st.Cursor.Dst})
 	}
 	return all
 }
@@ -119,13 +133,17 @@ func (j *job) fillAtLeader(ctx context.Context, leader int32, todo []*reserving)
 		if len(todo) == 0 {
 			return
 		}
-		for _, r := range todo {
-			r.Wanted = r.to - r.End
+		due := xslices.Filter(todo, func(r *reserving) bool { return r.End < r.needed() }) // first, in case the time runs out
+		if len(due) == 0 {
+			due = todo
 		}
-		j.Dst.WriteMarkers(ctx, leader, xslices.Map(todo, func(r *reserving) *kafka.Marking { return &r.Marking }))
+		for _, r := range due {
+			r.Wanted = r.reserved.To - r.End
+		}
+		j.Dst.WriteMarkers(ctx, leader, xslices.Map(due, func(r *reserving) *kafka.Marking { return &r.Marking }))
 		failpoint.Pass("after_markers")
-		for _, r := range todo {
-			switch before := r.to - r.Wanted; {
+		for _, r := range due {
+			switch before := r.reserved.To - r.Wanted; {
 			case r.failed():
 			case r.End < before+r.Sent:
 				r.Err = errNoMarker
@@ -170,34 +188,33 @@ func (j *job) moveEnds(ctx context.Context, all []*reserving) error {
 	return err
 }
 
-// reserveResult sets run.Unreserved. It keeps the run open only for errors that a resumed run can overcome.
-func (j *job) reserveResult(run *model.FailoverRun, all []*reserving, kept []reservation) (res Result) {
+// reserveResult adds the doubts about the partitions whose reserve is not complete.
+func reserveResult(all []*reserving, doubts handover.Doubts) (res Result) {
 	var markers int64
-	var refused, failed, overtaken []string
+	var filled int
+	var failed []string
 	var cause error
 	for _, r := range all {
 		markers += r.markersTo - r.lane.Cursor.Dst
+		about := model.OfPartition(r.reserved.Topic, r.Partition)
+		from := about.Saying(fmt.Sprintf("from offset %d", r.markersTo))
 		switch {
-		case kafka.MarkersRefused(r.Err):
-			refused = append(refused, r.Part.String())
-		case r.failed():
+		case kafka.MarkersRefused(r.cause):
+			doubts.Add(model.DoubtRefused, about)
+			continue
+		case r.cause != nil:
+			doubts.Add(model.DoubtIncomplete, from)
 			failed = append(failed, r.Part.String())
-			cause = r.Err
-		case r.markersTo < r.to:
-			overtaken = append(overtaken, fmt.Sprintf("%s from offset %d", r.Part, r.markersTo))
+			cause = r.cause
+			continue
+		case r.failed() && r.markersTo < r.needed():
+			doubts.Add(model.DoubtIncomplete, about.Saying(fmt.Sprintf("from offset %d, for lack of time", r.markersTo)))
+		case !r.failed() && r.markersTo < r.reserved.To:
+			doubts.Add(model.DoubtOvertaken, from)
 		}
+		filled++
 	}
-	res.Detail = phrase.GroupedCount(markers, "offset") + " in " + phrase.GroupedCount(len(all)-len(refused)-len(failed), "partition")
-	run.Unreserved = ""
-	warn := func(where string, items []string) {
-		if len(items) > 0 {
-			run.Unreserved = phrase.Clauses(run.Unreserved, "offsets that are stored outside Kafka may skip records where "+where+": "+phrase.List(items))
-		}
-	}
-	warn(j.Dst.Name()+" refuses markers", refused)
-	warn("a producer wrote before the reserve was complete", overtaken)
-	warn("the reserve was shortened", xslices.Map(xslices.Filter(kept, reservation.short), reservation.String))
-	res.Detail = phrase.Clauses(res.Detail, run.Unreserved)
+	res.Detail = phrase.GroupedCount(markers, "offset") + " in " + phrase.GroupedCount(filled, "partition")
 	if len(failed) > 0 {
 		res.Left = fmt.Sprintf("the reserve of %s is incomplete, so resume before producers start: %v", phrase.List(failed), cause)
 	}

@@ -50,6 +50,8 @@ type Sighting struct {
 	Unstable int64 `json:"u,omitempty"`
 	// Growth is by how much the source's high watermark rises in ten seconds, at its recent peak rate.
 	Growth int64 `json:"g,omitempty"`
+	// NoRate says that Growth is not measured yet, because the source has reported only one end offset.
+	NoRate bool `json:"nr,omitempty"`
 	// Producers are those of all source batches that the lane has fetched.
 	Producers model.SourceProducers `json:"pr,omitzero"`
 	// State, Reason and Since are set only for a lane that was not copying.
@@ -82,6 +84,7 @@ type Sightings struct {
 
 	written      map[string][]Sighting // by key; only Note uses it
 	writtenParts int                   // how many records the last report had
+	renewed      time.Time             // when Note last wrote all records
 }
 
 // NewSightings returns the sightings of the view's link. It has to be called before the view runs.
@@ -165,11 +168,15 @@ func NoteEvery(lanes []model.LaneStatus) time.Duration {
 }
 
 // Note stores this node's report on its lanes at time now. reachable says whether the source responds. Unchanged records are
-// skipped, except the first, whose time shows that the node is alive.
+// skipped for up to a minute, except the first, whose time shows that the node is alive.
 func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneStatus, reachable bool, now time.Time) error {
 	// sightingsOf looks up the earlier reports without a link name.
 	seen := sightingsOf(lanes, reachable, now, s.All(""))
 	entries := s.pastEntries(node, seen)
+	if now.Sub(s.renewed) >= time.Minute { // the reserve counts from a record's time
+		s.renewed = now
+		clear(s.written)
+	}
 	n := 0
 	for part := range slices.Chunk(seen, lanesPerRecord) {
 		key := statelog.Key(kindSeen, node, strconv.Itoa(n))
@@ -214,16 +221,17 @@ func sightingsOf(lanes []model.LaneStatus, reachable bool, now time.Time, before
 	return out
 }
 
-// peakFades is in about how long a peak of a lane's rate falls to a third.
-const peakFades = time.Minute
+const (
+	// growthPeriod is the time that Growth counts.
+	growthPeriod = 10 * time.Second
+	// peakFades is in about how long a peak of a lane's rate falls to a third.
+	peakFades = time.Minute
+)
 
-// growthUntil returns the Growth of the next sighting, which finds that high watermark.
-func (s Sighting) growthUntil(end int64, now time.Time) int64 {
-	if s.Topic == "" || s.End < 0 {
-		return 0
-	}
-	elapsed := max(now.Sub(s.At), time.Second).Seconds()
-	current := float64(end-s.End-s.Unstable) * reserveFor.Seconds() / elapsed
+// growthUntil returns the Growth of the next sighting, whose high watermark the source has reported at that time.
+func (s Sighting) growthUntil(end int64, told time.Time) int64 {
+	elapsed := max(0, told.Sub(s.At).Seconds())
+	current := float64(end-s.End-s.Unstable) * growthPeriod.Seconds() / max(1, elapsed)
 	return int64(max(0, current, float64(s.Growth)*(1-elapsed/peakFades.Seconds())))
 }
 
@@ -248,12 +256,15 @@ func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time
 	fetching := reachable && l.State == model.StateCopying
 	staleEnd := l.Readable < 0 || l.Readable == old.End && !fetching
 	s.Unstable = max(0, l.SrcEnd-l.Readable)
-	s.Growth = old.growthUntil(l.SrcEnd, now)
+	s.NoRate = old.Topic == "" || old.End < 0
+	if !s.NoRate {
+		s.Growth = old.growthUntil(l.SrcEnd, cmp.Or(s.Told, now))
+	}
 	if l.Readable < 0 {
 		s.Unstable = old.Unstable
 	}
 	if old.Topic != "" && staleEnd {
-		s.Growth = old.Growth
+		s.Growth, s.NoRate = old.Growth, old.NoRate
 		s.End = old.End
 		s.Lag = old.Lag
 		s.Told = old.At

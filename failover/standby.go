@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/feature/atrisk"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/difference"
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/feature/shifts"
@@ -55,6 +56,8 @@ type Standby struct {
 	Differences *difference.Log
 	// Shifts compares the offsets of a link that preserves them. Optional.
 	Shifts *shifts.Log
+	// Archived says how far the source's partitions have got, if Src is an archive's earlier state. Optional.
+	Archived map[kafka.Part]handover.Source
 	// Registry syncs or checks the link's schemas; nil without two registries.
 	Registry *schemas.Syncer
 	// Expires reports whether the mirror of a source topic deletes records by a retention of its own. Optional.

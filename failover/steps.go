@@ -42,8 +42,8 @@ type job struct {
 	observed  Picture
 	hold      *Hold // nil in a plan
 	resumed   bool
-	completes bool         // the run has the step complete
-	reserve   *reservePlan // nil if the run has no such step
+	completes bool // the run has the step complete
+	reserves  bool // likewise
 }
 
 // actions returns the steps of a failover, in order. They store their data through h, which is nil in a plan.
@@ -81,8 +81,8 @@ func (j *job) actions(h *Hold) []Action {
 	if j.completes {
 		out = append(out, Action{Name: StepComplete, Does: j.completeText(), Do: j.complete})
 	}
-	if j.reserve != nil {
-		out = append(out, Action{Name: StepReserve, Does: j.reserveText(), Lanes: len(j.reserve.lanes), Do: j.writeReserve})
+	if j.reserves {
+		out = append(out, j.reserveAction())
 	}
 	out = append(out,
 		Action{Name: StepGroups, Does: commits, Do: j.commitGroups},

@@ -12,18 +12,17 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/linkstate"
+	"lockstep/internal/feature/shifts"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
 
-// Some of Kafka Connect's sinks store offsets in their destination, and drop the records below them. A failover cannot translate those.
+// Many of Kafka Connect's sinks store offsets in their destination, or use them as ids, versions or file names. A failover cannot translate those.
 
-// externalSinks is the result of searching the mirrors of Connect's config topics for such sinks.
+// externalSinks is the result of searching the mirrors of Connect's config topics for the sinks that are not known to be safe.
 type externalSinks struct {
 	sinks []connect.ExternalSink
 	err   error // why there may be more
-	// noMarkers is set if the link preserves offsets, and the target allows no reserve.
-	noMarkers bool
 }
 
 // findExternalSinks searches the mirrors of all selected topics, also those outside a wave.
@@ -35,12 +34,12 @@ func (s *Standby) findExternalSinks(ctx context.Context) externalSinks {
 	maps.DeleteFunc(lanes, func(id model.Lane, _ kafka.Part) bool { return !selects(id.Topic) })
 	sinks, err := connect.ExternalSinks(ctx, s.Dst, ledPartitions(lanes, meta))
 	slices.SortFunc(sinks, func(a, b connect.ExternalSink) int { return cmp.Compare(a.Name, b.Name) })
-	noMarkers := len(sinks) > 0 && s.Link.PreservesOffsets() && s.Dst.RefusesMarkers(ctx)
-	return externalSinks{sinks, cmp.Or(listErr, err), noMarkers}
+	return externalSinks{sinks, cmp.Or(listErr, err)}
 }
 
-// findings names the sinks whose stored offsets may be wrong on the target.
-func (e externalSinks) findings(p *Picture, o model.FailoverOptions) (out []model.Finding) {
+// findings names the sinks that may depend on offsets, if those of their topics are known to differ on the target. Where that is only
+// possible, it is a note.
+func (e externalSinks) findings(p *Picture, o model.FailoverOptions, acks *shifts.Log) (out []model.Finding) {
 	if e.err != nil {
 		out = append(out, finding.ConnectUnchecked.New("not all mirrors were searched for Kafka Connect sinks that store offsets outside Kafka: "+e.err.Error(),
 			model.Say("if you run such sinks, see lockstep runbook connect")))
@@ -48,77 +47,91 @@ func (e externalSinks) findings(p *Picture, o model.FailoverOptions) (out []mode
 	if len(e.sinks) == 0 {
 		return out
 	}
-	differs := differingTopics(p, o)
-	moving := slices.Sorted(maps.Keys(differs))
-	reserved := e.reservedTopics(p, o)
-	var v finding.List
+	harms := harmsByTopic(p, o, acks)
+	moving := slices.Sorted(maps.Keys(harms))
+	named := make(map[offsetHarm][]model.Subject)
+	var shifted []string
 	for _, sink := range e.sinks {
-		stored := sink.Stored(moving)
-		uncertain := xslices.Filter(stored, func(topic string) bool { return differs[topic] })
-		switch wrong := xslices.Filter(uncertain, func(topic string) bool { return !reserved[topic] }); {
-		case len(wrong) > 0:
-			addExternalSink(&v, sink, "the target's offsets of "+phrase.ListUpTo(namedItems, wrong)+" may differ")
-		case len(uncertain) > 0:
-			v.Add(finding.Draft{Kind: finding.SinkOffsetsOutside.At(model.LevelNote), Key: "reserve", Noun: "Connect sink",
-				Text: "with offsets stored outside Kafka: they need no translation, unless they lie beyond the reserve"}, model.Subject{Name: sink.Name})
-		case len(stored) == 0 && len(sink.Inputs(moving)) > 0:
-			addExternalSink(&v, sink, "the control topic was not found among this failover's topics")
+		about, stored := model.Subject{Name: sink.Name}, sink.Stored(moving)
+		if len(stored) == 0 && slices.ContainsFunc(sink.Inputs(moving), func(topic string) bool { return harms[topic] != harmAccepted }) {
+			named[harmKnown] = append(named[harmKnown], about.Saying("with its control topic outside this failover"))
 		}
-	}
-	return append(out, v.Findings()...)
-}
-
-func addExternalSink(v *finding.List, sink connect.ExternalSink, why string) {
-	v.Add(finding.Draft{Kind: finding.SinkOffsetsOutside, Key: why, Noun: "Connect sink", Text: "with offsets stored outside Kafka can drop or repeat records: " + why,
-		Remedy: model.Say("translate the stored offsets before the workers start on the target")}, model.Subject{Name: sink.Name})
-}
-
-// reservedTopics returns the equal topics in which an unplanned failover reserves the offsets of records that were not copied.
-func (e externalSinks) reservedTopics(p *Picture, o model.FailoverOptions) map[string]bool {
-	if o.Planned || e.noMarkers || p.offsets.restore || o.Reserve != nil && *o.Reserve == 0 {
-		return nil
-	}
-	return equalTopics(p)
-}
-
-// equalTopics returns the topics whose records all have their source offsets, on a link that preserves them.
-func equalTopics(p *Picture) map[string]bool {
-	equal := make(map[string]bool)
-	if p.offsets.compared != nil {
-		for _, t := range p.offsets.compared.Topics {
-			equal[t.Topic] = t.State == model.OffsetsEqual
-		}
-	}
-	return equal
-}
-
-// differingTopics says for each topic of a failover whether a source offset may mean another record on the target.
-func differingTopics(p *Picture, o model.FailoverOptions) map[string]bool {
-	differs, equal := make(map[string]bool), equalTopics(p)
-	for i := range p.Lanes {
-		l := &p.Lanes[i]
-		if l.Moved {
-			continue
-		}
-		// New records take the offsets of those that are never copied. And until a lane has copied some, its offsets are not known.
-		uncopied := p.Source != nil || l.Missing() != 0
-		shifted := l.shifted() || uncopied && l.State.Cursor.Src == 0
-		if same, compared := equal[l.Topic]; compared {
-			shifted = !same // the cursor of an equal lane may be in a hole that is not filled yet
-		}
-		differs[l.Topic] = differs[l.Topic] || shifted || uncopied && !o.Planned
-	}
-	return differs
-}
-
-// shifted reports whether a copied record, or the next one, has another offset on the target.
-func (l *Lane) shifted() bool {
-	if l.State.Map != nil {
-		for span := range l.State.Map.Spans() {
-			if span.Src != span.Dst {
-				return true
+		byHarm := xslices.Group(stored, func(topic string) offsetHarm { return harms[topic] })
+		shifted = append(shifted, byHarm[harmShifted]...)
+		byHarm[harmKnown] = append(byHarm[harmKnown], byHarm[harmShifted]...)
+		for _, harm := range []offsetHarm{harmKnown, harmPossible, harmReserved} {
+			if len(byHarm[harm]) > 0 {
+				named[harm] = append(named[harm], about.Saying("on "+phrase.List(byHarm[harm])))
+				break
 			}
 		}
 	}
-	return l.State.Cursor.Src != l.State.Cursor.Dst
+	return append(out, sinkFindings(p.Link.Name, named, slices.Compact(slices.Sorted(slices.Values(shifted))))...)
+}
+
+func sinkFindings(link string, named map[offsetHarm][]model.Subject, shifted []string) []model.Finding {
+	translate := model.Say("if a sink stores offsets, or uses them as ids, versions or file names, translate the stored offsets or give it a new destination before the workers start on the target")
+	known := translate
+	if len(shifted) > 0 {
+		known = known.And(shifts.AcknowledgeAdvice(link, shifted))
+	}
+	note := finding.SinkOffsetsOutside.At(model.LevelNote)
+	var list finding.List
+	add := func(harm offsetHarm, d finding.Draft) {
+		if len(named[harm]) > 0 {
+			d.Noun = "Connect sink"
+			list.Add(d, named[harm]...)
+		}
+	}
+	add(harmKnown, finding.Draft{Kind: finding.SinkOffsetsOutside, Text: "may drop, overwrite or repeat records, because offsets differ on the target", Remedy: known})
+	add(harmPossible, finding.Draft{Kind: note, Key: "possible", Text: "may depend on offsets, which are not known to be the same on the target", Remedy: translate})
+	add(harmReserved, finding.Draft{Kind: note, Key: "reserve", Text: "may depend on offsets, which need no translation, unless they lie beyond the reserve"})
+	return list.Findings()
+}
+
+// offsetHarm says whether a source offset means another record on the target. A topic has the highest value of its partitions.
+type offsetHarm int
+
+const (
+	harmNone     offsetHarm = iota
+	harmReserved            // the reserve takes the offsets of the records that are not copied
+	harmPossible
+	harmKnown    // new records will take the offsets of records that are not copied
+	harmShifted  // an operator can acknowledge that
+	harmAccepted // an operator has
+)
+
+// harmsByTopic has an entry for each topic of a failover.
+func harmsByTopic(p *Picture, o model.FailoverOptions, acks *shifts.Log) map[string]offsetHarm {
+	harms, reserved := make(map[string]offsetHarm), p.handOver.Reserved()
+	lanes := make(map[model.Lane]shifts.Observed)
+	for i := range p.Lanes {
+		l := &p.Lanes[i]
+		if l.Moved || l.Extra {
+			continue
+		}
+		lanes[l.Lane] = shifts.Observed{Reason: l.Seen.Reason, Landed: &l.State}
+		harm := harmNone
+		switch {
+		case o.Planned, p.Source == nil && l.Missing() == 0:
+		case reserved[l.Topic]:
+			harm = harmReserved
+		case l.Missing() > 0:
+			harm = harmKnown
+		default:
+			harm = harmPossible
+		}
+		harms[l.Topic] = max(harms[l.Topic], harm)
+	}
+	for _, t := range acks.CompareAny(p.Link, nil, lanes).Topics {
+		switch {
+		case t.Acknowledged != nil:
+			harms[t.Topic] = harmAccepted
+		case t.State == model.OffsetsShifted:
+			harms[t.Topic] = harmShifted
+		case t.State != model.OffsetsEqual:
+			harms[t.Topic] = max(harms[t.Topic], harmPossible)
+		}
+	}
+	return harms
 }

@@ -1,50 +1,43 @@
 package failover
 
 import (
+	"errors"
 	"testing"
 
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/model"
 )
 
-func TestDifferingTopics_ByLane(t *testing.T) {
+func TestHarmsByTopic_OfRecordsThatAreNotCopied(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		change             func(*Lane)
-		planned, unplanned bool
-	}{
-		"complete":      {func(l *Lane) { l.Readable = 90 }, false, false},
-		"behind":        {func(*Lane) {}, false, true},
-		"shifted":       {func(l *Lane) { l.State.Cursor.Src = 100 }, true, true},
-		"not started":   {func(l *Lane) { l.State.Cursor = model.Cursor{} }, true, true},
-		"moved earlier": {func(l *Lane) { l.Moved = true }, false, false},
-	} {
-		p := Picture{Lanes: []Lane{lane("orders", 0, c.change), lane("orders", 1, func(l *Lane) { l.Readable = 90 })}}
-		for planned, want := range map[bool]bool{true: c.planned, false: c.unplanned} {
-			if got := differingTopics(&p, model.FailoverOptions{Planned: planned})["orders"]; got != want {
-				t.Errorf("%s, planned %t: got %t", name, planned, got)
-			}
-		}
+	reserve := func(o handover.Options, src handover.Source) *handover.Plan {
+		return handover.NewPlan([]handover.Partition{{Topic: "orders", Source: src}}, o)
 	}
-}
-
-func TestDifferingTopics_PreservedOffsets(t *testing.T) {
-	t.Parallel()
-	for _, state := range []model.OffsetsState{model.OffsetsEqual, model.OffsetsEqualFrom, model.OffsetsShifted, model.OffsetsPending} {
-		p := Picture{Lanes: []Lane{lane("orders", 0, func(l *Lane) { l.State.Cursor.Src++ })}} // after a transaction marker
-		p.offsets.compared = &model.Offsets{Topics: []model.TopicOffsets{{Topic: "orders", State: state}}}
-		equal, unplanned := state == model.OffsetsEqual, model.FailoverOptions{}
-		if got := differingTopics(&p, model.FailoverOptions{Planned: true})["orders"]; got == equal {
-			t.Errorf("%s differs: %t", state, got)
+	for name, c := range map[string]struct {
+		behind, down bool
+		plan         *handover.Plan
+		want         offsetHarm
+	}{
+		"complete":            {want: harmNone},
+		"behind":              {behind: true, want: harmKnown},
+		"the source is down":  {down: true, want: harmPossible},
+		"reserved":            {behind: true, plan: reserve(handover.Options{}, handover.Source{}), want: harmReserved},
+		"markers are refused": {behind: true, plan: reserve(handover.Options{Refused: true}, handover.Source{}), want: harmKnown},
+		"no reserve":          {down: true, plan: reserve(handover.Options{Reserve: new(int64(0))}, handover.Source{}), want: harmPossible},
+		"a short reserve":     {behind: true, plan: reserve(handover.Options{}, handover.Source{End: 1e7}), want: harmKnown},
+	} {
+		complete := func(l *Lane) { l.Readable = 90 }
+		p := Picture{Lanes: []Lane{lane("orders", 0, complete), lane("orders", 1, complete)}, handOver: c.plan}
+		if c.behind {
+			p.Lanes[0].Readable = 100
 		}
-		if got := (externalSinks{}).reservedTopics(&p, unplanned)["orders"]; got != equal {
-			t.Errorf("%s is reserved: %t", state, got)
+		if c.down {
+			p.Source = errors.New("down")
 		}
-		if (externalSinks{noMarkers: true}).reservedTopics(&p, unplanned)["orders"] {
-			t.Errorf("%s is reserved without markers", state)
-		}
-		p.offsets.restore = true
-		if (externalSinks{}).reservedTopics(&p, unplanned)["orders"] {
-			t.Errorf("%s is reserved in a restore", state)
+		for planned, want := range map[bool]offsetHarm{true: harmNone, false: c.want} {
+			if got := harmsByTopic(&p, model.FailoverOptions{Planned: planned}, nil)["orders"]; got != want {
+				t.Errorf("%s, planned %t: got %d, want %d", name, planned, got, want)
+			}
 		}
 	}
 }

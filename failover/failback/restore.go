@@ -11,9 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -288,6 +290,10 @@ func (r *restorer) release(ctx context.Context, run *model.FailoverRun) (failove
 	}
 	if err := r.Forth.Store.PutStop(ctx, offsetsync.Stop{ID: run.ID, At: time.Now().UTC(), Lifted: true}); err != nil {
 		return failover.Result{}, fmt.Errorf("release the topics: %w", err)
+	}
+	if r.Forth.Link.PreservesOffsets() {
+		doubts := handover.Doubts{model.DoubtAppended: finding.Topics(r.choices.Topics)}
+		run.StoredOffsets = doubts.Report(r.Forth.Src.Name(), len(r.choices.Topics), "")
 	}
 	return failover.Result{Detail: "the service that runs link " + r.Forth.Link.Name + " resumes copying the topics"}, r.Forth.View.Barrier(ctx)
 }

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -20,6 +21,7 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 	r.checkActive(active, &f)
 	r.checkNeeds(ctx, &f, rows)
 	r.checkUndeleted(ctx, &f, r.mirrors(), true)
+	f.Put(handover.Appending(r.choices.Topics, r.Forth.Link.PreservesOffsets()))
 	var nonEmpty, empty []model.Subject
 	for _, t := range r.topics {
 		if t.hasRecords {

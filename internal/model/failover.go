@@ -215,6 +215,8 @@ type FailoverRun struct {
 	Unsealed []string `json:"unsealed,omitempty"`
 	// Unreserved says where the reserve of a link with offsets: preserve is missing or short.
 	Unreserved string `json:"unreserved,omitempty"`
+	// StoredOffsets is set once such a link's run has handed partitions to their applications.
+	StoredOffsets *StoredOffsets `json:"stored_offsets,omitempty"`
 }
 
 // Lost is the source offsets [From, To) of a partition that never reached the target. To is null until the source has reported

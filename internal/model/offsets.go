@@ -49,3 +49,32 @@ type ShiftAck struct {
 	Reason string    `json:"reason"`
 	At     time.Time `json:"at"`
 }
+
+// StoredOffsets says whether the offsets that jobs store outside Kafka are valid in the topics that a run has handed to them.
+type StoredOffsets struct {
+	Valid  int            `json:"valid"`            // how many topics no doubt names
+	Detail string         `json:"detail,omitempty"` // that in words, with its condition
+	Doubts []OffsetsDoubt `json:"doubts,omitempty"`
+}
+
+// OffsetsDoubt names the topics in which stored offsets may be wrong for one reason.
+type OffsetsDoubt struct {
+	Reason DoubtReason `json:"reason"`
+	Topics []string    `json:"topics"`
+	Detail string      `json:"detail"`
+}
+
+// DoubtReason is why stored offsets may be wrong. The words are stored in the state topic.
+type DoubtReason string
+
+// The reasons of a doubt.
+const (
+	DoubtRefused    DoubtReason = "refused"    // the target allows no markers
+	DoubtIncomplete DoubtReason = "incomplete" // writing the reserve has failed, or has run out of time
+	DoubtOvertaken  DoubtReason = "overtaken"  // a producer wrote into the reserve
+	DoubtShort      DoubtReason = "short"      // the reserve is smaller than what the source may have handed out
+	DoubtUnknown    DoubtReason = "unknown"    // the source's end or rate is not known, or is too old
+	DoubtNoCopy     DoubtReason = "no_copy"    // the partition was never copied, or one of its logs was replaced
+	DoubtShifted    DoubtReason = "shifted"    // some records have other offsets
+	DoubtAppended   DoubtReason = "appended"   // a failback has restored the topic with new offsets
+)

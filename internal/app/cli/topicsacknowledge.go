@@ -11,10 +11,10 @@ func (a *app) topicsAcknowledgeCommand() *cobra.Command {
 	var c ui.Consent
 	cmd := &cobra.Command{
 		Use:   "acknowledge [LINK | LINK:TOPIC...]",
-		Short: "Accept shifted offsets on a link with offsets: preserve",
-		Long: `Accept that topics have other offsets on the target, so that the failover verdict can be yes.
-Without topics, it applies to all that are shifted now. Offsets that consumers store outside Kafka
-then need lockstep translate.
+		Short: "Accept that topics have other offsets on the target",
+		Long: `Accept that topics have other offsets on the target. That ends the plan's warning of their Connect
+sinks, and with offsets: preserve it lets the failover verdict be yes. Without topics, it applies to
+all that are shifted now. Offsets that consumers store outside Kafka then need lockstep translate.
 
 It also covers later shifts of the topic, until its mirror is equal again or is recreated.`,
 		Example: `  lockstep topics acknowledge dr:orders --reason "only consumer groups read it"

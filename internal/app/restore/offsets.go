@@ -1,12 +1,22 @@
 package restore
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"slices"
+	"time"
 
+	"lockstep/failover"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/archive"
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/topicsync/configs"
 )
 
 func (o Options) preservesOffsets() bool { return o.Offsets == "preserve" }
@@ -17,15 +27,123 @@ func (o Options) checkOffsets() error {
 		return fmt.Errorf("%w --offsets: %q is neither map nor preserve", ErrOptions, o.Offsets)
 	case o.preservesOffsets() && o.Rules != nil:
 		return fmt.Errorf("%w --offsets preserve: it cannot be combined with --rules, which may drop records", ErrOptions)
+	case o.Reserve != nil && *o.Reserve != 0 && !o.preservesOffsets():
+		return fmt.Errorf("%w --reserve: it needs --offsets preserve", ErrOptions)
+	}
+	if err := failover.Check(model.FailoverOptions{Reserve: o.Reserve}); err != nil {
+		return fmt.Errorf("%w %w", ErrOptions, err)
 	}
 	return nil
 }
 
-// planPadding notes how much padding comes before the records.
-func (r *Restore) planPadding() {
+// Reserve is the markers that follow the restored records.
+type Reserve struct {
+	Markers    int64 `json:"markers"`
+	Partitions int   `json:"partitions"`
+	// Warnings say where offsets that are stored outside Kafka will not be valid.
+	Warnings []string `json:"warnings"`
+}
+
+// planOffsets says what becomes of the offsets that are stored outside Kafka. It assumes that the target's brokers lead equally many partitions.
+func (r *Restore) planOffsets(ctx context.Context, brokers int) {
 	if !r.o.preservesOffsets() {
+		if r.o.Rules == nil {
+			r.notef("offsets that are stored outside Kafka need translation afterwards; --offsets preserve keeps them valid")
+		}
 		return
 	}
+	r.planPadding()
+	options := handover.Options{Target: r.o.Target.Name, Reserve: r.o.Reserve, Refused: r.dst.RefusesMarkers(ctx)}
+	sources := r.archivedSources(ctx)
+	var partitions []handover.Partition
+	var shifted []string
+	for _, t := range r.Plan.Topics {
+		if r.willBeShifted(t.Name, options.Refused) {
+			shifted = append(shifted, t.Name)
+			continue
+		}
+		for p, id := range r.state.Topics[t.Name].Runs {
+			end := r.state.Runs[id].Next
+			partitions = append(partitions, handover.Partition{Topic: t.Name, Partition: int32(p), Leader: int32(len(partitions) % max(1, brokers)),
+				Copy: model.Cursor{Src: end, Dst: end}, Source: sources[kafka.Part{Topic: t.Name, Partition: int32(p)}]})
+		}
+	}
+	plan := handover.NewPlan(partitions, options)
+	r.Plan.Reserve = &Reserve{Warnings: []string{}}
+	if !options.Refused {
+		r.Plan.Reserve.Markers, r.Plan.Reserve.Partitions = plan.Markers()
+	}
+	if len(shifted) > 0 {
+		r.Plan.Reserve.Warnings = append(r.Plan.Reserve.Warnings, "the records of "+phrase.List(shifted)+
+			" cannot keep their offsets, because markers cannot take all offsets without a record: offsets that are stored outside Kafka need translation")
+	}
+	for _, f := range plan.Findings() {
+		if f.Level == model.LevelNote {
+			r.notef("%s", f.Detail)
+		} else {
+			r.Plan.Reserve.Warnings = append(r.Plan.Reserve.Warnings, phrase.Clauses(f.Detail, f.Remedy))
+		}
+	}
+}
+
+// willBeShifted reports whether a partition of a topic certainly needs more markers than its lane may write.
+func (r *Restore) willBeShifted(topic string, noMarkers bool) bool {
+	t := r.state.Topics[topic]
+	policy := cmp.Or(r.flagConfigs[topic][configs.KeyCleanup], r.state.Settings.Config(t, configs.KeyCleanup))
+	var skipped int64
+	for _, s := range r.Plan.Skipped {
+		skipped = max(skipped, s.Records[topic]/int64(len(t.Runs)))
+	}
+	return slices.ContainsFunc(t.Runs, func(id archive.RunID) bool {
+		run := r.state.Runs[id]
+		start := r.startOffset(run)
+		holes, longest := run.Next-start-run.Records, skipped
+		if policy == "compact" { // such a topic gets no padding
+			longest = max(longest, start)
+		}
+		if noMarkers {
+			return holes > 0 || longest > 0
+		}
+		return holes > model.MaxMarkers+model.MarkersPerRecord*run.Records || longest > model.MaxMarkers
+	})
+}
+
+// endsTimeout bounds reading the archive's newest commits.
+const endsTimeout = time.Minute
+
+// archivedSources says how far the source's partitions have got, by the archive's newest commits. Without those, that is unknown.
+func (r *Restore) archivedSources(ctx context.Context) map[kafka.Part]handover.Source {
+	ctx, done := waiting.Optional(ctx, endsTimeout)
+	defer done()
+	topics := xslices.Map(r.Plan.Topics, func(t Topic) string { return t.Name })
+	ends, err := r.o.Archive.NewestEnds(ctx, r.state, topics)
+	if err != nil {
+		r.o.Log.Warn("cannot read the newest end offsets of the archive", "error", err)
+	}
+	sources := make(map[kafka.Part]handover.Source)
+	for _, topic := range topics {
+		for p := range r.state.Topics[topic].Runs {
+			source := handover.Source{Unknown: true}
+			if p < len(ends[topic]) {
+				end := ends[topic][p]
+				source = handover.Source{End: end.Offset, Rate: end.Rate, Unseen: time.Since(end.At), Unknown: !end.Measured}
+			}
+			sources[kafka.Part{Topic: topic, Partition: int32(p)}] = source
+		}
+	}
+	return sources
+}
+
+func (r *Restore) reportStoredOffsets(run model.FailoverRun, res *Result) {
+	res.StoredOffsets = run.StoredOffsets
+	res.Warnings = append(res.Warnings, handover.Warnings(run.StoredOffsets)...)
+	if r.o.preservesOffsets() && res.Promoted && run.StoredOffsets == nil {
+		res.Warnings = append(res.Warnings, "an earlier release has finished this restore, without a reserve: an offset that is stored outside Kafka and lies beyond the restored records skips new ones")
+	}
+}
+
+// planPadding notes how much padding comes before the records.
+func (r *Restore) planPadding() {
 	var offsets int64
 	for _, t := range r.Plan.Topics {
 		for _, id := range r.state.Topics[t.Name].Runs {

@@ -35,6 +35,7 @@ type Plan struct {
 	Rules   string            `json:"rules,omitempty"`   // the staging link whose rules apply
 
 	Transactions *Transactions `json:"transactions,omitempty"` // nil for a commit without transactions: whole
+	Reserve      *Reserve      `json:"reserve,omitempty"`      // nil if offsets are mapped
 }
 
 // Topic is a topic that is restored.
@@ -97,7 +98,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	}
 	r.planLacks(topics, requested)
 	r.planTransactions(ctx, topics)
-	r.planPadding()
+	r.planOffsets(ctx, len(t.meta.Brokers))
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ type Options struct {
 	Skips                []Skip
 	IncludeExpired       bool
 	Offsets              string // map or preserve, as in a link; empty is map
+	Reserve              *int64 // as in model.FailoverOptions
 	Transactions         string // see CheckTransactions
 	ReplicationFactor    int
 	NoVerify, Force      bool

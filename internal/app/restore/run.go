@@ -47,6 +47,8 @@ type Result struct {
 	Expired bool `json:"expired,omitempty"`
 	// Offsets is set with --offsets preserve, and has the archived names. A shift does not make the restore incomplete.
 	Offsets *model.Offsets `json:"offsets,omitempty"`
+	// StoredOffsets is set with --offsets preserve once the topics are promoted. Warnings has its doubts too.
+	StoredOffsets *model.StoredOffsets `json:"stored_offsets,omitempty"`
 }
 
 // Progress returns the current progress. It may be called from any goroutine.
@@ -242,6 +244,10 @@ const forcedPrefix = "incomplete "
 func (r *Restore) promote(ctx context.Context, runner *standby.Runner, earlier []model.FailoverRun, res *Result) (err error) {
 	r.setProgress(Progress{Step: "placing groups and applying configs"})
 	request := api.FailoverRequest{Resume: len(earlier) > 0, Force: true, TakeOver: true, By: standby.Operator(), Reason: strings.TrimSuffix("restore: "+r.o.Reason, ": ")}
+	if r.o.preservesOffsets() {
+		request.Options.Reserve = r.o.Reserve
+		runner.Archived = r.archivedSources(ctx) // the copy may have taken hours
+	}
 	if r.hasProblems(res) {
 		request.Reason = forcedPrefix + request.Reason
 	}
@@ -257,6 +263,7 @@ func (r *Restore) promote(ctx context.Context, runner *standby.Runner, earlier [
 	}
 	res.Promoted = run.State == model.RunDone
 	res.Finished = res.Promoted
+	r.reportStoredOffsets(run, res)
 	for _, step := range run.Plan.Steps {
 		if step.State == model.RunPartly {
 			res.Problems = append(res.Problems, step.Detail)

@@ -34,5 +34,6 @@ func (l *link) acknowledgeShifts(ctx context.Context, o model.Order) ([]model.Or
 	if err := l.View.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	return l.Shifts.Acknowledge(ctx, l.cfg.Name, l.currentOffsets(), o)
+	_, lanes := l.placement.Lanes()
+	return l.Shifts.Acknowledge(ctx, l.cfg, l.AnyOffsets(*l.selection.Load(), slices.Collect(lanes)), o)
 }

@@ -81,6 +81,6 @@ var (
 		Meaning: "The link [preserves offsets](same-offsets.md) and its reverse link does not.",
 		Action:  "Set `offsets: preserve` in the reverse link before the failback."})
 	OffsetsWillDiffer = Failback.add(Kind{Name: "offsets_will_differ", Level: warning, Runbook: "failback#links-that-preserve-offsets",
-		Meaning: "The old source's log does not end where the reverse link starts, as with a tail beyond the reserve, `--tail rebuild` or an earlier shift.",
+		Meaning: "The old source's log does not end where the reverse link starts, as with a tail beyond the reserve, `--tail rebuild` or an earlier shift. With `--topics`, the restored records get new offsets.",
 		Action:  "Before the applications return, [make the topics equal](same-offsets.md), or translate the offsets that are stored outside Kafka."})
 )

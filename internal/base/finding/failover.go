@@ -129,8 +129,8 @@ var (
 		Meaning: "With `offsets: preserve`, a topic has [other offsets](same-offsets.md#shifts) on the target. It is a note once acknowledged, and a warning in a restore or if the next transactions absorb it.",
 		Action:  "[Make the mirror equal](same-offsets.md#turning-it-on), or accept the shift with `lockstep topics acknowledge`."})
 	ReserveShort = Failover.add(Kind{Name: "reserve_short", Level: warning, Runbook: "same-offsets#the-reserve",
-		Meaning: "With `offsets: preserve`, [the reserve](same-offsets.md#the-reserve) would take too long, or the target refuses markers. Only the plan checks this.",
-		Action:  "Pass `--reserve`, or grant ALTER on the cluster. Otherwise check the jobs' stored offsets before producers start."})
+		Meaning: "With `offsets: preserve`, [the reserve](same-offsets.md#the-reserve) may not cover the source: it would take too long, the source's rate is not known, a partition has no copy, or the target refuses markers. Only the plan checks this.",
+		Action:  "Pass `--reserve`, or grant ALTER on the cluster. Otherwise [translate](offsets.md#translating-offsets) the jobs' stored offsets after the run."})
 	OffsetsEqualFrom = Failover.add(Kind{Name: "offsets_equal_from", Level: warning, Runbook: "same-offsets#shifts",
 		Meaning: "With `offsets: preserve`, only a topic's newer records have their source offsets.",
 		Action:  "Translate lower offsets that are stored outside Kafka."})
@@ -294,8 +294,8 @@ var (
 		Meaning: "The link once synced the group of a Connect sink. It renames the sink's config topic, so by default it does not.",
 		Action:  "Set [`groups.connect_sinks`](groups.md#kafka-connect) to `true` if that Connect cluster fails over, and otherwise to `false`."})
 	SinkOffsetsOutside = Failover.add(Kind{Name: "sink_offsets_outside", Level: warning, AtFailover: true, Runbook: "connect",
-		Meaning: "A Connect sink, such as Iceberg's, stores Kafka offsets in its destination, and they may mean other records on the target. Only the plan checks this.",
-		Action:  "[Translate them](runbooks/connect.md#sinks-that-store-offsets-outside-kafka) before the workers start on the target."})
+		Meaning: "A Connect sink is not known to be safe from other offsets, and its topics have those on the target. It is a note where that is only possible. Only the plan checks this.",
+		Action:  "[Translate them](runbooks/connect.md#sinks-that-store-offsets-outside-kafka) before the workers start on the target. If the sink does not depend on offsets, run `lockstep topics acknowledge`."})
 	ConnectUnchecked = Failover.add(Kind{Name: "connect_unchecked", Level: note,
 		Meaning: "Not all mirrors were searched for Connect's offsets and sinks: there are more than the 100 likeliest compacted ones, or a read failed.",
 		Action:  "If you run Connect, act as for `connect_offsets_ahead` and `sink_offsets_outside`."})

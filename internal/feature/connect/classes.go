@@ -2,6 +2,7 @@ package connect
 
 import (
 	"cmp"
+	"encoding/json"
 	"strings"
 )
 
@@ -16,11 +17,25 @@ type properties struct {
 	TopicsRegex    string `json:"topics.regex"`
 	Group          string `json:"consumer.override.group.id"`
 
-	IcebergControlTopic   string `json:"iceberg.control.topic"`
-	IcebergGroup          string `json:"iceberg.connect.group-id"`
-	TabularGroup          string `json:"iceberg.control.group-id"`
-	SnowflakeIngestion    string `json:"snowflake.ingestion.method"`
-	ClickHouseExactlyOnce string `json:"exactlyOnce"`
+	IcebergControlTopic string `json:"iceberg.control.topic"`
+	IcebergGroup        string `json:"iceberg.connect.group-id"`
+	TabularGroup        string `json:"iceberg.control.group-id"`
+
+	offsetInRecord bool // see usesOffset
+}
+
+// UnmarshalJSON implements json.Unmarshaler. It keeps no value that could be a secret.
+func (p *properties) UnmarshalJSON(text []byte) error {
+	type named properties
+	if err := json.Unmarshal(text, (*named)(p)); err != nil || !p.isSink() {
+		return err
+	}
+	var all map[string]json.RawMessage
+	err := json.Unmarshal(text, &all)
+	for key, value := range all {
+		p.offsetInRecord = p.offsetInRecord || usesOffset(key, string(value))
+	}
+	return err
 }
 
 // isSink relies on Connect, which requires topics or topics.regex of every sink.
@@ -46,23 +61,6 @@ func (p properties) groups(connector string) []string {
 		groups = append(groups, p.TabularGroup, p.TabularGroup+"-coord")
 	}
 	return groups
-}
-
-// storesOffsets reports whether a sink is known to store Kafka offsets in its destination, and to trust them over its group's.
-func (p properties) storesOffsets() bool {
-	switch p.alias() {
-	case icebergSink, "SnowflakeStreamingSink", "HdfsSink", "Hdfs3Sink":
-		return true
-	case "SnowflakeSink":
-		return mayBe(p.SnowflakeIngestion, "snowpipe_streaming")
-	case "ClickHouseSink":
-		return mayBe(p.ClickHouseExactlyOnce, "true")
-	}
-	return false
-}
-
-func mayBe(value, want string) bool {
-	return hasVariable(value) || strings.EqualFold(strings.TrimSpace(value), want)
 }
 
 // hasVariable reports whether a value refers to a config provider, which only a worker can resolve.

@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/logscan"
 )
 
-// ExternalSink is a sink connector that stores Kafka offsets outside Kafka.
+// ExternalSink is a sink connector that may store Kafka offsets outside Kafka, or derive ids from them.
 type ExternalSink struct {
 	Name   string
 	config properties

@@ -166,7 +166,7 @@ func (t *configTopic) configure(connector string, p properties) {
 		t.groups[group] = true
 	}
 	delete(t.external, connector)
-	if p.storesOffsets() {
+	if p.dependsOnOffsets() {
 		t.external[connector] = p
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/config"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -31,6 +32,8 @@ type storedAck struct {
 	model.ShiftAck
 	Identity  model.Identity `json:"identity"`
 	Partition int32          `json:"partition"` // one that was shifted; lower ones may not have started
+	// Mapped says that the link mapped offsets then. The acknowledgement does not count while it preserves them.
+	Mapped bool `json:"mapped,omitempty"`
 }
 
 // NewLog returns a Log that view fills. Call it before the view runs.
@@ -40,15 +43,16 @@ func NewLog(view View, writer statelog.Writer) *Log {
 	return l
 }
 
-// Acknowledge executes a model.OrderAcknowledge. offsets is the result of Compare.
-func (l *Log) Acknowledge(ctx context.Context, link string, offsets *model.Offsets, o model.Order) ([]model.OrderStep, error) {
-	if offsets == nil {
-		return nil, fmt.Errorf("link %s has offsets: map, so it has no shifts to acknowledge", link)
+// Acknowledge executes a model.OrderAcknowledge. offsets is the result of CompareAny.
+func (l *Log) Acknowledge(ctx context.Context, link config.Link, offsets *model.Offsets, o model.Order) ([]model.OrderStep, error) {
+	does := "allow a failover with this and any later shift of the mirror"
+	if !link.PreservesOffsets() {
+		does = "stop warning of the Connect sinks that read it"
 	}
 	named, copied := xslices.SetOf(o.Topics), xslices.Set(offsets.Topics, func(t model.TopicOffsets) string { return t.Topic })
 	for _, topic := range o.Topics {
 		if !copied[topic] {
-			return nil, fmt.Errorf("link %s copies no topic %s", link, topic)
+			return nil, fmt.Errorf("link %s copies no topic %s", link.Name, topic)
 		}
 	}
 	var steps []model.OrderStep
@@ -58,7 +62,7 @@ func (l *Log) Acknowledge(ctx context.Context, link string, offsets *model.Offse
 		if wanted := named[t.Topic] || len(named) == 0 && shifted && t.Acknowledged == nil; !wanted {
 			continue
 		}
-		step := model.OrderStep{Subject: link + ":" + t.Topic, State: string(t.State), Does: "allow a failover with this and any later shift of the mirror"}
+		step := model.OrderStep{Subject: link.Name + ":" + t.Topic, State: string(t.State), Does: does}
 		if shifted {
 			step.Done = !o.DryRun
 			changes = append(changes, l.acks.Set(t.Topic, l.newAck(link, t, o)))
@@ -73,10 +77,10 @@ func (l *Log) Acknowledge(ctx context.Context, link string, offsets *model.Offse
 	return steps, statelog.Commit(ctx, l.writer, l.view, "the acknowledgement", changes...)
 }
 
-func (l *Log) newAck(link string, t model.TopicOffsets, o model.Order) storedAck {
-	st, _ := l.view.Lane(model.Lane{Link: link, Topic: t.Topic, Partition: Worst(t).Partition})
+func (l *Log) newAck(link config.Link, t model.TopicOffsets, o model.Order) storedAck {
+	st, _ := l.view.Lane(model.Lane{Link: link.Name, Topic: t.Topic, Partition: Worst(t).Partition})
 	return storedAck{ShiftAck: model.ShiftAck{By: o.By, Reason: o.Reason, At: time.Now().UTC().Truncate(time.Second)}, Identity: st.Opening.Identity,
-		Partition: Worst(t).Partition}
+		Partition: Worst(t).Partition, Mapped: !link.PreservesOffsets()}
 }
 
 // Expire removes the acknowledgements of topics that are equal again, recreated or gone. The view must have read the state topic.

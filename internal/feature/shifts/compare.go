@@ -23,6 +23,14 @@ func (l *Log) Compare(link config.Link, partitions map[string]int, lanes map[mod
 	if l == nil || !link.PreservesOffsets() {
 		return nil
 	}
+	return l.CompareAny(link, partitions, lanes)
+}
+
+// CompareAny is Compare also for a link that maps offsets, whose shifts matter only to some of Connect's sinks. It is never nil.
+func (l *Log) CompareAny(link config.Link, partitions map[string]int, lanes map[model.Lane]Observed) *model.Offsets {
+	if l == nil {
+		return &model.Offsets{}
+	}
 	counts := make(map[string]int, len(partitions))
 	maps.Copy(counts, partitions)
 	for id, seen := range lanes {
@@ -34,15 +42,16 @@ func (l *Log) Compare(link config.Link, partitions map[string]int, lanes map[mod
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
 		first := model.Lane{Link: link.Name, Topic: topic}
 		if selected, _ := link.Selects(topic); selected && lanes[first].Reason != model.ReasonSourceDeleted {
-			add(out, l.compareTopic(first, max(1, counts[topic]), lanes))
+			add(out, l.compareTopic(first, max(1, counts[topic]), lanes, link.PreservesOffsets()))
 		}
 	}
 	return out
 }
 
-func (l *Log) compareTopic(id model.Lane, partitions int, lanes map[model.Lane]Observed) model.TopicOffsets {
+func (l *Log) compareTopic(id model.Lane, partitions int, lanes map[model.Lane]Observed, preserves bool) model.TopicOffsets {
 	t := model.TopicOffsets{Topic: id.Topic, State: model.OffsetsEqual}
 	ack, covered := l.acks.Get(id.Topic)
+	covered = covered && !(ack.Mapped && preserves)
 	pending := 0
 	for id.Partition = range int32(partitions) {
 		st, started := l.view.Lane(id)

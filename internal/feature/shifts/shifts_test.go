@@ -39,12 +39,17 @@ func lanes(mirror byte, cause model.ShiftCause, by ...int64) (out []offsetsync.L
 // compare has orders with two partitions, of which the first has the reason.
 func compare(t *testing.T, l *Log, reason model.Reason) *model.Offsets {
 	t.Helper()
+	return l.Compare(link(t, "preserve"), map[string]int{"orders": 2, "excluded": 1}, map[model.Lane]Observed{{Link: "dr", Topic: "orders"}: {Reason: reason}})
+}
+
+func link(t *testing.T, offsets string) config.Link {
+	t.Helper()
 	c, err := config.Load(config.Source{Text: []byte("clusters: {a: {brokers: ['a:9092']}, b: {brokers: ['b:9092']}}\n" +
-		"links: [{name: dr, source: a, target: b, topics: {include: [orders]}, offsets: preserve}]\n")})
+		"links: [{name: dr, source: a, target: b, topics: {include: [orders]}, offsets: " + offsets + "}]\n")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l.Compare(c.Links[0], map[string]int{"orders": 2, "excluded": 1}, map[model.Lane]Observed{{Link: "dr", Topic: "orders"}: {Reason: reason}})
+	return c.Links[0]
 }
 
 func TestCompare_States(t *testing.T) {
@@ -89,7 +94,7 @@ func TestAcknowledge_LastsUntilTheMirrorIsEqualOrNew(t *testing.T) {
 	} {
 		s := &stateTopic{lanes: lanes(1, model.ShiftHoles, -1, 0)}
 		l := NewLog(s, s)
-		if _, err := l.Acknowledge(t.Context(), "dr", compare(t, l, ""), model.Order{}); err != nil {
+		if _, err := l.Acknowledge(t.Context(), link(t, "preserve"), compare(t, l, ""), model.Order{}); err != nil {
 			t.Fatal(err)
 		}
 		s.lanes = c.between
@@ -100,6 +105,18 @@ func TestAcknowledge_LastsUntilTheMirrorIsEqualOrNew(t *testing.T) {
 		if got := compare(t, l, ""); got.Acknowledged != c.want || got.Shifted != 1-c.want {
 			t.Errorf("%s: %s", name, Summary(got))
 		}
+	}
+}
+
+func TestAcknowledge_WithMappedOffsetsAllowsNoShiftOfPreservedOnes(t *testing.T) {
+	t.Parallel()
+	s := &stateTopic{lanes: lanes(1, model.ShiftMapped, -5, 0)}
+	l, mapping, partitions := NewLog(s, s), link(t, "map"), map[string]int{"orders": 2}
+	if _, err := l.Acknowledge(t.Context(), mapping, l.CompareAny(mapping, partitions, nil), model.Order{}); err != nil {
+		t.Fatal(err)
+	}
+	if mapped, preserved := l.CompareAny(mapping, partitions, nil), compare(t, l, ""); mapped.Acknowledged != 1 || preserved.Shifted != 1 {
+		t.Errorf("with map: %s; with preserve: %s", Summary(mapped), Summary(preserved))
 	}
 }
 

@@ -78,8 +78,19 @@ type Shifts struct {
 
 // Run is an entry of lockstep failover list.
 type Run struct {
-	ID, State string
-	Plan      Plan
+	ID, State     string
+	Plan          Plan
+	StoredOffsets StoredOffsets `json:"stored_offsets"`
+}
+
+// StoredOffsets is what a run says of the offsets that are stored outside Kafka.
+type StoredOffsets struct {
+	Doubts []struct{ Topics []string }
+}
+
+// Names reports whether a topic is in doubt.
+func (s StoredOffsets) Names(topic string) bool {
+	return slices.ContainsFunc(s.Doubts, func(d struct{ Topics []string }) bool { return slices.Contains(d.Topics, topic) })
 }
 
 // Aftermath is the output of lockstep failover status.

@@ -70,6 +70,7 @@ records or a schema id that is taken; 5 incomplete.`,
 	f.StringArrayVar(&r.skips, "skip", nil, "leave out the records that were archived in `FROM..TO`; may be repeated")
 	f.BoolVar(&o.IncludeExpired, "include-expired", false, "add the records that the source had deleted by that time")
 	f.StringVar(&o.Offsets, "offsets", "map", "`mode`: map gives records new offsets, preserve keeps theirs where possible")
+	f.Var(command.Reserve{N: &o.Reserve}, "reserve", "with --offsets preserve, fill `N` offsets beyond each partition's newest archived end; 0 for none (default: by its rate)")
 	f.StringVar(&o.Transactions, "transactions", "", transactionsUsage)
 	f.StringArrayVar(&r.configs, "topic-config", nil, "`[TOPICS:]key=value` that replaces an archived config; may be repeated")
 	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived)")

@@ -68,6 +68,7 @@ func writePlan(w io.Writer, p restore.Plan) error {
 		ui.WriteHanging(w, "skips: ", fmt.Sprintf("%s, archived after %s and up to %s", what, archive.TimeText(s.From), archive.TimeText(s.Until)))
 	}
 	writeTransactions(w, p.Transactions)
+	writeReserve(w, p.Reserve)
 	writeLines(w, "note", p.Notes)
 	writeLines(w, "lacks", p.Lacks)
 	verb := "restores"
@@ -96,6 +97,9 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 		ui.WriteHanging(w, "schemas: ", fmt.Sprintf("%s has %s", p.Schemas.Registry, phrase.GroupedCount(res.SchemaVersions, "restored version")))
 	}
 	writeOffsets(w, res.Offsets)
+	if stored := res.StoredOffsets; stored != nil && stored.Detail != "" {
+		ui.WriteHanging(w, "reserve: ", stored.Detail)
+	}
 	writeTransactions(w, p.Transactions)
 	ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s copied, %s verified", outcome, contents(p), archive.TimeText(p.At),
 		phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified)))
@@ -128,6 +132,18 @@ func writeTransactions(w io.Writer, t *restore.Transactions) {
 		lines = append(lines, fmt.Sprintf("the cut leaves out %s, which --transactions all adds", phrase.GroupedCount(t.LeftOut, "archived record")))
 	}
 	writeLines(w, "transactions", lines)
+}
+
+func writeReserve(w io.Writer, r *restore.Reserve) {
+	if r == nil {
+		return
+	}
+	if r.Markers > 0 {
+		ui.WriteHanging(w, "reserve: ", fmt.Sprintf("%s in %s take the offsets that the source may have handed out since. Some client libraries, "+
+			"such as segmentio/kafka-go and kafka-python 2.0, deliver markers as records; --reserve 0 writes no reserve",
+			phrase.GroupedCount(r.Markers, "marker"), phrase.GroupedCount(r.Partitions, "partition")))
+	}
+	writeLines(w, "warning", r.Warnings)
 }
 
 func writeOffsets(w io.Writer, offsets *model.Offsets) {

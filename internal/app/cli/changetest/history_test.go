@@ -24,12 +24,13 @@ const (
 	withPreserve   = "preserve"    // offsets: preserve
 	withWhole      = "whole"       // transactions: whole
 	withTwoBrokers = "two-brokers" // in each cluster
+	withBusy       = "busy"        // the website writes enough to exceed the smallest reserve
 	// withUpkeep has no running applications. Its steps change topics, ACLs and quotas on both clusters; see draw_test.go.
 	withUpkeep = "upkeep"
 )
 
 func optionNames() []string {
-	names := []string{withPreserve, withWhole, withTwoBrokers, withUpkeep}
+	names := []string{withPreserve, withWhole, withTwoBrokers, withBusy, withUpkeep}
 	for _, app := range allApplications() {
 		names = append(names, app.name)
 	}
@@ -53,6 +54,9 @@ func drawOptions(rnd *rand.Rand) (with []string) {
 		if rnd.IntN(option.oneIn) == 0 {
 			with = append(with, option.name)
 		}
+	}
+	if slices.Contains(with, withPreserve) && slices.Contains(with, "clicks") && rnd.IntN(2) == 0 {
+		with = append(with, withBusy)
 	}
 	if slices.Contains(with, withWhole) { // kfake's coordinators are not the leaders of the __consumer_offsets that it is given
 		with = slices.DeleteFunc(with, func(option string) bool { return option == withTwoBrokers })

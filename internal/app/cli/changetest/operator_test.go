@@ -26,9 +26,9 @@ type operator struct {
 	failedOver    bool           // the whole link
 	runs          map[string]*runNote
 	unfinished    []oracle.Run
-	lastFailover  string         // its id, until a failback or a discard
-	equal         *oracle.Shifts // as of the latest failover
-	exports       string         // a directory
+	lastFailover  string          // its id, until a failback or a discard
+	offsetsValid  map[string]bool // see noteStoredOffsets
+	exports       string          // a directory
 
 	advice  []string // the commands of the latest status
 	printed []string // the commands that the latest run has printed

@@ -214,9 +214,19 @@ func (s *simulation) work() {
 		case p.transactional:
 			s.transact(p)
 		default:
-			s.oracle.Acknowledged(time.Now(), s.produce(p, oracle.Write{}))
+			for range s.rateOf(p) {
+				s.oracle.Acknowledged(time.Now(), s.produce(p, oracle.Write{}))
+			}
 		}
 	}
+}
+
+// rateOf returns how many records a plain producer writes in a round.
+func (s *simulation) rateOf(p *program) int {
+	if p.oneKey && s.history.has(withBusy) {
+		return 25
+	}
+	return 1
 }
 
 func (s *simulation) produce(p *program, w oracle.Write) *kgo.Record {
@@ -326,9 +336,23 @@ func (s *simulation) offsetsOf(p *program, c oracle.Cluster) oracle.Offsets {
 	return offsets
 }
 
+// checkInRange wants a job's stored offsets within a cluster's logs. Otherwise it skips what is written before its next start.
+func (s *simulation) checkInRange(p *program, c oracle.Cluster) {
+	if s.sites[c].fault == lost {
+		return
+	}
+	for lane, offset := range p.stored {
+		if end := kafkatest.End(s.t, s.sites[c].Target, lane.Topic, lane.Partition); offset > end {
+			s.oracle.Report(oracle.Violation{Rule: oracle.ConsumersResume, Kind: "a job's stored offset is beyond the reserve",
+				Detail: fmt.Sprintf("%s has stored %d in %s, which ends at %d on %s", p.name, offset, lane, end, c)})
+		}
+	}
+}
+
 // translateStored prepares a job's offsets for the other cluster as the runbook says, and reports whether it could.
 func (s *simulation) translateStored(p *program, to oracle.Cluster) bool {
-	if to != s.source && s.equal.Equal(p.reads) && !p.late {
+	if to != s.source && s.offsetsValid[p.reads] && !p.late {
+		s.checkInRange(p, to)
 		return true
 	}
 	translated := oracle.Offsets{}

@@ -168,14 +168,12 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 	case "failover":
 		f := s.aftermath(r.ID)
 		s.lastFailover = r.ID
-		s.equal = nil
-		if r.State == "done" && !note.plan.Has("reserve_short") {
-			s.equal = note.plan.Offsets
-		}
+		s.noteStoredOffsets(r, f.Topics)
 		s.oracle.FailedOver(f)
 		s.repairable = f.After.Run.Plan.Repairable()
 	case "discard":
 		s.lastFailover = ""
+		s.offsetsValid = nil
 		s.oracle.Discarded(topicsOf(s.runs[r.Plan.Options.Discards].apps))
 	case "failback":
 		s.observe()
@@ -189,7 +187,20 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 		}
 		s.link, s.reverse, s.source = s.reverse, s.link, s.target()
 		s.failedOver = false
-		s.equal = nil
+		s.offsetsValid = nil
+	}
+}
+
+// noteStoredOffsets lets jobs keep their offsets in the topics of a failover that its result does not warn of.
+func (s *simulation) noteStoredOffsets(r oracle.Run, topics []string) {
+	if s.offsetsValid == nil {
+		s.offsetsValid = map[string]bool{}
+	}
+	for _, topic := range topics {
+		if s.history.has(withPreserve) && r.State == "done" && !r.StoredOffsets.Names(topic) {
+			s.offsetsValid[topic] = true
+			s.reached["a failover leaves stored offsets valid"]++
+		}
 	}
 }
 

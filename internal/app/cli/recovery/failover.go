@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -102,30 +101,7 @@ func addFailoverOptions(cmd *cobra.Command, o *model.FailoverOptions) {
 	flags.Var((*command.Patterns)(&o.Topics), "topics", "only these source topics: names or regular expressions")
 	flags.StringVar(&o.Suspect, "suspect", "", "for a suspect committed offset: hold the previous one, or follow it")
 	flags.StringVar(&o.Transactions, "transactions", "", "with transactions: whole, insist on whole ones however old, or append all pending records")
-	flags.Var(reserveFlag{o}, "reserve", "with offsets: preserve, fill `N` offsets beyond each partition's last known end; 0 for none (default: by its rate)")
-}
-
-// reserveFlag is --reserve, whose 0 differs from its default.
-type reserveFlag struct{ options *model.FailoverOptions }
-
-// Type implements pflag.Value.
-func (reserveFlag) Type() string { return "offsets" }
-
-func (f reserveFlag) String() string {
-	if f.options.Reserve == nil {
-		return ""
-	}
-	return strconv.FormatInt(*f.options.Reserve, 10)
-}
-
-// Set implements pflag.Value.
-func (f reserveFlag) Set(text string) error {
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		return errors.New("want a number of offsets")
-	}
-	f.options.Reserve = &n
-	return nil
+	flags.Var(command.Reserve{N: &o.Reserve}, "reserve", "with offsets: preserve, fill `N` offsets beyond each partition's last known end; 0 for none (default: by its rate)")
 }
 
 func (a *app) failoverPlanCommand() *cobra.Command {

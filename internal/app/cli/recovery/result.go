@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
+	"lockstep/internal/feature/handover"
 	"lockstep/internal/model"
 )
 
@@ -140,15 +141,14 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		if !p.Options.Planned {
 			p.At = run.Began // producers may have written since the plan, so its end offsets give only a minimum
 		}
-		if run.Unreserved != "" {
-			ui.WriteHanging(w, "  warning: ", run.Unreserved)
-		}
+		writeStoredOffsets(w, run)
 		a.writeFailedOver(w, p, l)
 	case run.State != model.RunDone && run.State != model.RunPartly:
 	case p.Kind == model.KindDiscard:
 		ui.Printf(w, "  %s is the standby of %s again for the topics of failover %s\n", l.Target, l.Source, p.Options.Discards)
 		ui.WriteNext(w, "check that the service copies, and when it has caught up", a.Line("status"))
 	case len(p.Options.Topics) > 0:
+		writeStoredOffsets(w, run)
 		ui.WriteNext(w, "start the consumers of the restored topics on "+l.Source, "")
 	default:
 		ui.Printf(w, "  %s is now the standby of %s, through link %s\n", l.Source, l.Target, p.Options.Reverse)
@@ -160,6 +160,19 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		if l.ReverseOf == "" { // otherwise the applications are at home
 			ui.WriteNext(w, "to return to "+l.Source, a.Line("switchover", p.Link, "--to", phrase.ShellWord(l.Source)))
 		}
+	}
+}
+
+func writeStoredOffsets(w io.Writer, run model.FailoverRun) {
+	stored := run.StoredOffsets
+	if stored == nil && run.Unreserved != "" { // an older release has run it
+		ui.WriteHanging(w, "  warning: ", run.Unreserved)
+	}
+	for _, warning := range handover.Warnings(stored) {
+		ui.WriteHanging(w, "  warning: ", warning)
+	}
+	if stored != nil && stored.Detail != "" {
+		ui.WriteHanging(w, "  ", stored.Detail)
 	}
 }
 

@@ -215,6 +215,7 @@ func (s *switchover) perform(m move) error {
 			}
 			s.runs = slices.Insert(s.runs, 0, run)
 			ui.Printf(s.resultWriter(), "%s\n", runSummary(run))
+			writeStoredOffsets(s.resultWriter(), run)
 			if m.kind == model.KindFailover && run.State == model.RunDone {
 				ui.Printf(s.resultWriter(), "%s has taken over: its clients can start there now\n", s.to)
 			}

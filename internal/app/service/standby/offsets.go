@@ -13,6 +13,11 @@ func (s *State) Offsets(link config.Link, lanes []model.LaneStatus) *model.Offse
 	if !link.PreservesOffsets() {
 		return nil
 	}
+	return s.AnyOffsets(link, lanes)
+}
+
+// AnyOffsets is Offsets also for a link that maps offsets.
+func (s *State) AnyOffsets(link config.Link, lanes []model.LaneStatus) *model.Offsets {
 	partitions, observed := make(map[string]int), make(map[model.Lane]shifts.Observed, len(lanes))
 	for name, t := range s.Inventory.Stored().Topics {
 		partitions[name] = t.Partitions
@@ -20,7 +25,7 @@ func (s *State) Offsets(link config.Link, lanes []model.LaneStatus) *model.Offse
 	for i := range lanes {
 		observed[lanes[i].Lane] = shifts.Observed{Reason: lanes[i].Reason}
 	}
-	return s.Shifts.Compare(link, partitions, observed)
+	return s.Shifts.CompareAny(link, partitions, observed)
 }
 
 // reportedLanes returns a lane for each partition of the topics, with the reason that a node reported last or that the topic implies.

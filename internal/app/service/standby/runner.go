@@ -19,6 +19,8 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/discard"
+	"lockstep/internal/feature/handover"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
@@ -70,6 +72,8 @@ type Runner struct {
 	Changed func(model.FailoverRun)
 	// Progress is failback.Options.Progress. Optional.
 	Progress func(done, total int64)
+	// Archived is failover.Standby.Archived. Optional.
+	Archived map[kafka.Part]handover.Source
 }
 
 var _ api.FailoverKeeper = (*Runner)(nil)
@@ -159,6 +163,7 @@ func (r *Runner) planner(ctx context.Context, link string) (planner, error) {
 		return r.discarder(ctx, s)
 	}
 	if r.Kind != model.KindFailback {
+		s.Archived = r.Archived
 		s.Problems = append(s.Problems, r.Offline.stateFindings(ctx, link)...)
 		return s, nil
 	}

@@ -1,0 +1,80 @@
+package handover
+
+import (
+	"fmt"
+
+	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/shifts"
+	"lockstep/internal/model"
+)
+
+// The remedies for the doubts that a run leaves.
+const (
+	translate     = "convert the stored offsets with lockstep translate"
+	translateBack = "convert the stored offsets with lockstep translate --reverse, once the link copies again"
+)
+
+// Findings says before a run where the reserve will not cover the source. Shifts have findings of their own.
+func (p *Plan) Findings() (out []model.Finding) {
+	if p.Refused {
+		return p.refusal()
+	}
+	doubts := p.Doubts(p.Reservations)
+	advice := map[model.DoubtReason]string{
+		model.DoubtShort:   p.shortAdvice(),
+		model.DoubtUnknown: "--reserve N fills N offsets beyond each last known end; or after the run, " + translate,
+		model.DoubtNoCopy:  "start the jobs at the earliest offset there",
+	}
+	for _, e := range explanations {
+		if subjects := doubts[e.reason]; len(subjects) > 0 && advice[e.reason] != "" {
+			kind := finding.ReserveShort.For(string(e.reason))
+			out = append(out, kind.About(doubts.sentence(e, p.Target), model.Say(advice[e.reason]), subjects...))
+		}
+	}
+	if idle := xslices.Filter(p.Reservations, func(r Reservation) bool { return r.Wanted <= r.To && r.To < r.least && !r.Unknown }); len(idle) > 0 {
+		text := fmt.Sprintf("%s with few or no recent records: the reserve covers their rate, but has under %s offsets",
+			phrase.GroupedCount(len(idle), "partition"), phrase.Grouped(minReserve))
+		out = append(out, finding.ReserveShort.At(model.LevelNote).For("idle").About(text, nil, xslices.Map(idle, Reservation.subject)...))
+	}
+	return out
+}
+
+func (p *Plan) refusal() []model.Finding {
+	kind := finding.ReserveShort.For(string(model.DoubtRefused))
+	switch {
+	case len(p.Reservations) > 0:
+	case p.FillsOnly():
+		return nil
+	default:
+		kind = kind.At(model.LevelNote)
+	}
+	return []model.Finding{kind.About(p.Target+" refuses markers, so the run has no reserve: an offset that is stored outside Kafka and lies beyond the copy would skip new records",
+		shifts.MarkersAdvice(p.Target).And(model.Say("or after the run, "+translate)), xslices.Map(p.Reservations, Reservation.subject)...)}
+}
+
+// shortAdvice names the --reserve that is enough, and its cost.
+func (p *Plan) shortAdvice() string {
+	enough := int64(1)
+	for _, r := range p.Reservations {
+		enough = max(enough, r.Wanted-r.known)
+	}
+	with := NewPlan(p.partitions, Options{Reserve: &enough})
+	if len(with.Doubts(with.Reservations)[model.DoubtShort]) > 0 {
+		return "--reserve N fills N offsets beyond each last known end, but at most a million; for jobs that have read further, after the run, " + translate
+	}
+	markers, _ := with.Markers()
+	return fmt.Sprintf("--reserve %d covers that, with %s; or after the run, %s", enough, phrase.GroupedCount(markers, "marker"), translate)
+}
+
+// Appending says before a failback restores deleted topics that their records get new offsets. A link that maps offsets has never
+// promised more, so there it is a note.
+func Appending(topics []string, preserves bool) model.Finding {
+	kind, remedy := finding.OffsetsWillDiffer, "after the run, "+translateBack+"; or restore from an archive with --offsets preserve"
+	if !preserves {
+		kind, remedy = kind.At(model.LevelNote), "before the run, "+translate+"; after it, convert the results with --reverse"
+	}
+	return kind.For(string(model.DoubtAppended)).About("the restored records get new offsets, and no reserve follows them: offsets that are stored outside Kafka may skip records",
+		model.Say(remedy), finding.Topics(topics)...)
+}
