@@ -6,10 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
-	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/flow"
 )
 
@@ -19,19 +17,16 @@ import (
 // of lane join parts. A method whose name ends in Locked needs that lock held, except for a few methods of link, fetchers and
 // senders, which need the lock of their own maps.
 type lane struct {
-	m           *Manager
-	id          model.Lane
-	topics      atomic.Pointer[model.Identity] // a copy of ident, for readers that do not hold mu
-	slot        atomic.Int32                   // the route.slot of its connection to the target leader; all lanes start on 0
-	lastRequest atomic.Uint64                  // the number of the last produce request that took one of its batches
-	restamps    atomic.Bool                    // the target replaces the records' timestamps; see checkAppendTime
-	padding     atomic.Bool                    // a task pads the mirror
+	topicState
 
-	mu       sync.Mutex     // guards everything below, in all parts; never held across I/O
-	ident    model.Identity // the topic ids in use, and the mirror's name
-	limits   batch.Limits   // the batch sizes, timestamps and keys that the mirror accepts
-	newTopic bool           // see Assignment.Born
-	gen      uint32         // incremented when buffered batches are dropped; chunks of an older generation are discarded
+	m           *Manager
+	slot        atomic.Int32  // the route.slot of its connection to the target leader; all lanes start on 0
+	lastRequest atomic.Uint64 // the number of the last produce request that took one of its batches
+	restamps    atomic.Bool   // the target replaces the records' timestamps; see checkAppendTime
+	padding     atomic.Bool   // a task pads the mirror
+
+	mu  sync.Mutex // guards everything below, in all parts; never held across I/O
+	gen uint32     // incremented when buffered batches are dropped; chunks of an older generation are discarded
 
 	lifecycle
 	fault   faultState
@@ -55,7 +50,8 @@ type lane struct {
 func newLane(m *Manager, a Assignment, now time.Time) *lane {
 	l := new(lane)
 	*l = lane{
-		m: m, id: a.Lane, limits: a.Limits, newTopic: a.Born,
+		topicState: topicState{id: a.Lane, limits: a.Limits, newTopic: a.Born},
+		m:          m,
 
 		lifecycle: lifecycle{mu: &l.mu, state: model.StateWaiting, since: now},
 		control:   controlState{mu: &l.mu, offered: a.Identity, assigned: a.Epoch},
@@ -70,21 +66,6 @@ func newLane(m *Manager, a Assignment, now time.Time) *lane {
 	}
 	l.setTopicsLocked(a.Identity)
 	return l
-}
-
-// setTopicsLocked sets the lane's topics. The target topic changes only while the lane has nothing in flight.
-func (l *lane) setTopicsLocked(ident model.Identity) {
-	l.ident = ident
-	l.topics.Store(&ident)
-}
-
-func (l *lane) srcPart() kafka.Part {
-	return kafka.Part{Topic: l.id.Topic, ID: l.topics.Load().Src, Partition: l.id.Partition}
-}
-
-func (l *lane) dstPart() kafka.Part {
-	ident := l.topics.Load()
-	return kafka.Part{Topic: ident.DstTopic, ID: ident.Dst, Partition: l.id.Partition}
 }
 
 // dropBuffersLocked discards what was fetched and not sent; the lane will fetch it again. Nothing may be in flight.

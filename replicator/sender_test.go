@@ -101,7 +101,7 @@ func TestSender_AnswersFindTheirLanesByIDOrName(t *testing.T) {
 		resp.Topics = append(resp.Topics, rt)
 	}
 	answers := partitionResponses(resp, 0)
-	l := &lane{id: model.Lane{Partition: 1}}
+	l := &lane{topicState: topicState{id: model.Lane{Partition: 1}}}
 	for usually := range 2 * len(answers) { // wherever it is expected
 		l.id.Partition = 1
 		l.setTopicsLocked(model.Identity{DstTopic: "orders", Dst: model.TopicID{1}})

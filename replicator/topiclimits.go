@@ -46,12 +46,6 @@ func (l *lane) setLimits(limits batch.Limits) {
 	l.opening.rejectedSize = 0
 }
 
-// setTargetLimitsLocked applies limits that were read from the target, and keeps those that describe the source topic.
-func (l *lane) setTargetLimitsLocked(limits batch.Limits) {
-	limits.SourceMaxBytes, limits.SourceMaxDecompressed = l.limits.SourceMaxBytes, l.limits.SourceMaxDecompressed
-	l.limits = limits
-}
-
 // rereadLimits rereads the size limits of the lanes' target topics, which an operator may have raised.
 func (cs *commands) rereadLimits(ctx context.Context, lanes []*lane, steps []model.OrderStep) {
 	of := make(map[string][]*lane)
