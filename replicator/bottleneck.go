@@ -15,8 +15,9 @@ const behindAfter = 2 * time.Second
 // behindCutAfter replaces it where transactions wait for cuts, which takes seconds on a healthy link.
 const behindCutAfter = 30 * time.Second
 
-func (l *lane) behindAfterLocked() time.Duration {
-	if l.m.opt.Cuts != nil && l.source.transactional {
+// behindAfter returns the lag at which a lane with or without transactions names its bottleneck.
+func (s *cutState) behindAfter(transactional bool) time.Duration {
+	if s.cuts != nil && transactional {
 		return behindCutAfter
 	}
 	return behindAfter
@@ -25,7 +26,7 @@ func (l *lane) behindAfterLocked() time.Duration {
 // bottleneckLocked names the limit that a lane meets. Limits of the whole link or process come first, since they also make
 // connections look slow or lanes look starved.
 func (m *Manager) bottleneckLocked(l *lane, now time.Time) model.Bottleneck {
-	if len(l.send.queue) == 0 && l.waitsForCutLocked() {
+	if len(l.send.queue) == 0 && l.send.cut.waitsLocked(l.fetch.next) {
 		return model.Bottleneck{Limit: model.LimitCut, Detail: "the lane waits for a cut of whole transactions", Remedy: "end what the next cut waits for"}
 	}
 	if detail := l.throttledLocked(now); detail != "" {

@@ -58,7 +58,7 @@ func (l *lane) nextFetch() (pos kafka.Position, gen uint32, ok, soon bool) {
 		return pos, 0, false, true
 	case !l.fetch.pauseUntil.IsZero() && l.m.now().Before(l.fetch.pauseUntil):
 		return pos, 0, false, l.fetch.pauseShort
-	case !l.mayFetchLocked(), l.holdsTooMuchLocked():
+	case !l.mayFetchLocked(), l.send.cut.holdsTooMuchLocked(l.fetch.next):
 		return pos, 0, false, false
 	case l.load.fullLocked():
 		l.load.wasFull = true

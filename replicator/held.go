@@ -22,11 +22,21 @@ type Cuts interface {
 	Changed() <-chan struct{}
 }
 
-func (l *lane) limit() int64 {
-	if l.m.opt.Cuts == nil {
+// cutState is the batches of a lane that wait for a cut.
+type cutState struct {
+	cuts   Cuts // nil: the link has none
+	budget *Budget
+	topics *topicState
+
+	held        []*outgoing // those after sendState.queue
+	discardedTo int64       // the end of the batch at which shortenLocked last ended a chunk
+}
+
+func (s *cutState) limit() int64 {
+	if s.cuts == nil {
 		return math.MaxInt64
 	}
-	return l.m.opt.Cuts.Limit(l.srcPart())
+	return s.cuts.Limit(s.topics.srcPart())
 }
 
 // heldFrom returns HeldFrom for a new opening.
@@ -50,72 +60,101 @@ func firstHeld(batches []*outgoing, limit int64) int {
 
 // holdLocked takes the prepared batches that must wait, and returns the others. A held batch gets memory of its own, and does not
 // count against the link's window, so that it delays no other lane.
-func (l *lane) holdLocked(prepared []*outgoing) []*outgoing {
-	if l.m.opt.Cuts == nil {
+func (s *cutState) holdLocked(prepared []*outgoing) []*outgoing {
+	if s.cuts == nil {
 		return prepared
 	}
 	n := 0
-	if len(l.send.held) == 0 {
-		n = firstHeld(prepared, l.limit())
+	if len(s.held) == 0 {
+		n = firstHeld(prepared, s.limit())
 	}
 	for _, o := range prepared[n:] {
 		raw := slices.Clone(o.raw)
 		o.drop()
 		o.raw = raw
-		o.buf = newBuffer(l.m.budget, o.size())
-		l.m.budget.held.Add(o.size())
+		o.buf = newBuffer(s.budget, o.size())
+		s.budget.held.Add(o.size())
 	}
-	l.send.held = append(l.send.held, prepared[n:]...)
+	s.held = append(s.held, prepared[n:]...)
 	return prepared[:n]
 }
 
-// releaseHeldLocked moves the held batches below a limit to the send queue, and reports whether there were any.
-func (l *lane) releaseHeldLocked(limit int64) bool {
-	n := firstHeld(l.send.held, limit)
-	for _, o := range l.send.held[:n] {
-		l.m.budget.held.Add(-o.size())
-		l.addBufferedLocked(o.size())
+// releaseLocked moves the held batches below a limit to the end of queue, and returns that.
+func (s *cutState) releaseLocked(queue []*outgoing, limit int64) []*outgoing {
+	n := firstHeld(s.held, limit)
+	for _, o := range s.held[:n] {
+		s.budget.held.Add(-o.size())
 	}
-	l.send.queue = append(l.send.queue, l.send.held[:n]...)
-	l.send.held = slices.Delete(l.send.held, 0, n)
-	return n > 0
+	queue = append(queue, s.held[:n]...)
+	s.held = slices.Delete(s.held, 0, n)
+	return queue
 }
 
 // mayHoldMore keeps most of the budget for the lanes that a cut may be waiting for.
 func (b *Budget) mayHoldMore() bool { return b.held.Load() < b.limit.Load()/4 }
 
-// waitsForCutLocked reports whether the lane would have to hold what it fetches next.
-func (l *lane) waitsForCutLocked() bool {
-	return len(l.send.held) > 0 || l.fetch.discardedTo > l.fetch.next && l.fetch.discardedTo > l.limit()
+// waitsLocked reports whether the lane would have to hold what it fetches from srcNext on.
+func (s *cutState) waitsLocked(srcNext int64) bool {
+	return len(s.held) > 0 || s.discardedTo > srcNext && s.discardedTo > s.limit()
 }
 
-func (l *lane) holdsTooMuchLocked() bool { return l.waitsForCutLocked() && !l.m.budget.mayHoldMore() }
+func (s *cutState) holdsTooMuchLocked(srcNext int64) bool {
+	return s.waitsLocked(srcNext) && !s.budget.mayHoldMore()
+}
 
-// endBeforeHeld shortens a chunk while there is no memory to hold its batches, and reports whether nothing is left of it.
-func (l *lane) endBeforeHeld(c *chunk) bool {
-	if l.m.opt.Cuts == nil || l.m.budget.mayHoldMore() {
-		return false
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	size, limit := 0, l.limit()
+// shortOfMemory reports whether there is no memory to hold further batches. It needs no lock.
+func (s *cutState) shortOfMemory() bool { return s.cuts != nil && !s.budget.mayHoldMore() }
+
+// shortenLocked ends a chunk before the first batch that would have to be held, and reports whether it has one.
+func (s *cutState) shortenLocked(c *chunk) bool {
+	size, limit := 0, s.limit()
 	for h := range batch.Split(c.raw) {
 		if h.Transactional() && !h.Control() && h.Next() > max(limit, c.from) {
-			l.source.transactional = true
-			l.fetch.discardedTo = h.Next()
+			s.discardedTo = h.Next()
 			c.raw = c.raw[:size]
-			return size == 0
+			return true
 		}
 		size += h.Size()
 	}
 	return false
 }
 
-// followCuts releases held batches until ctx ends.
-func (m *Manager) followCuts(ctx context.Context) {
+// releaseHeldLocked moves the held batches below a limit to the send queue, and reports whether there were any.
+func (l *lane) releaseHeldLocked(limit int64) bool {
+	queued := len(l.send.queue)
+	l.send.queue = l.send.cut.releaseLocked(l.send.queue, limit)
+	for _, o := range l.send.queue[queued:] {
+		l.addBufferedLocked(o.size())
+	}
+	return len(l.send.queue) > queued
+}
+
+// endBeforeHeld shortens a chunk while there is no memory to hold its batches, and reports whether nothing is left of it.
+func (l *lane) endBeforeHeld(c *chunk) bool {
+	if !l.send.cut.shortOfMemory() {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.send.cut.shortenLocked(c) {
+		return false
+	}
+	l.source.transactional = true
+	return len(c.raw) == 0
+}
+
+// cutFollower hands held batches to the mergers and senders once a cut includes them.
+type cutFollower struct {
+	*link
+	mergers *mergers
+	senders *senders
+}
+
+// follow releases held batches until ctx ends.
+func (cf *cutFollower) follow(ctx context.Context) {
 	for {
-		changed := m.opt.Cuts.Changed()
-		m.senders.wake(xslices.Filter(m.all(), (*lane).followCut)...)
+		changed := cf.opt.Cuts.Changed()
+		cf.senders.wake(xslices.Filter(cf.all(), cf.release)...)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -124,14 +163,16 @@ func (m *Manager) followCuts(ctx context.Context) {
 	}
 }
 
-func (l *lane) followCut() (released bool) {
+// release queues the lane's batches that the newest cut includes, and reports whether there were any.
+func (cf *cutFollower) release(l *lane) (released bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	released = len(l.send.held) > 0 && l.releaseHeldLocked(l.limit())
+	cut := &l.send.cut
+	released = len(cut.held) > 0 && l.releaseHeldLocked(cut.limit())
 	if released {
-		l.m.mergers.mergeAheadLocked(l)
+		cf.mergers.mergeAheadLocked(l)
 	}
-	if (released || l.fetch.discardedTo > l.fetch.next) && l.fetch.via != nil {
+	if (released || cut.discardedTo > l.fetch.next) && l.fetch.via != nil {
 		l.fetch.via.signal()
 	}
 	return released

@@ -235,7 +235,7 @@ func (l *lane) needsSourceOffsets(now time.Time) bool {
 // fetchingLocked reports whether the lane is included in its fetcher's requests.
 func (l *lane) fetchingLocked(now time.Time) bool {
 	return l.phase == phaseCopying && l.mayFetchLocked() && !l.fetch.checkingOffset && !l.fetch.truncated && !l.load.fullLocked() &&
-		!l.holdsTooMuchLocked() && l.fetch.via != nil && !l.fetch.via.blocked.Load() && l.throttledLocked(now) == ""
+		!l.send.cut.holdsTooMuchLocked(l.fetch.next) && l.fetch.via != nil && !l.fetch.via.blocked.Load() && l.throttledLocked(now) == ""
 }
 
 // setSourceOffsets records the source's log start offset, last stable offset and high watermark.

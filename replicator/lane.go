@@ -60,7 +60,7 @@ func newLane(m *Manager, a Assignment, now time.Time) *lane {
 		source:    sourceState{mu: &l.mu, readUncommitted: m.opt.ReadUncommitted, start: -1, stable: -1, end: -1},
 		prepare:   prepareState{mu: &l.mu},
 		load:      loadState{link: &m.load, bytesPerOffset: initialBytesPerOffset},
-		send:      sendState{mu: &l.mu},
+		send:      sendState{mu: &l.mu, cut: cutState{cuts: m.opt.Cuts, budget: m.budget, topics: &l.topicState}},
 		landing:   landingState{mu: &l.mu},
 		target:    targetState{mu: &l.mu, end: -1},
 	}

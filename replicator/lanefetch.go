@@ -15,7 +15,6 @@ type fetchState struct {
 	replica        replicaState
 	next           int64 // source offset to fetch
 	epoch          int32 // leader epoch of the batch before next; -1: unknown
-	discardedTo    int64 // the end of the batch at which endBeforeHeld last ended a chunk
 	maxBytes       int32
 	idleAt         int64     // the offset at which a whole poll returned nothing; -1: none
 	checkingOffset bool      // next was reported as out of range or diverged, and that is being checked
@@ -35,7 +34,6 @@ func (s *fetchState) resetLocked(at model.Cursor, now time.Time) {
 	s.respondedAt = now
 	s.checkingOffset = false
 	s.truncated = false
-	s.discardedTo = 0
 }
 
 // noteEmptyPoll records that a poll at off returned nothing: the offsets from off to the readable end may hold no records.

@@ -18,7 +18,7 @@ type sendState struct {
 
 	via          *sender     // the sender of the last batch; nil before the first
 	queue        []*outgoing // not sent yet
-	held         []*outgoing // those after queue that wait for a cut; see held.go
+	cut          cutState    // the batches after queue, which wait for a cut
 	merges       []*outgoing // merges in queue that no worker has taken yet
 	inflight     []*outgoing
 	failed       []*outgoing // the first batch that failed and those after it, in the order of sending
@@ -39,6 +39,7 @@ func (s *sendState) resetLocked(at model.Cursor) {
 	s.inDoubtTo = at.Count
 	s.acknowledged = false
 	s.lastTS = 0
+	s.cut.discardedTo = 0
 }
 
 // dropLocked releases all batches that are not in flight.
@@ -87,12 +88,12 @@ func (s *sendState) takeLocked(via *sender, now time.Time) *outgoing {
 
 // emptyLocked reports whether every batch is acknowledged.
 func (s *sendState) emptyLocked() bool {
-	return len(s.held)+len(s.queue)+len(s.inflight)+len(s.failed) == 0
+	return len(s.cut.held)+len(s.queue)+len(s.inflight)+len(s.failed) == 0
 }
 
 // lastLocked returns the newest batch that is not acknowledged, or nil.
 func (s *sendState) lastLocked() *outgoing {
-	for _, batches := range [][]*outgoing{s.held, s.queue, s.inflight, s.failed} {
+	for _, batches := range [][]*outgoing{s.cut.held, s.queue, s.inflight, s.failed} {
 		if len(batches) > 0 {
 			return batches[len(batches)-1]
 		}

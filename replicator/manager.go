@@ -85,6 +85,7 @@ type Manager struct {
 	mergers   *mergers
 	senders   *senders
 	filler    *holeFiller
+	cuts      *cutFollower
 	recorder  *recorder
 	mirrors   *mirrorChecks
 	slicer    *slicer
@@ -137,6 +138,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m.mergers = &mergers{link: lk, queue: newQueue(), codecs: codecs, cores: 1}
 	m.filler = &holeFiller{link: lk, queue: newQueue()}
 	m.senders = newSenders(lk)
+	m.cuts = &cutFollower{link: lk, mergers: m.mergers, senders: m.senders}
 	m.fetchers = newFetchers(lk, m.source, m.preparers)
 	m.recorder = newRecorder(lk, m.mirrors)
 	m.slicer = &slicer{link: lk, recorder: m.recorder}
@@ -251,7 +253,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 		repeat(trimEvery, m.mirrors.watchPadding)
 	}
 	if m.opt.Cuts != nil {
-		start(m.followCuts)
+		start(m.cuts.follow)
 	}
 	if !m.opt.ReadUncommitted {
 		repeat(txnEvery, m.fetchers.watchTransactions)

@@ -106,7 +106,7 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 		}
 		return
 	}
-	ready := l.holdLocked(w.out)
+	ready := l.send.cut.holdLocked(w.out)
 	change := -int64(len(w.chunk.raw))
 	for _, o := range ready {
 		change += o.size()

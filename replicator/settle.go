@@ -237,7 +237,7 @@ func cleanReason(r model.Reason) bool {
 
 // stopAtRefusalLocked stops the lane once everything before a record that cannot be sent has been acknowledged.
 func (l *lane) stopAtRefusalLocked() {
-	if l.prepare.refusal == nil || len(l.send.queue)+len(l.send.held) > 0 || l.prepare.running {
+	if l.prepare.refusal == nil || len(l.send.queue)+len(l.send.cut.held) > 0 || l.prepare.running {
 		return
 	}
 	r := *l.prepare.refusal

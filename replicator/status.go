@@ -122,7 +122,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 			s.Reason = model.ReasonMinISR
 			s.Detail = detail
 			s.Remedy = model.Remedy(model.ReasonMinISR, l.id)
-		} else if s.LagSeconds >= l.behindAfterLocked().Seconds() && !l.fault.activeLocked() {
+		} else if s.LagSeconds >= l.send.cut.behindAfter(l.source.transactional).Seconds() && !l.fault.activeLocked() {
 			s.Bottleneck = l.m.bottleneckLocked(l, now)
 		}
 	}
