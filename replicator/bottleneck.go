@@ -41,10 +41,10 @@ func (m *Manager) bottleneckLocked(l *lane, now time.Time) model.Bottleneck {
 		return model.Bottleneck{Limit: model.LimitCPU, Detail: fmt.Sprintf("Lockstep uses all of its %d cores", cores),
 			Remedy: "give it more cores or add nodes; larger producer batches (linger.ms) need no merging"}
 	}
-	if n := len(l.send.queue); n > 0 && l.markersDueLocked(l.send.queue[n-1]) > 0 && !l.waitsForPlanLocked() {
+	if n := len(l.send.queue); n > 0 && l.holes.dueLocked(l.send.queue[n-1], l.landing.cursor) > 0 && !l.waitsForPlanLocked() {
 		return model.Bottleneck{Limit: model.LimitTarget, Remedy: "run Lockstep near the target, or commit transactions less often",
 			Detail: fmt.Sprintf("the lane fills holes to keep its offsets: %d markers are due, and each hole takes two round trips of %s",
-				l.markersDueLocked(l.send.queue[n-1]), flow.ShortTime(m.load.Target.RoundTrip()))}
+				l.holes.dueLocked(l.send.queue[n-1], l.landing.cursor), flow.ShortTime(m.load.Target.RoundTrip()))}
 	}
 	// A lane with queued batches is limited on the target's side, any other on the source's.
 	if len(l.send.queue) > 0 && l.send.via != nil {

@@ -152,7 +152,7 @@ const maxHoleSeals = 100
 // matchesSealsLocked reports whether the lane answers each seal in its source with one of its own, for lack of hole markers.
 // Failovers and failbacks leave those in plain topics, and a new copy meets them all at once.
 func (l *lane) matchesSealsLocked() bool {
-	return l.m.opt.PreserveOffsets && !l.opening.fills && l.opening.marker >= 0 && !l.source.transactional && l.opening.holeSeals < maxHoleSeals
+	return l.m.opt.PreserveOffsets && !l.holes.fills && l.opening.marker >= 0 && !l.source.transactional && l.opening.holeSeals < maxHoleSeals
 }
 
 // stopsAtSeal ends the chunk at a marker that belongs to no transaction and would shift equal offsets, and reports whether it did.
@@ -195,7 +195,7 @@ const denseAfter = 10 * time.Minute
 const denseAfterPlain = 2 * time.Second
 
 func (l *lane) denseAfterLocked() time.Duration {
-	if l.opening.fills && !l.source.transactional {
+	if l.holes.fills && !l.source.transactional {
 		return denseAfterPlain
 	}
 	return denseAfter

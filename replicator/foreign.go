@@ -89,7 +89,7 @@ func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 // uncheckedFrom returns the first target offset that was not checked, and whether the mirror is to be checked now.
 func (mc *mirrorChecks) uncheckedFrom(l *lane) (int64, bool) {
 	l.mu.Lock()
-	from, checkedTo, open, byStoredCursor := l.markedEndLocked(), l.target.foreign.checkedTo, l.phase.open(), l.pausedOrDeletedLocked()
+	from, checkedTo, open, byStoredCursor := l.holes.endLocked(l.landing.cursor), l.target.foreign.checkedTo, l.phase.open(), l.pausedOrDeletedLocked()
 	idle := !l.draining && !l.target.inspecting && !l.awaitsResponseLocked()
 	l.mu.Unlock()
 	if !byStoredCursor {

@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/base/failpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 )
 
 // A hole is a run of source offsets with nothing to copy. In an opening that fills holes, the lane gives each of them a marker on
@@ -25,12 +26,20 @@ const markerEvery = 24 * time.Hour / 20_000_000
 
 // holeState is a lane's hole markers.
 type holeState struct {
+	fills            bool // as in offsetsync.Opening
 	inFlight         bool
 	written          int64 // after the cursor, for the next batch
 	coordinatorEpoch int32
 	failures         int   // in a row
 	spent            int64 // of the budget, model.MaxMarkers
 	earnedAt         time.Time
+}
+
+// resetLocked starts an opening. The budget and the count of failures outlast it.
+func (s *holeState) resetLocked(o offsetsync.Opening) {
+	s.fills = o.Fills
+	s.written = 0
+	s.coordinatorEpoch = 0
 }
 
 // affordableLocked returns how many markers the lane may write now.
@@ -48,32 +57,29 @@ func (s *holeState) landedLocked(records int64) {
 	s.spent = max(0, s.spent-records*model.MarkersPerRecord)
 }
 
-// awaitsResponseLocked reports whether the lane has batches or markers in flight.
-func (l *lane) awaitsResponseLocked() bool { return len(l.send.inflight) > 0 || l.holes.inFlight }
+// endLocked returns the target offset after the lane's acknowledged batches and markers.
+func (s *holeState) endLocked(cursor model.Cursor) int64 { return cursor.Dst + s.written }
 
-// markedEndLocked returns the target offset after the lane's acknowledged batches and markers.
-func (l *lane) markedEndLocked() int64 { return l.landing.cursor.Dst + l.holes.written }
-
-// markersDueLocked returns how many markers must still be written before a queued batch, so that none of its records lands below
+// dueLocked returns how many markers must still be written before a queued batch, so that none of its records lands below
 // its source offset.
-func (l *lane) markersDueLocked(o *outgoing) int64 {
-	if !l.opening.fills {
+func (s *holeState) dueLocked(o *outgoing, cursor model.Cursor) int64 {
+	if !s.fills {
 		return 0
 	}
-	records := o.count + o.n - l.landing.cursor.Count
-	return max(0, o.srcTo-records-l.markedEndLocked())
+	records := o.count + o.n - cursor.Count
+	return max(0, o.srcTo-records-s.endLocked(cursor))
 }
 
-// markersWantedLocked returns the markers that are due for the next batch or, with a backlog, for a later one.
-func (l *lane) markersWantedLocked(now time.Time) int64 {
-	next := l.markersDueLocked(l.send.queue[0])
-	if waited, _ := l.source.points.age(l.landing.cursor.Src, now); waited < backlogAfter {
+// wantedLocked returns the markers that are due for the first queued batch or, with a backlog, for a later one.
+func (s *holeState) wantedLocked(queue []*outgoing, cursor model.Cursor, source *sourceState, now time.Time) int64 {
+	next := s.dueLocked(queue[0], cursor)
+	if source.waitedLocked(cursor.Src, now) < backlogAfter {
 		return next
 	}
 	wanted, last, holes := next, next, 0
-	for _, o := range l.send.queue {
-		due := l.markersDueLocked(o)
-		if o.srcTo > l.source.readableLocked()-exactAtEnd || holes >= backlogHoles && due > kafka.MarkersPerRequest {
+	for _, o := range queue {
+		due := s.dueLocked(o, cursor)
+		if o.srcTo > source.readableLocked()-exactAtEnd || holes >= backlogHoles && due > kafka.MarkersPerRequest {
 			break
 		}
 		if due > last {
@@ -90,10 +96,42 @@ func (l *lane) markersWantedLocked(now time.Time) int64 {
 	return wanted
 }
 
+// takeLocked notes that markers are in flight, and returns the marker of term t.
+func (s *holeState) takeLocked(t model.Term) kafka.Marker {
+	s.inFlight = true
+	return kafka.Marker{PID: t.PID, Epoch: t.Epoch, CoordinatorEpoch: s.coordinatorEpoch}
+}
+
+// settleLocked counts the markers of a response. It returns an error unless all of them are known to be written.
+func (s *holeState) settleLocked(m *kafka.Marking, cursor model.Cursor) error {
+	s.inFlight = false
+	s.coordinatorEpoch = m.CoordinatorEpoch
+	if m.Err != nil {
+		return m.Err
+	}
+	if want := s.endLocked(cursor) + m.Sent; m.End < want {
+		return fmt.Errorf("the target's log ends at offset %d, not at %d", m.End, want)
+	}
+	s.written += m.Sent
+	s.spent += m.Sent
+	s.failures = 0
+	return nil
+}
+
+// markerTries is after how many failures in a row, each followed by a seal that succeeded, a lane does without markers.
+const markerTries = 10
+
+// countFailureLocked counts a failed request, and reports whether the lane is to do without markers.
+func (s *holeState) countFailureLocked() bool {
+	s.failures++
+	return s.failures >= markerTries
+}
+
 // holeFiller writes hole markers.
 type holeFiller struct {
 	*link
-	queue *queue // lanes whose next batch may wait for markers
+	drainer *drainer
+	queue   *queue // lanes whose next batch may wait for markers
 }
 
 // fill writes markers for lanes of one target broker, in one request. A lane that needs more is queued again by its sender.
@@ -108,7 +146,7 @@ func (hf *holeFiller) fill(ctx context.Context, lanes []*lane) {
 	for _, l := range lanes {
 		if own, _ := hf.dstLeaders.Lookup(l.dstPart()); own.Broker != leader.Broker {
 			hf.queue.push(l)
-		} else if m := l.takeMarkers(); m != nil {
+		} else if m := hf.take(l); m != nil {
 			writing = append(writing, l)
 			markings = append(markings, m)
 		}
@@ -120,90 +158,76 @@ func (hf *holeFiller) fill(ctx context.Context, lanes []*lane) {
 	hf.markers.WriteMarkers(ctx, leader.Broker, markings)
 	failpoint.Pass("after_markers")
 	for i, l := range writing {
-		l.settleMarkers(markings[i])
+		hf.settle(l, markings[i])
 	}
 	writing[0].m.senders.wake(writing...)
 }
 
-// takeMarkers returns the markers that the lane writes now, or nil.
-func (l *lane) takeMarkers() *kafka.Marking {
+// take returns the markers that a lane writes now, or nil.
+func (hf *holeFiller) take(l *lane) *kafka.Marking {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.maySendLocked() || l.awaitsResponseLocked() || l.markersDueLocked(l.send.queue[0]) == 0 {
+	if !l.maySendLocked() || l.awaitsResponseLocked() || l.holes.dueLocked(l.send.queue[0], l.landing.cursor) == 0 {
 		return nil
 	}
-	now := l.m.now()
-	wanted := l.markersWantedLocked(now)
+	now := hf.now()
+	wanted := l.holes.wantedLocked(l.send.queue, l.landing.cursor, &l.source, now)
 	if left := l.holes.affordableLocked(now); wanted > left {
-		l.stopFillingLocked(model.ShiftTooManyHoles, fmt.Sprintf("it needs %d markers, and its budget has %d left", wanted, left))
+		hf.stopFillingLocked(l, model.ShiftTooManyHoles, fmt.Sprintf("it needs %d markers, and its budget has %d left", wanted, left))
 		return nil
 	}
-	l.holes.inFlight = true
+	marker := l.holes.takeLocked(l.opening.term)
 	l.send.sentAt = now
-	marker := kafka.Marker{PID: l.opening.term.PID, Epoch: l.opening.term.Epoch, CoordinatorEpoch: l.holes.coordinatorEpoch}
 	return &kafka.Marking{Part: l.dstPart(), Marker: marker, Wanted: wanted}
 }
 
-// settleMarkers processes the response for markers. A broker appends a repeated marker again, so any doubt leads to a seal.
-func (l *lane) settleMarkers(m *kafka.Marking) {
+// settle processes the response for a lane's markers. A broker appends a repeated marker again, so any doubt leads to a seal.
+func (hf *holeFiller) settle(l *lane, m *kafka.Marking) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.proceedLocked()
-	l.holes.inFlight = false
-	l.holes.coordinatorEpoch = m.CoordinatorEpoch
-	err := m.Err
-	if want := l.markedEndLocked() + m.Sent; err == nil && m.End < want {
-		err = fmt.Errorf("the target's log ends at offset %d, not at %d", m.End, want)
-	}
-	switch {
+	switch err := l.holes.settleLocked(m, l.landing.cursor); {
 	case err == nil:
-		l.holes.written += m.Sent
-		l.holes.spent += m.Sent
-		l.holes.failures = 0
-		l.opening.at = l.m.now()
+		l.opening.at = hf.now()
 	case kafka.MarkersRefused(err):
-		l.stopFillingLocked(model.ShiftHoles, "the target refuses markers: "+err.Error())
+		hf.stopFillingLocked(l, model.ShiftHoles, "the target refuses markers: "+err.Error())
 	default:
-		l.markersFailedLocked(err)
+		hf.handleFailureLocked(l, err)
 	}
 }
 
-// markerTries is after how many failures in a row, each followed by a seal that succeeded, a lane does without markers.
-const markerTries = 10
-
-func (l *lane) markersFailedLocked(err error) {
+func (hf *holeFiller) handleFailureLocked(l *lane, err error) {
 	l.send.inDoubtTo = max(l.send.inDoubtTo, l.landing.cursor.Count+1)
-	l.m.dstLeaders.Stale(l.dstPart(), -1)
+	hf.dstLeaders.Stale(l.dstPart(), -1)
 	if l.phase != phaseCopying {
 		return
 	}
 	l.send.failures++
-	l.holes.failures++
-	if l.holes.failures >= markerTries {
-		l.fallBackLocked(model.ShiftHoles, "markers keep failing: "+err.Error())
+	if l.holes.countFailureLocked() {
+		hf.fallBackLocked(l, model.ShiftHoles, "markers keep failing: "+err.Error())
 	}
 	_, reason := kafka.Classify(err)
 	l.fault.atSource = false
-	l.noteFaultLocked(reason, "write markers for a hole: "+err.Error(), l.m.now())
+	l.noteFaultLocked(reason, "write markers for a hole: "+err.Error(), hf.now())
 	l.markFencedLocked()
 }
 
 // stopFillingLocked reopens a running lane so that it passes holes without markers. That opening reports the shift.
-func (l *lane) stopFillingLocked(cause model.ShiftCause, why string) {
+func (hf *holeFiller) stopFillingLocked(l *lane, cause model.ShiftCause, why string) {
 	if l.runningLocked() {
-		l.fallBackLocked(cause, why)
-		l.restartCleanlyLocked("it continues with shifted offsets")
+		hf.fallBackLocked(l, cause, why)
+		hf.drainer.restartCleanlyLocked(l, "it continues with shifted offsets")
 	}
 }
 
-func (l *lane) fallBackLocked(cause model.ShiftCause, why string) {
+func (hf *holeFiller) fallBackLocked(l *lane, cause model.ShiftCause, why string) {
 	l.opening.fallback = cause
-	l.m.log.Warn("a lane continues with shifted offsets", "lane", l.id.String(), "source_offset", l.landing.cursor.Src, "cause", why)
+	hf.log.Warn("a lane continues with shifted offsets", "lane", l.id.String(), "source_offset", l.landing.cursor.Src, "cause", why)
 }
 
-// restartCleanlyLocked drains the lane and opens it again, which takes no offset.
-func (l *lane) restartCleanlyLocked(detail string) {
+// restartCleanlyLocked drains a lane and opens it again, which takes no offset.
+func (dr *drainer) restartCleanlyLocked(l *lane, detail string) {
 	d := &departure{state: model.StateOpening, detail: detail}
 	l.departLocked(d)
-	l.m.spawn(func(ctx context.Context) { l.m.drainer.awaitDrained(ctx, []*lane{l}, d) })
+	dr.spawn(func(ctx context.Context) { dr.awaitDrained(ctx, []*lane{l}, d) })
 }

@@ -23,13 +23,13 @@ func TestMarkersWanted_AheadOnlyForABacklog(t *testing.T) {
 		"near the end":        {600, 1, 0, time.Hour, 100},
 		"at the end":          {500, 1, 0, time.Hour, 1},
 	} {
-		l, began := &lane{opening: openingState{fills: true}}, time.Now()
+		l, began := &lane{holes: holeState{fills: true}}, time.Now()
 		for i := range c.holes {
 			l.send.queue = append(l.send.queue, &outgoing{count: i, n: 1, srcTo: (i + 1) * (c.each + 1)})
 		}
 		l.source.stable = c.holes*(c.each+1) + c.unfetched
 		l.source.points = lagPoints{began: began, points: []lagPoint{{end: l.source.stable}}}
-		if got := l.markersWantedLocked(began.Add(c.waited)); got != c.want {
+		if got := l.holes.wantedLocked(l.send.queue, l.landing.cursor, &l.source, began.Add(c.waited)); got != c.want {
 			t.Errorf("%s: %d markers, want %d", name, got, c.want)
 		}
 	}

@@ -113,12 +113,6 @@ func (m *Manager) Age(l model.Lane, src int64) (age time.Duration, atLeast bool)
 	return 0, false
 }
 
-// waitedLocked returns how long the oldest uncopied record has been readable; for a backlog, since the lane first saw it.
-func (l *lane) waitedLocked(now time.Time) time.Duration {
-	age, _ := l.source.points.age(l.landing.cursor.Src, now)
-	return age
-}
-
 // Ages computes how long records have been readable in lanes that other processes copy, from their periodic statuses. The zero
 // value is ready to use, from any goroutine.
 type Ages struct {

@@ -93,7 +93,6 @@ func (l *lane) resetLocked(o offsetsync.Opening) {
 	l.plan.resetLocked(len(o.Epochs))
 	l.send.resetLocked(o.Origin)
 	l.landing.resetLocked(o.Origin)
-	l.holes.written = 0
-	l.holes.coordinatorEpoch = 0
+	l.holes.resetLocked(o)
 	l.m.slicer.beginStopLocked(l)
 }

@@ -21,7 +21,6 @@ type openingState struct {
 
 	at               time.Time        // when the lane began to copy in it, or last filled a hole
 	dense, continued bool             // as in offsetsync.Opening
-	fills            bool             // likewise
 	fallback         model.ShiftCause // why the next opening fills no holes
 	hole             model.ShiftCause // the opening has ended at a hole of this kind, so the next one is ordinary
 	holeSeals        int              // how often an opening of this process has
@@ -43,7 +42,6 @@ func (s *openingState) resetLocked(o offsetsync.Opening, now time.Time) {
 	s.at = now
 	s.dense = o.Dense
 	s.continued = o.Continued
-	s.fills = o.Fills
 	s.fallback = ""
 	s.unusedSeal = nil
 	s.hole = ""

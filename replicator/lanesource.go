@@ -36,6 +36,12 @@ func (s *sourceState) age(src int64, now time.Time) (time.Duration, bool) {
 	return s.points.age(max(src, s.start), now) // records that retention has deleted do not count
 }
 
+// waitedLocked returns how long the record at srcNext has been readable; for a backlog, since the lane first saw it.
+func (s *sourceState) waitedLocked(srcNext int64, now time.Time) time.Duration {
+	age, _ := s.points.age(srcNext, now)
+	return age
+}
+
 // forgetIfStale marks the source's offsets as unknown once they are stale.
 func (s *sourceState) forgetIfStale(now time.Time) {
 	s.mu.Lock()

@@ -94,6 +94,9 @@ func (l *lane) maySendLocked() bool {
 // runningLocked reports whether the lane copies, and no other phase is due.
 func (lc *lifecycle) runningLocked() bool { return lc.phase == phaseCopying && !lc.draining }
 
+// awaitsResponseLocked reports whether the lane has batches or markers in flight.
+func (l *lane) awaitsResponseLocked() bool { return len(l.send.inflight) > 0 || l.holes.inFlight }
+
 // atRestLocked reports whether no request, worker or opener can change the lane's cursor any more.
 func (l *lane) atRestLocked() bool {
 	return !l.phase.changing() && l.opening.groups == 0 && !l.awaitsResponseLocked() && l.plan.writes == 0 && !l.prepare.running

@@ -136,13 +136,13 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m.mirrors = &mirrorChecks{link: lk, checkQ: newQueue(), recheckQ: newQueue()}
 	m.preparers = &preparers{link: lk, queue: newQueue()}
 	m.mergers = &mergers{link: lk, queue: newQueue(), codecs: codecs, cores: 1}
-	m.filler = &holeFiller{link: lk, queue: newQueue()}
 	m.senders = newSenders(lk)
 	m.cuts = &cutFollower{link: lk, mergers: m.mergers, senders: m.senders}
 	m.fetchers = newFetchers(lk, m.source, m.preparers)
 	m.recorder = newRecorder(lk, m.mirrors)
 	m.slicer = &slicer{link: lk, recorder: m.recorder}
 	m.drainer = &drainer{link: lk, recorder: m.recorder}
+	m.filler = &holeFiller{link: lk, drainer: m.drainer, queue: newQueue()}
 	m.owner = &ownership{link: lk, source: m.source, senders: m.senders, owned: make(chan struct{})}
 	m.opener = &opener{link: lk, source: m.source, matcher: m.matcher, mirrors: m.mirrors, slicer: m.slicer, drainer: m.drainer,
 		padder: newPadder(lk),

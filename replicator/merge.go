@@ -64,7 +64,7 @@ func (l *lane) fittingLocked(r merge.Rule, os []*outgoing) int {
 	size := int64(0)
 	for i, o := range os {
 		size += int64(len(o.raw))
-		if o.final || !r.Takes(o.raw) || size > r.Total || l.markersDueLocked(o) > l.markersDueLocked(os[0]) {
+		if o.final || !r.Takes(o.raw) || size > r.Total || l.holes.dueLocked(o, l.landing.cursor) > l.holes.dueLocked(os[0], l.landing.cursor) {
 			return i
 		}
 	}

@@ -60,7 +60,7 @@ func (l *lane) awaitedParts(now time.Time) (parts []kafka.Part) {
 	if fails || l.awaitsResponseLocked() && now.Sub(l.send.sentAt) >= hungAfter {
 		parts = append(parts, l.dstPart())
 	}
-	planOverdue := l.plan.writes > 0 && l.waitsForPlanLocked() && l.waitedLocked(now) >= hungAfter
+	planOverdue := l.plan.writes > 0 && l.waitsForPlanLocked() && l.source.waitedLocked(l.landing.cursor.Src, now) >= hungAfter
 	if planOverdue || fails && l.fault.cause.reason == model.ReasonStateTopic {
 		parts = append(parts, kafka.Part{Topic: statelog.Topic(l.id.Link), Partition: statelog.PartitionOf(l.id.Topic, l.id.Partition)})
 	}

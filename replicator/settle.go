@@ -20,7 +20,7 @@ func (l *lane) take(s *sender) *outgoing {
 	if !l.maySendLocked() || otherSender {
 		return nil
 	}
-	if l.markersDueLocked(l.send.queue[0]) > 0 {
+	if l.holes.dueLocked(l.send.queue[0], l.landing.cursor) > 0 {
 		l.m.filler.queue.push(l)
 		return nil
 	}
@@ -59,7 +59,7 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 	if base > l.landing.cursor.Dst {
 		l.landing.unsaved = append(l.landing.unsaved, model.Landing{Count: o.count, Dst: base})
 	}
-	if base > l.landing.cursor.Dst && base != l.markedEndLocked() {
+	if base > l.landing.cursor.Dst && base != l.holes.endLocked(l.landing.cursor) {
 		l.m.mirrors.inspect(l, l.landing.cursor.Dst, base)
 	}
 	l.holes.landedLocked(o.n)
@@ -170,7 +170,7 @@ func (l *lane) handleSequenceErrorLocked(detail string) {
 	case l.send.sequenceErrors == 1:
 		l.needRepairLocked()
 		if l.holes.written > 0 && !l.draining { // after a marker of a producer that it had forgotten, a broker expects sequence 0
-			l.restartCleanlyLocked("the target has forgotten its producer")
+			l.m.drainer.restartCleanlyLocked(l, "the target has forgotten its producer")
 		}
 	case l.send.sequenceErrors < sequenceTries:
 		l.needReopenLocked()
