@@ -17,6 +17,21 @@ import (
 // A seal takes an offset, so a lane with equal offsets recovers without one. Its opening is dense: it passes no hole, so every
 // writer gives a sequence to the same source offset, and the broker takes each sequence once. DESIGN.md has the rules.
 
+// denseState is whether the lane's opening is dense, and what decides when the next one is.
+type denseState struct {
+	active    bool      // see offsetsync.Opening.Dense
+	continued bool      // see offsetsync.Opening.Continued
+	since     time.Time // when the lane began to copy in its opening, or last filled a hole
+	holeSeals int       // how many openings of this process have ended at a hole
+}
+
+// resetLocked starts an opening.
+func (s *denseState) resetLocked(o offsetsync.Opening, now time.Time) {
+	s.active = o.Dense
+	s.continued = o.Continued
+	s.since = now
+}
+
 // mayContinue reports whether a lane that would be sealed may stay in its term, as far as its stored state shows.
 func (op *opener) mayContinue(e *entry) bool {
 	st := &e.state
@@ -131,7 +146,7 @@ func (l *lane) checkFirstWriter(appendTime int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.opening.continued && !l.limits.LogAppend {
+	if l.dense.continued && !l.limits.LogAppend {
 		return errOtherWriter
 	}
 	return nil
@@ -152,7 +167,7 @@ const maxHoleSeals = 100
 // matchesSealsLocked reports whether the lane answers each seal in its source with one of its own, for lack of hole markers.
 // Failovers and failbacks leave those in plain topics, and a new copy meets them all at once.
 func (l *lane) matchesSealsLocked() bool {
-	return l.m.opt.PreserveOffsets && !l.holes.fills && l.opening.marker >= 0 && !l.source.transactional && l.opening.holeSeals < maxHoleSeals
+	return l.m.opt.PreserveOffsets && !l.holes.fills && l.opening.marker >= 0 && !l.source.transactional && l.dense.holeSeals < maxHoleSeals
 }
 
 // stopsAtSeal ends the chunk at a marker that belongs to no transaction and would shift equal offsets, and reports whether it did.
@@ -169,7 +184,7 @@ func (w *batchBuilder) stopsAtSeal(h batch.Header) bool {
 func (l *lane) sealsBeforeGap(opening uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.opening.dense {
+	if !l.dense.active {
 		return false
 	}
 	if l.opening.n == opening && l.phase.open() && len(l.prepare.chunks) == 0 && !l.prepare.running && l.prepare.refusal == nil {
@@ -182,8 +197,8 @@ func (l *lane) sealsBeforeGap(opening uint64) bool {
 // sealAtHoleLocked reopens a lane that has copied up to a hole. The seal takes the hole's first offset.
 func (l *lane) sealAtHoleLocked(cause model.ShiftCause) {
 	if !l.draining {
-		l.opening.hole = cause
-		l.opening.holeSeals++
+		l.shift.hole = cause
+		l.dense.holeSeals++
 		l.needSealLocked()
 	}
 }
@@ -194,11 +209,14 @@ const denseAfter = 10 * time.Minute
 // denseAfterPlain replaces denseAfter in a lane that fills holes and has seen no transaction. No later hole would absorb its seal.
 const denseAfterPlain = 2 * time.Second
 
-func (l *lane) denseAfterLocked() time.Duration {
-	if l.holes.fills && !l.source.transactional {
-		return denseAfterPlain
+// dueLocked reports whether an ordinary opening has met no hole for long enough to be replaced by a dense one. plain says that the
+// lane fills holes and has seen no transaction.
+func (s *denseState) dueLocked(plain bool, now time.Time) bool {
+	after := denseAfter
+	if plain {
+		after = denseAfterPlain
 	}
-	return denseAfter
+	return !s.active && now.Sub(s.since) >= after
 }
 
 // makeDense drains and reopens the lanes whose offsets are equal again after a hole.
@@ -208,7 +226,8 @@ func (dr *drainer) makeDense(context.Context) {
 	for _, l := range dr.all() {
 		l.mu.Lock()
 		equal := l.landing.cursor.Src == l.landing.cursor.Dst
-		if equal && !l.opening.dense && l.runningLocked() && !l.inDoubtLocked() && dr.now().Sub(l.opening.at) >= l.denseAfterLocked() {
+		plain := l.holes.fills && !l.source.transactional
+		if equal && l.runningLocked() && !l.inDoubtLocked() && l.dense.dueLocked(plain, dr.now()) {
 			l.departLocked(d)
 			draining = append(draining, l)
 		}

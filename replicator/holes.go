@@ -188,7 +188,7 @@ func (hf *holeFiller) settle(l *lane, m *kafka.Marking) {
 	defer l.proceedLocked()
 	switch err := l.holes.settleLocked(m, l.landing.cursor); {
 	case err == nil:
-		l.opening.at = hf.now()
+		l.dense.since = hf.now()
 	case kafka.MarkersRefused(err):
 		hf.stopFillingLocked(l, model.ShiftHoles, "the target refuses markers: "+err.Error())
 	default:
@@ -221,7 +221,7 @@ func (hf *holeFiller) stopFillingLocked(l *lane, cause model.ShiftCause, why str
 }
 
 func (hf *holeFiller) fallBackLocked(l *lane, cause model.ShiftCause, why string) {
-	l.opening.fallback = cause
+	l.shift.fallback = cause
 	hf.log.Warn("a lane continues with shifted offsets", "lane", l.id.String(), "source_offset", l.landing.cursor.Src, "cause", why)
 }
 

@@ -32,6 +32,8 @@ type lane struct {
 	fault   faultState
 	control controlState
 	opening openingState
+	dense   denseState
+	shift   shiftState
 	fetch   fetchState
 	source  sourceState
 	prepare prepareState
@@ -56,6 +58,7 @@ func newLane(m *Manager, a Assignment, now time.Time) *lane {
 		lifecycle: lifecycle{mu: &l.mu, state: model.StateWaiting, since: now},
 		control:   controlState{mu: &l.mu, offered: a.Identity, assigned: a.Epoch},
 		opening:   openingState{mu: &l.mu, marker: -1},
+		shift:     shiftState{mu: &l.mu},
 		fetch:     fetchState{mu: &l.mu, maxBytes: flow.LaneFetch, idleAt: -1, replica: replicaState{broker: -1}},
 		source:    sourceState{mu: &l.mu, readUncommitted: m.opt.ReadUncommitted, start: -1, stable: -1, end: -1},
 		prepare:   prepareState{mu: &l.mu},
@@ -87,7 +90,9 @@ func (l *lane) resetLocked(o offsetsync.Opening) {
 	if o.Continued && o.Origin.Count > l.landing.cursor.Count { // another writer was faster, which explains the errors
 		l.send.sequenceErrors = 0
 	}
-	l.opening.resetLocked(o, l.m.now())
+	l.opening.resetLocked(o)
+	l.dense.resetLocked(o, l.m.now())
+	l.shift.resetLocked()
 	l.fetch.resetLocked(o.Origin, l.m.now())
 	l.prepare.resetLocked(o.Origin, o.Epochs)
 	l.plan.resetLocked(len(o.Epochs))

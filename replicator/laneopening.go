@@ -2,7 +2,6 @@ package replicator
 
 import (
 	"sync"
-	"time"
 
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -19,14 +18,6 @@ type openingState struct {
 	dstEpoch int32   // the target's leader epoch up to which its log has been verified
 	prior    []int64 // producer ids whose source batches are skipped after a failback; see offsetsync.Prior
 
-	at               time.Time        // when the lane began to copy in it, or last filled a hole
-	dense, continued bool             // as in offsetsync.Opening
-	fallback         model.ShiftCause // why the next opening fills no holes
-	hole             model.ShiftCause // the opening has ended at a hole of this kind, so the next one is ordinary
-	holeSeals        int              // how often an opening of this process has
-
-	unusedSeal *unusedSeal
-
 	groups       int    // how many calls of opener.open are working on the lane
 	termAbove    uint64 // the next opening needs a term above this one; 0: any
 	rejectedSize int32  // a batch of this size was rejected, so read the topic's limits first; 0: none was
@@ -36,15 +27,9 @@ type openingState struct {
 }
 
 // resetLocked makes o the current opening, and clears the conditions that it has met.
-func (s *openingState) resetLocked(o offsetsync.Opening, now time.Time) {
+func (s *openingState) resetLocked(o offsetsync.Opening) {
 	s.n = o.N
 	s.term = o.Term
-	s.at = now
-	s.dense = o.Dense
-	s.continued = o.Continued
-	s.fallback = ""
-	s.unusedSeal = nil
-	s.hole = ""
 	s.local = true
 	s.termAbove = 0
 	s.checkOwner = false

@@ -249,11 +249,11 @@ func (l *lane) proceedLocked() {
 			l.queueLocked(l.m.opener.repairQ)
 		}
 	case phaseReopenDue, phaseFenced:
-		if !l.opening.dense || l.phase == phaseFenced {
+		if !l.dense.active || l.phase == phaseFenced {
 			l.opening.unsealed = true
 			l.opening.termAbove = l.opening.term.N
 		}
-		l.opening.checkOwner = l.phase == phaseFenced || l.opening.dense
+		l.opening.checkOwner = l.phase == phaseFenced || l.dense.active
 		l.dropBuffersLocked()
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
 		l.queueLocked(l.m.opener.openQ)

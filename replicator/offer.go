@@ -152,7 +152,7 @@ func (m *Manager) noticeOtherWorker(l *lane, v *offsetsync.View) {
 	}
 	switch {
 	case l.phase != phaseCopying || l.departure != nil:
-	case l.opening.dense: // the other worker may have stayed in the term
+	case l.dense.active: // the other worker may have stayed in the term
 		l.reopenLocked()
 	default:
 		l.markFencedLocked()

@@ -101,8 +101,8 @@ type entry struct {
 	lastPadding  offsetsync.Opening  // the lane's newest opening if that is for padding, of whichever mirror
 	padding      *offsetsync.Opening // lastPadding, if the mirror holds nothing else. It is complete, unless sealsPadding is set.
 	sealsPadding bool
-	hole         model.ShiftCause // see openingState.hole
-	fallback     model.ShiftCause // see openingState.fallback
+	hole         model.ShiftCause // see shiftState.hole
+	fallback     model.ShiftCause // see shiftState.fallback
 	unusedSeal   *unusedSeal
 	foreign      bool // the recovery found another producer's records
 }
@@ -232,8 +232,8 @@ func (op *opener) entries(lanes []*lane) (es []*entry) {
 		l.mu.Lock()
 		if l.mayOpenLocked() {
 			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), termAbove: max(l.opening.termAbove, above), newTopic: l.newTopic,
-				intent: l.control.intent, fenced: l.opening.checkOwner, hole: l.opening.hole, fallback: l.opening.fallback,
-				unusedSeal: l.opening.unusedSeal, marker: -1})
+				intent: l.control.intent, fenced: l.opening.checkOwner, hole: l.shift.hole, fallback: l.shift.fallback,
+				unusedSeal: l.shift.unusedSeal, marker: -1})
 			l.opening.groups++
 		}
 		l.mu.Unlock()

@@ -55,7 +55,7 @@ func (ps *preparers) prepareChunk(l *lane) bool {
 	l.prepare.chunks = withoutFirst(l.prepare.chunks)
 	l.prepare.running = true
 	w := &batchBuilder{lane: l, term: l.opening.term, at: l.prepare.at, limits: ps.limitsNow(l.limits), codecs: ps.codecs,
-		chunk: c, singlyTo: l.prepare.singlyTo, prior: l.opening.prior, dense: l.opening.dense, fills: l.holes.fills,
+		chunk: c, singlyTo: l.prepare.singlyTo, prior: l.opening.prior, dense: l.dense.active, fills: l.holes.fills,
 		matchesSeals: l.matchesSealsLocked(), dstBase: l.landing.cursor.Dst - l.landing.cursor.Count}
 	w.run = l.rules.newRunLocked(&ps.kept)
 	w.stop = l.stopAt.cutter()

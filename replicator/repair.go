@@ -89,7 +89,7 @@ func (l *lane) settleByHeader(h batch.Header, t model.Term) error {
 	if h.Next() <= l.landing.cursor.Dst {
 		return nil // a repair at another broker has settled it meanwhile
 	}
-	if l.opening.continued {
+	if l.dense.continued {
 		return errOtherWriter
 	}
 	switch skipped := l.send.sentBeforeLocked(h); {

@@ -15,6 +15,28 @@ import (
 
 // This file keeps the seals of a link that preserves offsets from shifting them, and notes why they are shifted anyway.
 
+// shiftState is what the lane's next opening must know to keep its offsets equal, or to say why they differ.
+type shiftState struct {
+	mu *sync.Mutex // lane.mu
+
+	hole       model.ShiftCause // the opening has ended at a hole of this kind, so the next one is ordinary
+	fallback   model.ShiftCause // why the next opening fills no holes
+	unusedSeal *unusedSeal
+}
+
+// resetLocked clears what a new opening has used.
+func (s *shiftState) resetLocked() {
+	s.hole = ""
+	s.fallback = ""
+	s.unusedSeal = nil
+}
+
+func (s *shiftState) keepSeal(seal *unusedSeal) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unusedSeal = seal
+}
+
 // confirmSealsNeeded queues the lanes again that another worker has opened since their state was read, and returns the others.
 func (op *opener) confirmSealsNeeded(ctx context.Context, es []*entry) []*entry {
 	if !op.opt.PreserveOffsets {
@@ -54,9 +76,7 @@ type unusedSeal struct {
 }
 
 func (e *entry) keepSeal() {
-	e.lane.mu.Lock()
-	defer e.lane.mu.Unlock()
-	e.lane.opening.unusedSeal = &unusedSeal{e.sealed, e.part, e.term, e.state.Opening.Nonce}
+	e.lane.shift.keepSeal(&unusedSeal{e.sealed, e.part, e.term, e.state.Opening.Nonce})
 }
 
 // endsInSeal reports whether the mirror's last batch is an unused seal of term t, and no election can have replaced it.

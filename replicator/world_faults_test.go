@@ -95,7 +95,7 @@ func (w *world) mutate(p *proc) {
 				l.send.acknowledged, l.send.lastTS = true, w.now.UnixMilli()
 			}
 		case faultHolePassed:
-			l.opening.dense = false
+			l.dense.active = false
 		case faultPlanNotDurable:
 			l.plan.durable = 1 << 30
 		case faultOldSentAgain:

@@ -203,6 +203,6 @@ func (w *world) hasDelayedBatch(i int) bool {
 	t := w.targets[i]
 	return slices.ContainsFunc(w.alive(true), func(p *proc) bool {
 		l := p.lane(i)
-		return l != nil && (l.padding.Load() || t.padded && p.has("enter") || l.phase.open() && l.opening.continued && t.delayedTo > l.landing.cursor.Dst)
+		return l != nil && (l.padding.Load() || t.padded && p.has("enter") || l.phase.open() && l.dense.continued && t.delayedTo > l.landing.cursor.Dst)
 	})
 }

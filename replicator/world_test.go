@@ -297,7 +297,7 @@ func (c *conn) handle() {
 	case r.err != nil || r.lane == nil:
 	case r.t.end == end && w.fault != faultDuplicateTrusted:
 		r.appendTime = r.o.maxTS
-		if r.lane.opening.continued {
+		if r.lane.dense.continued {
 			w.reach("duplicate of another writer")
 		}
 	case !slices.Contains(c.p.conns, c):
