@@ -229,7 +229,7 @@ func (ps *preparers) finishRunLocked(l *lane, w *batchBuilder) {
 	c.waitedTo = run.waitsFor.Offset + 1
 	c.buf = c.buf.hold()
 	l.prepare.chunks = slices.Insert(l.prepare.chunks, 0, c)
-	l.addBufferedLocked(int64(len(c.raw)))
+	l.load.addLocked(int64(len(c.raw)), l.fetch.via)
 	r := *run.waitsFor
 	ps.spawn(func(ctx context.Context) { ps.awaitSchema(ctx, l, c.gen, r) })
 }

@@ -47,7 +47,7 @@ func numbered(from, to int) (values []string) {
 func newRuledLane(t *testing.T, set *rules.Set) (*lane, *sender) {
 	t.Helper()
 	_, l, s := newOpenLane(t)
-	l.setRulesLocked(chooseRules(set, "orders", false))
+	l.rules = l.rules.withRulesLocked(chooseRules(set, "orders", false))
 	return l, s
 }
 

@@ -29,13 +29,13 @@ type loadState struct {
 // initialBytesPerOffset is the estimate before the first fetch response.
 const initialBytesPerOffset = 1 << 10
 
-// addBufferedLocked changes the bytes that the lane buffers, and wakes its fetcher when it has room again.
-func (l *lane) addBufferedLocked(change int64) {
-	l.load.buffered += change
-	l.m.load.Held.Add(change)
-	if l.load.wasFull && !l.load.fullLocked() && l.fetch.via != nil {
-		l.load.wasFull = false
-		l.fetch.via.signal()
+// addLocked changes the bytes that the lane buffers, and wakes its fetcher, if it has one, when it has room again.
+func (s *loadState) addLocked(change int64, via *fetcher) {
+	s.buffered += change
+	s.link.Held.Add(change)
+	if s.wasFull && !s.fullLocked() && via != nil {
+		s.wasFull = false
+		via.signal()
 	}
 }
 

@@ -77,7 +77,7 @@ func (bq *brokerQueues) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
 	bq.mu.Unlock()
 	if !ok {
 		bq.lookUpUnsealed(l)
-		if reason, detail := l.missingLeader(bq.dstLeaders, l.dstPart(), "target"); detail != "" {
+		if reason, detail := l.fault.missingLeader(bq.dstLeaders, l.dstPart(), "target"); detail != "" {
 			l.noteFault(reason, detail)
 		}
 	}

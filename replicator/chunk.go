@@ -95,7 +95,7 @@ func (l *lane) accept(c chunk) {
 	l.fetch.errors, l.fetch.corrupt = 0, 0
 	l.prepare.chunks = append(l.prepare.chunks, c)
 	size := int64(len(c.raw))
-	l.addBufferedLocked(size)
+	l.load.addLocked(size, l.fetch.via)
 	l.load.bytesPerOffset = max(1, size/(next-l.fetch.next))
 	l.fetch.next, l.fetch.epoch = next, epoch
 	l.names.noteFetchedLocked(c.last)
@@ -119,10 +119,14 @@ func (l *lane) noteFetchResponse(start, stable, end int64, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fetch.respondedAt = now
+	var unblocked bool
 	if l.fetch.replica.inUse {
-		l.raiseSourceOffsetsLocked(start, stable, end, now)
+		unblocked = l.source.raiseLocked(start, stable, end, now)
 	} else {
-		l.setSourceOffsetsLocked(start, stable, end, now)
+		unblocked = l.source.setLocked(start, stable, end, now)
+	}
+	if unblocked {
+		l.endTxnFaultLocked(now)
 	}
 	if l.fault.atSource && l.phase == phaseCopying {
 		l.clearFaultLocked(now)

@@ -227,7 +227,7 @@ func (dr *drainer) makeDense(context.Context) {
 		l.mu.Lock()
 		equal := l.landing.cursor.Src == l.landing.cursor.Dst
 		plain := l.holes.fills && !l.source.transactional
-		if equal && l.runningLocked() && !l.inDoubtLocked() && l.dense.dueLocked(plain, dr.now()) {
+		if equal && l.runningLocked() && !l.send.inDoubtLocked(l.landing.cursor) && l.dense.dueLocked(plain, dr.now()) {
 			l.departLocked(d)
 			draining = append(draining, l)
 		}

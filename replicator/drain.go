@@ -178,7 +178,7 @@ func (dr *drainer) drained() bool {
 	for _, l := range dr.all() {
 		l.mu.Lock()
 		// Waiting cannot resolve a batch in doubt, because a draining lane does not send it again.
-		needsSeal := l.inDoubtLocked() && len(l.send.inflight) == 0 && l.phase == phaseCopying
+		needsSeal := l.send.inDoubtLocked(l.landing.cursor) && len(l.send.inflight) == 0 && l.phase == phaseCopying
 		busy := l.phase.open() && !l.drainedLocked() && !needsSeal
 		l.mu.Unlock()
 		if busy {

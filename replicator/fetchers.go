@@ -40,7 +40,7 @@ func (fs *fetchers) place(l *lane) {
 	}
 	leader, ok := fs.srcLeaders.Lookup(l.srcPart())
 	if !ok {
-		if reason, detail := l.missingLeader(fs.srcLeaders, l.srcPart(), "source"); detail != "" {
+		if reason, detail := l.fault.missingLeader(fs.srcLeaders, l.srcPart(), "source"); detail != "" {
 			l.noteSourceFault(reason, detail)
 		}
 		return

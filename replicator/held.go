@@ -124,7 +124,7 @@ func (l *lane) releaseHeldLocked(limit int64) bool {
 	queued := len(l.send.queue)
 	l.send.queue = l.send.cut.releaseLocked(l.send.queue, limit)
 	for _, o := range l.send.queue[queued:] {
-		l.addBufferedLocked(o.size())
+		l.load.addLocked(o.size(), l.fetch.via)
 	}
 	return len(l.send.queue) > queued
 }

@@ -236,25 +236,7 @@ func (l *lane) fetchingLocked(now time.Time) bool {
 func (l *lane) setSourceOffsets(start, stable, end int64, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.setSourceOffsetsLocked(start, stable, end, now)
-}
-
-// setSourceOffsetsLocked also tracks since when an open transaction has held the last stable offset, to detect hanging ones.
-// The time during which the partition was idle before that transaction does not count.
-func (l *lane) setSourceOffsetsLocked(start, stable, end int64, now time.Time) {
-	nothingWaited := l.source.stable >= l.source.end
-	l.source.start = start
-	l.source.end = end
-	l.source.updatedAt = now
-	if stable < 0 {
-		stable = end
+	if l.source.setLocked(start, stable, end, now) {
+		l.endTxnFaultLocked(now)
 	}
-	if stable != l.source.stable || stable >= end || nothingWaited {
-		l.source.stableAt = now
-		if l.fault.hangingTxn && l.phase.open() {
-			l.clearFaultLocked(now)
-		}
-	}
-	l.source.stable = stable
-	l.source.points.add(l.source.readableLocked(), now)
 }

@@ -56,6 +56,7 @@ func newLane(m *Manager, a Assignment, now time.Time) *lane {
 		m:          m,
 
 		lifecycle: lifecycle{mu: &l.mu, state: model.StateWaiting, since: now},
+		fault:     faultState{mu: &l.mu},
 		control:   controlState{mu: &l.mu, offered: a.Identity, assigned: a.Epoch},
 		opening:   openingState{mu: &l.mu, marker: -1},
 		shift:     shiftState{mu: &l.mu},
@@ -78,7 +79,7 @@ func (l *lane) dropBuffersLocked() {
 	l.releaseHeldLocked(math.MaxInt64)
 	l.send.dropLocked()
 	l.plan.pending = nil
-	l.addBufferedLocked(-l.load.buffered)
+	l.load.addLocked(-l.load.buffered, l.fetch.via)
 	l.fetch.idleAt = -1
 	l.updateBusyLocked()
 }

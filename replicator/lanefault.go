@@ -1,6 +1,7 @@
 package replicator
 
 import (
+	"sync"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -12,6 +13,8 @@ const retryingAfter = 10 * time.Second
 
 // faultState is an error that the lane retries.
 type faultState struct {
+	mu *sync.Mutex // lane.mu
+
 	since      time.Time // zero while there is no error
 	cause      refusal
 	attempts   int  // failed attempts to open or repair the lane
@@ -48,6 +51,21 @@ func (s *faultState) causeLocked(belowMinISR string) (model.Reason, string) {
 	}
 }
 
+// missingLeader returns why Lookup gives no leader for one of the lane's partitions. It returns "" if the leader is only being
+// looked up again after a fault, which names the real cause.
+func (s *faultState) missingLeader(leaders *kafka.Leaders, p kafka.Part, side string) (model.Reason, string) {
+	if err := leaders.Missing(p); err != nil {
+		_, reason := kafka.Classify(err)
+		return reason, err.Error()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.activeLocked() {
+		return model.ReasonNone, ""
+	}
+	return model.ReasonLeaderUnavailable, "waiting for the " + side + " cluster to name the partition's leader"
+}
+
 // clearFaultLocked ends a fault, and shows the lane as copying, draining or finished.
 func (l *lane) clearFaultLocked(now time.Time) {
 	l.fault.clearLocked()
@@ -81,6 +99,13 @@ func (l *lane) endStateFaultLocked() {
 func (l *lane) endLeaderFaultLocked() {
 	if r := l.idleFaultLocked(); r != model.ReasonNone && r != model.ReasonStateTopic && r != model.ReasonRegistry {
 		l.clearFaultLocked(l.m.now())
+	}
+}
+
+// endTxnFaultLocked ends the fault of a hanging transaction, once that no longer holds the last stable offset.
+func (l *lane) endTxnFaultLocked(now time.Time) {
+	if l.fault.hangingTxn && l.phase.open() {
+		l.clearFaultLocked(now)
 	}
 }
 
@@ -140,19 +165,4 @@ func (l *lane) noteFault(r model.Reason, detail string) {
 	if l.phase.active() && !l.control.awaitsTopicLocked() {
 		l.noteFaultLocked(r, detail, l.m.now())
 	}
-}
-
-// missingLeader returns why Lookup gives no leader for one of the lane's partitions. It returns "" if the leader is only being
-// looked up again after a fault, which names the real cause.
-func (l *lane) missingLeader(leaders *kafka.Leaders, p kafka.Part, side string) (model.Reason, string) {
-	if err := leaders.Missing(p); err != nil {
-		_, reason := kafka.Classify(err)
-		return reason, err.Error()
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.fault.activeLocked() {
-		return model.ReasonNone, ""
-	}
-	return model.ReasonLeaderUnavailable, "waiting for the " + side + " cluster to name the partition's leader"
 }

@@ -30,3 +30,14 @@ func (s *planState) storedLocked(p planWrite) {
 	s.epochsDurable = p.epochsN
 	s.awaitedSince = time.Time{}
 }
+
+// coversLocked reports whether the jumps and leader epochs of a batch are durable. epochs is prepareState.at.epochs.
+func (s *planState) coversLocked(o *outgoing, epochs []model.EpochStart) bool {
+	unstored := epochs[s.epochsDurable:]
+	return o.needPlan <= s.durable && (len(unstored) == 0 || o.srcTo <= unstored[0].Src)
+}
+
+// holdsBackLocked reports whether a batch waits longer for the plan than an earlier one. The jumps of one chunk are stored together.
+func (s *planState) holdsBackLocked(o, earlier *outgoing, epochs []model.EpochStart) bool {
+	return !s.coversLocked(o, epochs) && (s.coversLocked(earlier, epochs) || !o.fetched.Equal(earlier.fetched))
+}

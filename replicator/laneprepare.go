@@ -33,6 +33,11 @@ func (s *prepareState) dropLocked() {
 	s.refusal = nil
 }
 
+// epochsBelowLocked returns the leader epochs of what was copied below a cursor; preparation is ahead of it.
+func (s *prepareState) epochsBelowLocked(cursor model.Cursor) []model.EpochStart {
+	return model.EpochsBelow(s.at.epochs, cursor.Src)
+}
+
 func (s *prepareState) hasChunks() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

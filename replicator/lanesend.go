@@ -64,6 +64,17 @@ func (s *sendState) countErrorsAtLocked(srcNext int64) {
 	}
 }
 
+// countServerErrorLocked counts UNKNOWN_SERVER_ERRORs at one offset, which is a broker's response to a batch that it cannot
+// decompress. After several it returns true: the batch is then decoded here, and the lane stops as corrupt if that fails.
+func (s *sendState) countServerErrorLocked(srcNext int64) bool {
+	s.countErrorsAtLocked(srcNext)
+	s.serverErrors++
+	return s.serverErrors >= corruptTries
+}
+
+// inDoubtLocked reports whether a batch with an unknown outcome may still be written: one that the cursor has not passed.
+func (s *sendState) inDoubtLocked(cursor model.Cursor) bool { return cursor.Count < s.inDoubtTo }
+
 // acknowledgeLocked opens the window and resets the error counts, after the target has written a batch.
 func (s *sendState) acknowledgeLocked(o *outgoing) {
 	s.acknowledged = true

@@ -30,6 +30,41 @@ func (s *sourceState) readableLocked() int64 {
 	return s.stable
 }
 
+// setLocked records the log start offset, last stable offset and high watermark. It also tracks since when an open transaction has
+// held the last stable offset, to detect hanging ones, and reports whether that time starts over. The time during which the
+// partition was idle before that transaction does not count.
+func (s *sourceState) setLocked(start, stable, end int64, now time.Time) (unblocked bool) {
+	if stable < 0 {
+		stable = end
+	}
+	nothingWaited := s.stable >= s.end
+	unblocked = stable != s.stable || stable >= end || nothingWaited
+	if unblocked {
+		s.stableAt = now
+	}
+	s.start = start
+	s.stable = stable
+	s.end = end
+	s.updatedAt = now
+	s.points.add(s.readableLocked(), now)
+	return unblocked
+}
+
+// raiseLocked is setLocked for a follower's offsets. A follower may lag, so they never lower the known offsets, and do not
+// count as a fresh report (updatedAt).
+func (s *sourceState) raiseLocked(start, stable, end int64, now time.Time) (unblocked bool) {
+	if s.end < 0 {
+		return false
+	}
+	if stable < 0 {
+		stable = end
+	}
+	updatedAt := s.updatedAt
+	unblocked = s.setLocked(max(s.start, start), max(s.stable, stable), max(s.end, end), now)
+	s.updatedAt = updatedAt
+	return unblocked
+}
+
 func (s *sourceState) age(src int64, now time.Time) (time.Duration, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

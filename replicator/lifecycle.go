@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/orders"
@@ -105,7 +106,7 @@ func (l *lane) atRestLocked() bool {
 // drainedLocked reports whether every produce request and plan write has a response, so that nothing can be written later.
 func (l *lane) drainedLocked() bool {
 	return l.draining && l.phase == phaseCopying && !l.awaitsResponseLocked() && len(l.send.failed) == 0 && l.plan.writes == 0 &&
-		!l.prepare.running && !l.inDoubtLocked()
+		!l.prepare.running && !l.send.inDoubtLocked(l.landing.cursor)
 }
 
 func (lc *lifecycle) currentPhase() phase {
@@ -301,7 +302,7 @@ func (l *lane) stopQuietly(r model.Reason, detail string) {
 // next start needs no seal.
 func (l *lane) finishStopLocked() {
 	l.phase = phaseStopped
-	l.landing.exact = l.opening.local && !l.inDoubtLocked() && l.plan.writes == 0 && cleanReason(l.reason)
+	l.landing.exact = l.opening.local && !l.send.inDoubtLocked(l.landing.cursor) && l.plan.writes == 0 && cleanReason(l.reason)
 	l.dropBuffersLocked()
 }
 
@@ -333,7 +334,7 @@ func (lc *lifecycle) restartAfterDrainLocked() { lc.restartAfterDrain = true }
 func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.departure == d && d.state == model.StateClosed && l.repairsMissingMirrorLocked() {
+	if l.departure == d && d.state == model.StateClosed && l.repairsMissingMirrorLocked(l.m.dstLeaders, l.dstPart()) {
 		l.stopLocked(model.ReasonTargetLost, "the target partition does not exist any more")
 	}
 	switch {
@@ -353,8 +354,8 @@ func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
 
 // repairsMissingMirrorLocked reports whether a repair has long been waiting for a partition that the target does not have. Topic sync
 // stops such a lane only while the link selects its topic.
-func (l *lane) repairsMissingMirrorLocked() bool {
-	return l.phase == phaseRepairing && l.retryingLocked() && errors.Is(l.m.dstLeaders.Missing(l.dstPart()), kerr.UnknownTopicOrPartition)
+func (lc *lifecycle) repairsMissingMirrorLocked(leaders *kafka.Leaders, mirror kafka.Part) bool {
+	return lc.phase == phaseRepairing && lc.retryingLocked() && errors.Is(leaders.Missing(mirror), kerr.UnknownTopicOrPartition)
 }
 
 // errReleased is the outcome of an operator's command for a lane that was released first.

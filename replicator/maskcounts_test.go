@@ -35,7 +35,7 @@ func TestMaskCounts_FollowTheirMasksThroughReloads(t *testing.T) {
 	feedValues(t, l, values[:2])
 	want := model.MaskCounts{{Mask: "value.c", Checked: 1, Matched: 1}, {Mask: "value.b", Checked: 3, Matched: 1}, {Mask: "value.a", Checked: 3, Matched: 3}}
 	for i, optional := range []bool{false, true} { // the second time, the last record is fetched again
-		l.setRulesLocked(chooseRules(removing(t, optional, "value.c", "value.b", "value.a"), "orders", false))
+		l.rules = l.rules.withRulesLocked(chooseRules(removing(t, optional, "value.c", "value.b", "value.a"), "orders", false))
 		l.begin(offsetsync.Opening{N: uint64(2 + i), Term: testTerm, Origin: model.Cursor{Src: 102, SrcEpoch: -1}})
 		feedValues(t, l, values)
 		if got := l.status(l.m.now()).Rules.Masks; !slices.Equal(got, want) {

@@ -111,7 +111,7 @@ func (ms *mergers) mergeFrontLocked(l *lane) bool {
 // the first.
 func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
 	n := l.fittingLocked(rule, l.send.queue)
-	for n > 0 && l.holdsBackLocked(l.send.queue[n-1], l.send.queue[0]) {
+	for n > 0 && l.plan.holdsBackLocked(l.send.queue[n-1], l.send.queue[0], l.prepare.at.epochs) {
 		n--
 	}
 	if n < 2 {
@@ -121,11 +121,6 @@ func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
 	clear(l.send.queue[:n-1])
 	l.send.queue = l.send.queue[n-1:]
 	return true
-}
-
-// holdsBackLocked reports whether a batch waits longer for the plan than an earlier one. The jumps of one chunk are stored together.
-func (l *lane) holdsBackLocked(o, earlier *outgoing) bool {
-	return !l.plannedLocked(o) && (l.plannedLocked(earlier) || !o.fetched.Equal(earlier.fetched))
 }
 
 // spanning returns an outgoing without bytes for the records of consecutive batches.
@@ -253,6 +248,6 @@ func (ms *mergers) replaceLocked(l *lane, parts []*outgoing, raw []byte) *outgoi
 		change -= p.size()
 		p.drop()
 	}
-	l.addBufferedLocked(change)
+	l.load.addLocked(change, l.fetch.via)
 	return o
 }

@@ -111,7 +111,7 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 	for _, o := range ready {
 		change += o.size()
 	}
-	l.addBufferedLocked(change)
+	l.load.addLocked(change, l.fetch.via)
 	if w.run != nil {
 		l.m.preparers.finishRunLocked(l, w)
 	}

@@ -129,7 +129,9 @@ func (fs *fetchers) checkReplica(l *lane, readable int64, now time.Time) (leave 
 			s.stable = max(s.stable, readable)
 		}
 		// The follower may have reported higher offsets since the request. A truncation comes with another leader.
-		l.setSourceOffsetsLocked(s.start, s.stable, max(s.end, readable), now)
+		if l.source.setLocked(s.start, s.stable, max(s.end, readable), now) {
+			l.endTxnFaultLocked(now)
+		}
 	}
 	switch {
 	case r.broker < 0:
@@ -141,16 +143,4 @@ func (fs *fetchers) checkReplica(l *lane, readable int64, now time.Time) (leave 
 		fs.leaveReplicaLocked(l, "the follower does not send records that the leader has")
 	}
 	return r.broker < 0 || now.Sub(r.since) >= replicaFor
-}
-
-// raiseSourceOffsetsLocked records a follower's offsets. A follower may lag, so they never lower the known offsets, and do not
-// count as a fresh report (updatedAt).
-func (l *lane) raiseSourceOffsetsLocked(start, stable, end int64, now time.Time) {
-	if s := l.source; s.end >= 0 {
-		if stable < 0 {
-			stable = end
-		}
-		l.setSourceOffsetsLocked(max(s.start, start), max(s.stable, stable), max(s.end, end), now)
-		l.source.updatedAt = s.updatedAt
-	}
 }

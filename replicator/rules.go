@@ -127,20 +127,22 @@ func describeError(cluster string, err error) error {
 func (l *lane) refuseRules(r laneRules) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.setRulesLocked(r)
+	l.rules = l.rules.withRulesLocked(r)
 	l.stopLocked(model.ReasonRules, r.refused)
 }
 
-func (l *lane) setRulesLocked(r laneRules) {
-	if l.rules == nil {
-		l.rules = new(ruleState)
+// withRulesLocked sets the rules and returns s, or a new state if s is nil.
+func (s *ruleState) withRulesLocked(r laneRules) *ruleState {
+	if s == nil {
+		s = new(ruleState)
 	}
-	if l.rules.topic.Fingerprint() != r.topic.Fingerprint() {
-		l.rules.countedTo = 0
-		l.rules.counts.Entries = nil
+	if s.topic.Fingerprint() != r.topic.Fingerprint() {
+		s.countedTo = 0
+		s.counts.Entries = nil
 	}
-	l.rules.laneRules = r
-	l.rules.counts.Masks = r.topic.MaskCounts(l.rules.counts.Masks)
+	s.laneRules = r
+	s.counts.Masks = r.topic.MaskCounts(s.counts.Masks)
+	return s
 }
 
 // beginRules sets the rules of an entry's opening, which is stored.
@@ -156,7 +158,7 @@ func (op *opener) beginRules(e *entry) {
 	if l.rules == nil && e.rules.topic == nil && olderEnd == 0 {
 		return
 	}
-	l.setRulesLocked(e.rules)
+	l.rules = l.rules.withRulesLocked(e.rules)
 	l.rules.olderEnd = olderEnd
 	if e.repositioned {
 		l.rules.countedTo = 0

@@ -67,7 +67,7 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 	l.target.end = max(l.target.end, l.landing.cursor.Dst)
 	l.send.acknowledgeLocked(o)
 	l.target.belowMinISR = ""
-	l.addBufferedLocked(-o.size())
+	l.load.addLocked(-o.size(), l.fetch.via)
 	l.m.senders.delay.Observe(l.m.now().Sub(o.fetched).Seconds())
 	o.drop()
 	if l.phase.open() && (l.state != model.StateCopying || l.fault.activeLocked()) {
@@ -123,7 +123,8 @@ func (l *lane) handleOtherErrorLocked(o *outgoing, err error, detail string) {
 		}
 	}
 	switch {
-	case action == kafka.Stop && rejectedForOneRecord(err) && o.n > 1, errors.Is(err, kerr.UnknownServerError) && l.countServerErrorLocked(o):
+	case action == kafka.Stop && rejectedForOneRecord(err) && o.n > 1,
+		errors.Is(err, kerr.UnknownServerError) && l.send.countServerErrorLocked(l.landing.cursor.Src) && o.srcTo > l.prepare.singlyTo:
 		l.prepare.singlyTo = o.srcTo
 		l.needReopenLocked()
 		return
@@ -150,14 +151,6 @@ func (l *lane) handleOtherErrorLocked(o *outgoing, err error, detail string) {
 // only that one is rejected, so an operator's skip loses no other.
 func rejectedForOneRecord(err error) bool {
 	return errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord)
-}
-
-// countServerErrorLocked counts UNKNOWN_SERVER_ERRORs at one offset, which is a broker's response to a batch that it cannot
-// decompress. After several it returns true: the batch is then decoded here, and the lane stops as corrupt if that fails.
-func (l *lane) countServerErrorLocked(o *outgoing) bool {
-	l.send.countErrorsAtLocked(l.landing.cursor.Src)
-	l.send.serverErrors++
-	return l.send.serverErrors >= corruptTries && o.srcTo > l.prepare.singlyTo
 }
 
 // sequenceTries is after how many sequence errors in a row even a dense lane is sealed.
@@ -222,9 +215,6 @@ func (l *lane) queueLocked(q *queue) {
 	}
 	l.m.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
 }
-
-// inDoubtLocked reports whether a batch with an unknown outcome may still be written: one that the cursor has not passed.
-func (l *lane) inDoubtLocked() bool { return l.landing.cursor.Count < l.send.inDoubtTo }
 
 // cleanReason reports whether a lane that stopped for this reason still knows for certain what it copied.
 func cleanReason(r model.Reason) bool {

@@ -130,7 +130,7 @@ func (l *lane) takePlan() planWrite {
 	if len(epochs) > l.plan.epochsTaken && l.phase.open() {
 		// A recovery may end anywhere from the cursor on, so only older epochs may be left out.
 		ahead := slices.DeleteFunc(slices.Clone(epochs), func(e model.EpochStart) bool { return e.Src < l.landing.cursor.Src })
-		p.epochs = append(l.epochsLocked(), ahead...)
+		p.epochs = append(l.prepare.epochsBelowLocked(l.landing.cursor), ahead...)
 	}
 	l.plan.pending = nil
 	l.plan.epochsTaken = len(epochs)
@@ -153,15 +153,9 @@ func (l *lane) planStored(p planWrite) {
 	l.proceedLocked()
 }
 
-// plannedLocked reports whether the jumps and leader epochs of a batch are durable.
-func (l *lane) plannedLocked(o *outgoing) bool {
-	unstored := l.prepare.at.epochs[l.plan.epochsDurable:]
-	return o.needPlan <= l.plan.durable && (len(unstored) == 0 || o.srcTo <= unstored[0].Src)
-}
-
 // waitsForPlanLocked reports whether the next batch waits for a write to the state topic.
 func (l *lane) waitsForPlanLocked() bool {
-	return len(l.send.queue) > 0 && !l.plannedLocked(l.send.queue[0])
+	return len(l.send.queue) > 0 && !l.plan.coversLocked(l.send.queue[0], l.prepare.at.epochs)
 }
 
 // flushEvery is how often changed cursors are stored. A stored cursor is only a lower bound that saves reading.
@@ -273,7 +267,7 @@ func (l *lane) progress(clean bool) (offsetsync.Progress, bool) {
 		return offsetsync.Progress{}, false
 	}
 	return offsetsync.Progress{Lane: l.id, Opening: l.opening.n, Cursor: l.landing.cursor, Clean: clean,
-		Landings: append([]model.Landing(nil), l.landing.unsaved...), Epochs: l.epochsLocked(), CaughtUp: caughtUp}, true
+		Landings: append([]model.Landing(nil), l.landing.unsaved...), Epochs: l.prepare.epochsBelowLocked(l.landing.cursor), CaughtUp: caughtUp}, true
 }
 
 // progressStored records that progress is durable.

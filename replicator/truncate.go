@@ -47,7 +47,7 @@ func (e *entry) known(at model.Cursor) recovery.Known {
 	l, st := e.lane, e.state
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c, epochs := l.landing.cursor, l.epochsLocked()
+	c, epochs := l.landing.cursor, l.prepare.epochsBelowLocked(l.landing.cursor)
 	if l.opening.n != st.Opening.N || l.opening.term.N != st.Opening.Term.N || c.Count > at.Count || c.Count < st.Cursor.Count {
 		c, epochs = st.Cursor, st.Epochs
 	}
@@ -101,9 +101,4 @@ func (op *opener) reportTruncation(e *entry) {
 	op.log.Warn("the source was truncated; the lane continues with the new records", "topic", g.Lane.Topic, "partition", g.Lane.Partition,
 		"src_from", g.From, "src_to", g.To, "dst_from", g.DstFrom, "dst_to", g.DstTo, "records", e.truncation.Records,
 		"epoch_was", e.truncation.Fork.Last, "epoch", e.truncation.Fork.Leader)
-}
-
-// epochsLocked returns the leader epochs of what was copied below the cursor; preparation is ahead of it.
-func (l *lane) epochsLocked() []model.EpochStart {
-	return model.EpochsBelow(l.prepare.at.epochs, l.landing.cursor.Src)
 }
