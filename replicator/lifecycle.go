@@ -247,7 +247,7 @@ func (l *lane) proceedLocked() {
 		l.send.queue = append(l.send.failed, l.send.queue...)
 		l.send.failed = nil
 		if !l.recheck.queued { // otherwise the check queues it
-			l.queueLocked(l.m.opener.repairQ)
+			l.m.opener.queueLocked(l, l.m.opener.repairQ)
 		}
 	case phaseReopenDue, phaseFenced:
 		if !l.dense.active || l.phase == phaseFenced {
@@ -257,7 +257,7 @@ func (l *lane) proceedLocked() {
 		l.opening.checkOwner = l.phase == phaseFenced || l.dense.active
 		l.dropBuffersLocked()
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
-		l.queueLocked(l.m.opener.openQ)
+		l.m.opener.queueLocked(l, l.m.opener.openQ)
 	case phaseStopDue:
 		l.finishStopLocked()
 	case phaseWaiting, phaseOpening, phaseCopying, phaseRepairing, phaseStopped, phasePaused, phaseClosed:

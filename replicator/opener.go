@@ -38,6 +38,17 @@ type opener struct {
 	openQ, repairQ *queue
 }
 
+// queueLocked queues a lane for a repair or an opening. The first retry of a batch is immediate, as after a change of leader,
+// unless the target throttles the lane: each retry counts against the quota. Further ones back off.
+func (op *opener) queueLocked(l *lane, q *queue) {
+	throttled := l.send.failures > 0 && l.fault.cause.reason == model.ReasonThrottled
+	if l.send.failures <= 1 && !throttled || l.control.intent != nil {
+		q.push(l)
+		return
+	}
+	op.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
+}
+
 // retryLater queues a lane again for opening or repair, after a backoff.
 func (op *opener) retryLater(l *lane, r model.Reason, detail string) {
 	l.mu.Lock()

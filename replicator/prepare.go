@@ -70,7 +70,7 @@ func (ps *preparers) prepareChunk(l *lane) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.prepare.running = false
-	l.queuePreparedLocked(w)
+	ps.queuePreparedLocked(l, w)
 	c.buf.release()
 	return true
 }
@@ -99,7 +99,7 @@ func (w *batchBuilder) buildOrRefuse() {
 }
 
 // queuePreparedLocked queues the batches that a worker made of a chunk, unless the lane dropped its buffers meanwhile.
-func (l *lane) queuePreparedLocked(w *batchBuilder) {
+func (ps *preparers) queuePreparedLocked(l *lane, w *batchBuilder) {
 	if w.chunk.gen != l.gen {
 		for _, o := range w.out {
 			o.drop()
@@ -113,7 +113,7 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 	}
 	l.load.addLocked(change, l.fetch.via)
 	if w.run != nil {
-		l.m.preparers.finishRunLocked(l, w)
+		ps.finishRunLocked(l, w)
 	}
 	l.send.queue = append(l.send.queue, ready...)
 	l.prepare.at = w.at

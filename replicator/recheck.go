@@ -53,8 +53,8 @@ func (mc *mirrorChecks) awaitsRecheckLocked(l *lane, r model.Reason) bool {
 
 // handleRejectedLocked handles a record that the target rejected. After each check it is sent again unchanged, since only the leader
 // knows which configs it applies.
-func (l *lane) handleRejectedLocked(r model.Reason, next int64, detail string) {
-	if l.m.mirrors.awaitsRecheckLocked(l, r) {
+func (mc *mirrorChecks) handleRejectedLocked(l *lane, r model.Reason, next int64, detail string) {
+	if mc.awaitsRecheckLocked(l, r) {
 		l.needRepairLocked()
 		return
 	}

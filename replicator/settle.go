@@ -129,7 +129,7 @@ func (l *lane) handleOtherErrorLocked(o *outgoing, err error, detail string) {
 		l.needReopenLocked()
 		return
 	case action == kafka.Stop && rejectedForOneRecord(err):
-		l.handleRejectedLocked(reason, o.srcFrom+1, detail)
+		l.m.mirrors.handleRejectedLocked(l, reason, o.srcFrom+1, detail)
 		return
 	case action == kafka.Stop:
 		l.needStopLocked(reason, 0, detail)
@@ -176,7 +176,7 @@ func (l *lane) handleSequenceErrorLocked(detail string) {
 
 func (l *lane) handleTooLargeLocked(o *outgoing, code *kerr.Error) {
 	if o.n == 1 {
-		l.handleRejectedLocked(model.ReasonTooLarge, o.srcFrom+1, fmt.Sprintf("record at source offset %d takes %d bytes, more than the target accepts (%s)", o.srcFrom, len(o.raw), code.Message))
+		l.m.mirrors.handleRejectedLocked(l, model.ReasonTooLarge, o.srcFrom+1, fmt.Sprintf("record at source offset %d takes %d bytes, more than the target accepts (%s)", o.srcFrom, len(o.raw), code.Message))
 		return
 	}
 	// Batches are cut differently in a new opening.
@@ -203,17 +203,6 @@ func (l *lane) handleCorruptLocked(next int64, detail string) {
 		return
 	}
 	l.needReopenLocked()
-}
-
-// queueLocked queues the lane for a repair or an opening. The first retry of a batch is immediate, as after a change of leader,
-// unless the target throttles the lane: each retry counts against the quota. Further ones back off.
-func (l *lane) queueLocked(q *queue) {
-	throttled := l.send.failures > 0 && l.fault.cause.reason == model.ReasonThrottled
-	if l.send.failures <= 1 && !throttled || l.control.intent != nil {
-		q.push(l)
-		return
-	}
-	l.m.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
 }
 
 // cleanReason reports whether a lane that stopped for this reason still knows for certain what it copied.
