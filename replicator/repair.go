@@ -37,8 +37,8 @@ func (op *opener) repair(ctx context.Context, lanes []*lane) {
 }
 
 func (op *opener) repairLane(ctx context.Context, dst logread.Cluster, l *lane, p kafka.Part, end int64) {
-	from, term := l.repairStart()
-	for h, err := range logread.Headers(ctx, dst, p, from, end) {
+	tail := l.expectedTail()
+	for h, err := range logread.Headers(ctx, dst, p, tail.cursor.Dst, end) {
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			op.endRepair(l, err) // the batches were deleted, so only a recovery can find the cursor
 			return
@@ -47,19 +47,12 @@ func (op *opener) repairLane(ctx context.Context, dst logread.Cluster, l *lane, 
 			op.retryOrStop(l, "read what was written to the target", err)
 			return
 		}
-		if err := l.settleByHeader(h, term); err != nil {
+		if err := l.settleByHeader(h, tail.term); err != nil {
 			op.endRepair(l, err)
 			return
 		}
 	}
 	op.endRepair(l, nil)
-}
-
-// repairStart returns the target offset from which a repair must read, and the lane's term.
-func (l *lane) repairStart() (int64, model.Term) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.landing.cursor.Dst, l.opening.term
 }
 
 var (

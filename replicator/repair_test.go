@@ -83,7 +83,7 @@ func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	}
 	h.BaseOffset = 10
 	l.settle(o, -1, errors.New("connection cut"))
-	_, term := l.repairStart()
+	term := l.expectedTail().term
 	l.stop(model.ReasonRefused, "by an order")
 	next := testTerm
 	next.N, next.Epoch = next.N+1, next.Epoch+1
