@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -98,7 +99,26 @@ func TestHoles_YoungCompactedTopic(t *testing.T) {
 	s := newService(t, linkBetween(src, dst, []string{topic}, preserveOffsets)).start()
 	s.sameOffsets(src, dst, topic)
 	s.comparesEqual(src, topic)
+	s.resetsByTime(src, dst, topic)
 	s.stop()
+}
+
+// resetsByTime wants a reset on the mirror to find the source's offset for a time at which the target's broker stops at a marker.
+func (s *service) resetsByTime(src, dst *kafkatest.Cluster, topic string) {
+	s.t.Helper()
+	at := time.Now().Add(-30 * time.Minute).Truncate(time.Second)
+	listed := func(c *kafkatest.Cluster) int64 {
+		offsets, err := c.Kadm().ListOffsetsAfterMilli(s.t.Context(), at.UnixMilli(), topic)
+		if err = cmp.Or(err, offsets.Error()); err != nil {
+			s.t.Fatal(err)
+		}
+		return offsets[topic][0].Offset
+	}
+	group := groupName("time")
+	s.command("offsets", "reset", "--link", s.link(), "--group", group, "--topic", topic, "--to-datetime", at.Format(time.RFC3339), "--yes").want(s.t, 0)
+	if got, want, marker := committedAt(s.t, dst, group, topic, 0), listed(src), listed(dst); got != want || marker >= want {
+		s.t.Errorf("the reset gives offset %d, want the source's %d; the target's broker finds %d", got, want, marker)
+	}
 }
 
 func TestHoles_StartOfAMirrorWithoutPadding(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 )
 
@@ -67,12 +68,13 @@ func ledPartitions(lanes map[model.Lane]kafka.Part, meta kafka.Meta) []kafka.Par
 func (s *Standby) writtenSince(ctx context.Context, parts []kafka.Part, since time.Time) bool {
 	ctx, done := waiting.Optional(ctx, listTimeout)
 	defer done()
-	for _, o := range s.Dst.ListOffsets(ctx, parts, since.UnixMilli(), false) {
+	firsts, unfinished := logscan.FirstAt(ctx, s.Dst, parts, since.UnixMilli(), false)
+	for _, o := range firsts {
 		if o.Err != nil || o.Offset >= 0 {
 			return true
 		}
 	}
-	return false
+	return len(unfinished) > 0
 }
 
 // findings names the offsets topics that may be ahead of the link's other topics after a failover.

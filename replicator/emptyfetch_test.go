@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -106,4 +107,8 @@ func (g *growingLog) ListOffsets(_ context.Context, parts []kafka.Part, at int64
 	}
 	g.added = 5
 	return map[kafka.Part]kafka.Offset{parts[0]: {Offset: -1}}
+}
+
+func (g *growingLog) ReadMany(context.Context, map[kafka.Part]kafka.Read, bool) map[kafka.Part]kafka.Fetched {
+	return map[kafka.Part]kafka.Fetched{{Topic: "orders"}: {Err: kerr.TopicAuthorizationFailed}}
 }

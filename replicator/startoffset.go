@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/when"
 )
 
@@ -145,7 +146,7 @@ func (sl *slicer) listOffsets(ctx context.Context, parts []kafka.Part, at []int6
 		if at != kafka.AtStart && at != kafka.AtEnd {
 			ends = sl.src.ListOffsets(ctx, parts, kafka.AtEnd, !sl.opt.ReadUncommitted)
 		}
-		for p, o := range sl.src.ListOffsets(ctx, parts, at, !sl.opt.ReadUncommitted) {
+		for p, o := range sl.firstAt(ctx, parts, at) {
 			if end, ok := ends[p]; ok && o.Err == nil && o.Offset < 0 {
 				o = end
 			}
@@ -158,6 +159,23 @@ func (sl *slicer) listOffsets(ctx context.Context, parts []kafka.Part, at []int6
 		}
 	}
 	return out
+}
+
+// firstAt is [logscan.FirstAt] on the source. If the broker has missed records and reading fails, it returns how far the read got,
+// since the end offset would skip them.
+func (sl *slicer) firstAt(ctx context.Context, parts []kafka.Part, at int64) map[kafka.Part]kafka.Offset {
+	found, unfinished := logscan.FirstAt(ctx, sl.src, parts, at, !sl.opt.ReadUncommitted)
+	var cause error
+	for p, u := range unfinished {
+		cause = u.Err
+		if found[p].Offset < 0 {
+			found[p] = kafka.Offset{Offset: u.Offset, LeaderEpoch: -1, Timestamp: -1}
+		}
+	}
+	if cause != nil {
+		sl.log.Warn("lanes may start with older records, because the source could not be read up to their start time", "partitions", len(unfinished), "error", cause)
+	}
+	return found
 }
 
 // relativeStart returns the timestamp or special offset at which a topic starts, or from which Last counts back. A partition

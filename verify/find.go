@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 )
 
@@ -108,7 +109,7 @@ func (r *run) describeSources(ctx context.Context, lanes []*lane) error {
 	if err != nil || r.o.Since.IsZero() {
 		return err
 	}
-	at := r.src.ListOffsets(ctx, partsOf(logs), max(0, r.o.Since.UnixMilli()), false)
+	at, _ := logscan.FirstAt(ctx, r.src, partsOf(logs), max(0, r.o.Since.UnixMilli()), false)
 	for _, p := range logs {
 		p.since = p.offset(at)
 		if p.since < 0 {

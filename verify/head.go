@@ -84,6 +84,7 @@ func (l *lane) expired(ctx context.Context, below int64) (bool, error) {
 		return c.Err != nil || c.SizeLimited, nil
 	}
 	cutoff := max(0, time.Now().Add(clockSkew).Add(-c.Retention).UnixMilli())
-	firstKept := l.src.offset(l.src.cluster.ListOffsets(ctx, []kafka.Part{l.src.part}, cutoff, false))
+	found, _ := logscan.FirstAt(ctx, l.src.cluster, []kafka.Part{l.src.part}, cutoff, false)
+	firstKept := l.src.offset(found)
 	return firstKept < 0 || firstKept >= below, l.src.err
 }

@@ -15,6 +15,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 )
 
 // Partitions lists the partitions of topics or, if none is named, of all but the internal topics. A missing topic or partition
@@ -60,7 +61,7 @@ func Partitions(ctx context.Context, c *kafka.Cluster, topics []Topic) ([]checkp
 	return out, errors.Join(errs...)
 }
 
-// Logs lists each partition's log start offset, last stable offset and high watermark and, unless t is zero, the first offset
+// Logs lists each partition's log start offset, last stable offset and high watermark and, unless t is zero, the first record
 // at or after t. Partitions that do not exist are omitted.
 func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.Time) map[checkpoint.Key]Log {
 	parts := xslices.Map(keys, func(k checkpoint.Key) kafka.Part { return kafka.Part{Topic: k.Topic, Partition: k.Partition} })
@@ -69,14 +70,15 @@ func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.T
 		return out
 	}
 	var start, end, stable, byTime map[kafka.Part]kafka.Offset
+	var unfinished map[kafka.Part]logscan.Unfinished
 	var wg sync.WaitGroup
 	wg.Go(func() { start = c.ListOffsets(ctx, parts, kafka.AtStart, false) })
 	wg.Go(func() { end = c.ListOffsets(ctx, parts, kafka.AtEnd, false) })
 	wg.Go(func() { stable = c.ListOffsets(ctx, parts, kafka.AtEnd, true) })
-	if !t.IsZero() {
-		wg.Go(func() { byTime = c.ListOffsets(ctx, parts, ceilMillis(t), false) })
-	}
 	wg.Wait()
+	if !t.IsZero() { // after the high watermarks, so that a reset to one skips no record that has arrived meanwhile
+		byTime, unfinished = logscan.FirstAt(ctx, c, parts, ceilMillis(t), false)
+	}
 	for i, p := range parts {
 		l := Log{Start: start[p].Offset, Stable: stable[p].Offset, End: end[p].Offset, AtTime: -1}
 		l.Err = cmp.Or(start[p].Err, end[p].Err, stable[p].Err, byTime[p].Err)
@@ -86,12 +88,22 @@ func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.T
 		if !t.IsZero() {
 			l.AtTime = byTime[p].Offset
 		}
+		if u, ok := unfinished[p]; ok && l.Err == nil {
+			l.atTimeNote, l.Err = explainUnfinished(l.AtTime, u)
+		}
 		out[keys[i]] = l
 	}
-	if !t.IsZero() {
-		findMissedTimes(ctx, c, out, ceilMillis(t))
-	}
 	return out
+}
+
+var errTimeMissed = errors.New("the partition has records from that time on, but the broker does not find them")
+
+// explainUnfinished returns a note for a broker's response that may be too early, and an error for one that would skip records.
+func explainUnfinished(atTime int64, u logscan.Unfinished) (note string, _ error) {
+	if atTime < 0 {
+		return "", fmt.Errorf("%w, and reading the log ended at offset %d (%w): for this partition alone, --to-offset %[2]d skips none", errTimeMissed, u.Offset, u.Err)
+	}
+	return fmt.Sprintf("older records may follow, because reading the log ended at offset %d (%v)", u.Offset, u.Err), nil
 }
 
 // ceilMillis rounds t up to Unix milliseconds. It returns 0 before 1970, because negative timestamps have special meanings in

@@ -16,6 +16,8 @@ type Log struct {
 	// AtTime is the offset of the first record at or after the requested time; -1 if there is none.
 	AtTime int64
 	Err    error // why the offsets are not known
+
+	atTimeNote string // why AtTime may be too early
 }
 
 // Kind is a way to choose the new offset.
@@ -67,7 +69,7 @@ func (s Spec) resolve(old int64, l Log) (offset int64, note string, err error) {
 		if l.AtTime < 0 {
 			return l.End, "no record at or after " + when.Text(s.At) + ": using the log end offset", nil
 		}
-		return l.AtTime, "", nil
+		return l.AtTime, l.atTimeNote, nil
 	case ToOffset:
 		offset, note = clamp(s.N, l)
 		return offset, note, nil

@@ -13,6 +13,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/when"
 	"lockstep/replicator"
@@ -114,7 +115,8 @@ func (l *link) checkContinues(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
-	for part, end := range l.src.ListOffsets(ctx, slices.Collect(maps.Keys(cursors)), p.To.UnixMilli(), false) {
+	ends, _ := logscan.FirstAt(ctx, l.src, slices.Collect(maps.Keys(cursors)), p.To.UnixMilli(), false)
+	for part, end := range ends {
 		if end.Err != nil && !errors.Is(end.Err, kerr.UnknownTopicOrPartition) {
 			return fmt.Errorf("list the offset of %s at --to: %w", part, end.Err)
 		}

@@ -27,10 +27,7 @@ var (
 )
 
 // Cluster is the part of [kafka.Cluster] that a match needs.
-type Cluster interface {
-	logscan.Cluster
-	logscan.Lister
-}
+type Cluster = logscan.TimeCluster
 
 // Log is a partition with its log start offset and high watermark.
 type Log struct {

@@ -100,6 +100,15 @@ func (l *memoryLog) ReadAt(_ context.Context, _ kafka.Part, off int64, maxBytes 
 	return out, nil
 }
 
+func (l *memoryLog) ReadMany(ctx context.Context, reads map[kafka.Part]kafka.Read, committed bool) map[kafka.Part]kafka.Fetched {
+	out := make(map[kafka.Part]kafka.Fetched)
+	for p, r := range reads {
+		got, err := l.ReadAt(ctx, p, r.Offset, r.MaxBytes, committed)
+		out[p] = kafka.Fetched{Partition: got, Err: err}
+	}
+	return out
+}
+
 func (l *memoryLog) ListOffsets(_ context.Context, parts []kafka.Part, at int64, _ bool) map[kafka.Part]kafka.Offset {
 	offset := l.start
 	if at != kafka.AtStart {

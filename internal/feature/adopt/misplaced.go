@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 )
 
 const misplacedCause = "the copy has records in other partitions than the source, as MirrorMaker 1 can leave them"
@@ -86,7 +87,7 @@ func (s *side) nearest(ctx context.Context, record entry, partitions int) (out [
 			parts = append(parts, s.partition(n))
 		}
 	}
-	first := s.Cluster.ListOffsets(ctx, parts, record.time, false)
+	first, _ := logscan.FirstAt(ctx, s.Cluster, parts, record.time, false)
 	slices.SortStableFunc(parts, func(a, b kafka.Part) int { return cmp.Compare(first[a].Timestamp, first[b].Timestamp) })
 	for _, p := range parts {
 		if first[p].Err == nil && first[p].Offset >= 0 && len(out) < searchedPartitions {
@@ -99,7 +100,10 @@ func (s *side) nearest(ctx context.Context, record entry, partitions int) (out [
 // find returns the offset of an equal record in another partition of the topic, near the first one with its timestamp.
 func (s *side) find(ctx context.Context, partition int32, record entry) (offset int64, found bool) {
 	part := s.partition(partition)
-	list := func(at int64) kafka.Offset { return s.Cluster.ListOffsets(ctx, []kafka.Part{part}, at, true)[part] }
+	list := func(at int64) kafka.Offset {
+		found, _ := logscan.FirstAt(ctx, s.Cluster, []kafka.Part{part}, at, true)
+		return found[part]
+	}
 	from, end := list(record.time), list(kafka.AtEnd)
 	if from.Err != nil || end.Err != nil || from.Offset < 0 {
 		return 0, false

@@ -60,7 +60,8 @@ func (m *matcher) isChangedCopy(ctx context.Context, record entry) (changed bool
 // mostSimilar searches around the source offset of the record's timestamp, the stored offset, and the record's own offset.
 func (m *matcher) mostSimilar(ctx context.Context, dst logscan.Record) (best batch.Record, least logscan.Fields) {
 	s := m.source
-	byTime := s.Cluster.ListOffsets(ctx, []kafka.Part{s.Part}, max(dst.Timestamp, 0), false)[s.Part]
+	found, _ := logscan.FirstAt(ctx, s.Cluster, []kafka.Part{s.Part}, max(dst.Timestamp, 0), false)
+	byTime := found[s.Part]
 	if byTime.Err != nil || byTime.Offset < 0 {
 		byTime.Offset = s.End
 	}

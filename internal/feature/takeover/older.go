@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/adopt"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 )
 
@@ -46,7 +47,8 @@ func shortfall(ctx context.Context, req adopt.Request, srcTo, dstTo int64) (_ in
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	first := func(l adopt.Log, timestamp int64) kafka.Offset {
-		o := l.Cluster.ListOffsets(ctx, []kafka.Part{l.Part}, max(timestamp, 0), false)[l.Part]
+		found, _ := logscan.FirstAt(ctx, l.Cluster, []kafka.Part{l.Part}, max(timestamp, 0), false)
+		o := found[l.Part]
 		if o.Err != nil {
 			err = cmp.Or(err, fmt.Errorf("list the offset of %s for a timestamp on cluster %s: %w", l.Part, l.Cluster.Name(), o.Err))
 		}

@@ -10,6 +10,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/when"
 )
@@ -119,8 +120,8 @@ func (c KeyCheck) omitsOlder(ctx context.Context, link config.Link, parts []kafk
 		at = t.To.UnixMilli()
 	}
 	// Compaction does not move the log start offset, so the oldest record is found by its timestamp.
-	oldest := c.Source.ListOffsets(ctx, parts, 0, false)
-	starts := c.Source.ListOffsets(ctx, parts, at, false)
+	oldest, _ := logscan.FirstAt(ctx, c.Source, parts, 0, false)
+	starts, _ := logscan.FirstAt(ctx, c.Source, parts, at, false)
 	ends := c.Source.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	return slices.ContainsFunc(parts, func(p kafka.Part) bool {
 		start := starts[p]
@@ -139,7 +140,7 @@ func (c KeyCheck) omitsNewer(ctx context.Context, link config.Link, parts []kafk
 	if link.StopAt == "" {
 		return false
 	}
-	stops := c.Source.ListOffsets(ctx, parts, periodOf(link).To.UnixMilli(), false)
+	stops, _ := logscan.FirstAt(ctx, c.Source, parts, periodOf(link).To.UnixMilli(), false)
 	return slices.ContainsFunc(parts, func(p kafka.Part) bool { return stops[p].Err == nil && stops[p].Offset >= 0 })
 }
 

@@ -64,16 +64,34 @@ func TestLogs_MissedTimeInAnUnreadableLog(t *testing.T) {
 			resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: -1}}}}
 			return resp, nil, r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp >= 0
 		})
-		c.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			c.KeepControl()
-			asked, resp := r.(*kmsg.FetchRequest).Topics[0], r.ResponseKind().(*kmsg.FetchResponse)
-			denied := kmsg.FetchResponseTopicPartition{ErrorCode: kerr.TopicAuthorizationFailed.Code}
-			resp.Topics = []kmsg.FetchResponseTopic{{Topic: topic, TopicID: asked.TopicID, Partitions: []kmsg.FetchResponseTopicPartition{denied}}}
-			return resp, nil, asked.Partitions[0].FetchOffset < unreadableBelow
-		})
+		denyFetches(c, topic, unreadableBelow)
 		got := Logs(t.Context(), linktest.Dial(t, "backup", c), []checkpoint.Key{key(topic, 0)}, t0)[key(topic, 0)]
 		if got.AtTime != -1 || (got.Err != nil) != refused || refused && !strings.Contains(got.Err.Error(), "--to-offset 0 skips none") {
 			t.Errorf("unreadable below offset %d: %+v", unreadableBelow, got)
 		}
 	}
+}
+
+func TestLogs_TimeInAnUnreadableLog(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.NewFake(t)
+	topic := kafkatest.Topic(t, c, kafkatest.TopicOptions{})
+	kafkatest.Produce(t, c, topic, 0, []*kgo.Record{{Timestamp: t0.Add(-time.Hour)}, {Timestamp: t0}})
+	denyFetches(c, topic, 2)
+	log := Logs(t.Context(), linktest.Dial(t, "backup", c), []checkpoint.Key{key(topic, 0)}, t0)[key(topic, 0)]
+	offset, note, err := Spec{Kind: ToTime, At: t0}.resolve(-1, log)
+	if offset != 1 || !strings.Contains(note, "older records may follow") || cmp.Or(err, log.Err) != nil {
+		t.Errorf("offset %d with the note %q: %v, %v", offset, note, err, log.Err)
+	}
+}
+
+// denyFetches rejects the fetches of partition 0 below an offset.
+func denyFetches(c *kafkatest.Fake, topic string, below int64) {
+	c.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		asked, resp := r.(*kmsg.FetchRequest).Topics[0], r.ResponseKind().(*kmsg.FetchResponse)
+		denied := kmsg.FetchResponseTopicPartition{ErrorCode: kerr.TopicAuthorizationFailed.Code}
+		resp.Topics = []kmsg.FetchResponseTopic{{Topic: topic, TopicID: asked.TopicID, Partitions: []kmsg.FetchResponseTopicPartition{denied}}}
+		return resp, nil, asked.Partitions[0].FetchOffset < below
+	})
 }
