@@ -25,7 +25,7 @@ type lane struct {
 	restamps    atomic.Bool   // the target replaces the records' timestamps; see checkAppendTime
 	padding     atomic.Bool   // a task pads the mirror
 
-	mu  sync.Mutex // guards everything below, in all parts; never held across I/O
+	mu  sync.Mutex // guards everything below, in all parts, and topicState as it says; never held across I/O
 	gen uint32     // incremented when buffered batches are dropped; chunks of an older generation are discarded
 
 	lifecycle

@@ -176,7 +176,8 @@ func (l *lane) handleSequenceErrorLocked(detail string) {
 
 func (l *lane) handleTooLargeLocked(o *outgoing, code *kerr.Error) {
 	if o.n == 1 {
-		l.m.mirrors.handleRejectedLocked(l, model.ReasonTooLarge, o.srcFrom+1, fmt.Sprintf("record at source offset %d takes %d bytes, more than the target accepts (%s)", o.srcFrom, len(o.raw), code.Message))
+		detail := fmt.Sprintf("record at source offset %d takes %d bytes, more than the target accepts (%s)", o.srcFrom, len(o.raw), code.Message)
+		l.m.mirrors.handleRejectedLocked(l, model.ReasonTooLarge, o.srcFrom+1, detail)
 		return
 	}
 	// Batches are cut differently in a new opening.
