@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
@@ -68,6 +69,56 @@ func TestReserve_JobAheadOfTheCopySkipsNothing(t *testing.T) {
 	r.s.awaitOffsets(y.topic, model.OffsetsEqual)
 	y.is(job(dst, y), "standby")
 	r.s.stop()
+}
+
+// writeSteadily appends 200 records a second to each partition.
+func (y *tally) writeSteadily(c *kafkatest.Cluster, seconds int) {
+	y.t.Helper()
+	ticker := time.NewTicker(250 * time.Millisecond)
+	defer ticker.Stop()
+	for range 4 * seconds {
+		<-ticker.C
+		y.write(c, 50)
+	}
+}
+
+// Only Lockstep loses the source. Its producer and the job continue for 30 seconds.
+func TestReserve_CoversASourceThatIsOnlyCutOff(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	_, dst := pair(t)
+	src := kafkatest.Start(t, kafkatest.Options{Proxied: true})
+	y, job := newTally(t, src), fileJob(t)
+	r := newPreservingRound(t, src, dst, y.topic)
+	r.s.repeats = 20
+	r.s.start().sameOffsets(src, dst, y.topic)
+	y.writeSteadily(src, 5)
+	src.Proxy(1).Drop(true)
+	y.writeSteadily(src, 30)
+	y.is(job(src, y), "source")
+
+	r.turns("failover", "run", r.s.link()).says(t, "valid in 1 topic")
+	y.write(dst, 7000)
+	y.is(job(dst, y), "target")
+	src.Proxy(1).Drop(false)
+	r.s.stop()
+}
+
+// The job has read 100 records of each partition that the archive lacks.
+func TestReserve_FollowsARestore(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	y, job := newTally(t, src), fileJob(t)
+	y.write(src, 950)
+	a := archiveAt(t, src, exactly(y.topic), t.TempDir(), nil)
+	point := a.writeOnce()
+	y.write(src, 100)
+	y.is(job(src, y), "source")
+
+	a.restore(dst, point, "--offsets", "preserve").show(t).want(t, 0).says(t, "2,000 markers in 2 partitions")
+	y.write(dst, 300)
+	y.is(job(dst, y), "target")
 }
 
 // One group is in a hole, and one has read everything but the transactions that never arrive.

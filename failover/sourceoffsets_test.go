@@ -185,7 +185,9 @@ func TestGolden_JournalAndSightings(t *testing.T) {
 	put("run/kept/e0e7dc9f/frozen/0", frozen)
 	stopped := status("orders", 1, 20)
 	stopped.State, stopped.Reason, stopped.Since = model.StateStopped, model.ReasonGap, t0
-	if err := NewSightings(l.reader(), l).Note(t.Context(), "n1", []model.LaneStatus{status("orders", 0, 10), stopped}, true, t0); err != nil {
+	sightings := NewSightings(l.reader(), l)
+	sightings.decoded["earlier"] = seenRecord{At: t0.Add(-time.Hour), Lanes: []Sighting{{Topic: "orders", End: 9}, {Topic: "orders", Partition: 1, End: 19}}} // gives them a rate
+	if err := sightings.Note(t.Context(), "n1", []model.LaneStatus{status("orders", 0, 10), stopped}, true, t0); err != nil {
 		t.Fatal(err)
 	}
 	old := &topic{}

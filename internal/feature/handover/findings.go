@@ -13,7 +13,7 @@ import (
 // The remedies for the doubts that a run leaves.
 const (
 	translate     = "convert the stored offsets with lockstep translate"
-	translateBack = "convert the stored offsets with lockstep translate --reverse, once the link copies again"
+	translateBack = "before producers start, convert the stored offsets with lockstep translate --reverse"
 )
 
 // Findings says before a run where the reserve will not cover the source. Shifts have findings of their own.
@@ -71,10 +71,10 @@ func (p *Plan) shortAdvice() string {
 // Appending says before a failback restores deleted topics that their records get new offsets. A link that maps offsets has never
 // promised more, so there it is a note.
 func Appending(topics []string, preserves bool) model.Finding {
-	kind, remedy := finding.OffsetsWillDiffer, "after the run, "+translateBack+"; or restore from an archive with --offsets preserve"
+	kind := finding.OffsetsWillDiffer
 	if !preserves {
-		kind, remedy = kind.At(model.LevelNote), "before the run, "+translate+"; after it, convert the results with --reverse"
+		kind = kind.At(model.LevelNote)
 	}
 	return kind.For(string(model.DoubtAppended)).About("the restored records get new offsets, and no reserve follows them: offsets that are stored outside Kafka may skip records",
-		model.Say(remedy), finding.Topics(topics)...)
+		model.Say("before the run, "+translate+", and after it the results with --reverse; or restore from an archive with --offsets preserve"), finding.Topics(topics)...)
 }

@@ -65,8 +65,9 @@ func TestShifts_TurningPreserveOn(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		w := withTrimmed(t).withoutMarkers().start()
 		w.await(w.shows("copying", "yes", ""))
-		if _, err := w.run("topics", "acknowledge", "dr", "--yes"); err == nil || strings.Contains(w.must("status", "-o", "json"), `"offsets"`) {
-			t.Errorf("a link that maps offsets shows or acknowledges shifts: %v", err)
+		w.must("topics", "acknowledge", "dr", "--yes") // which is only about Connect's sinks
+		if strings.Contains(w.must("status", "-o", "json"), `"offsets"`) {
+			t.Error("a link that maps offsets shows shifts")
 		}
 		w.links = linksThatPreserve
 		w.node.Reload(w.links)
