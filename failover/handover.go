@@ -114,12 +114,12 @@ func (j *job) handOver(ctx context.Context, run *model.FailoverRun) (Result, err
 	if err != nil {
 		return Result{}, err
 	}
-	written, err := j.writeReserve(ctx, run, kept)
-	if err != nil {
+	doubts := plan.Doubts(kept)
+	due := j.unreserved(run, kept, doubts)
+	if err := j.writeReserve(ctx, due); err != nil {
 		return Result{}, err
 	}
-	doubts := plan.Doubts(kept)
-	res := reserveResult(written, doubts)
+	res := reserveResult(due, doubts)
 	topics := xslices.SortedKeys(handedOver(lanes, j.opts), func(l Lane) string { return l.Topic })
 	run.StoredOffsets = doubts.Report(j.Dst.Name(), len(topics), j.validIf(run))
 	run.Unreserved = ""
@@ -135,10 +135,10 @@ func (j *job) handOver(ctx context.Context, run *model.FailoverRun) (Result, err
 // validIf says which jobs the reserve covers.
 func (j *job) validIf(run *model.FailoverRun) string {
 	switch n := j.opts.Reserve; {
+	case j.opts.Planned, n != nil && *n == 0:
+		return "up to the end of the copy"
 	case n == nil:
 		return "if their jobs had stopped reading from the source by " + timeText(run.Stopped())
-	case *n == 0:
-		return "up to the end of the copy"
 	default:
 		return "up to " + phrase.GroupedCount(*n, "offset") + " beyond the source's last known ends"
 	}

@@ -59,14 +59,13 @@ func (j *job) keepReserve(ctx context.Context, run *model.FailoverRun, chosen []
 }
 
 // writeReserve writes the markers, and moves the lanes' ends behind them. A reserve that no operator has asked for is optional work.
-func (j *job) writeReserve(ctx context.Context, run *model.FailoverRun, kept []handover.Reservation) ([]*reserving, error) {
+func (j *job) writeReserve(ctx context.Context, all []*reserving) error {
 	filling := ctx
 	if !j.opts.Planned && j.opts.Reserve == nil {
 		var done func()
 		filling, done = waiting.Optional(ctx, defaultReserveTimeout)
 		defer done()
 	}
-	all := j.unreserved(run, kept)
 	backoff := pause.Backoff{First: sealBackoff, Max: sealBackoffMax}
 	for todo, began := all, time.Now(); len(todo) > 0; {
 		j.fillPartitions(filling, todo)
@@ -78,17 +77,21 @@ func (j *job) writeReserve(ctx context.Context, run *model.FailoverRun, kept []h
 			break
 		}
 	}
-	return all, cmp.Or(ctx.Err(), j.moveEnds(ctx, all))
+	return cmp.Or(ctx.Err(), j.moveEnds(ctx, all))
 }
 
-// unreserved returns the partitions whose lanes the run has ended below their reserve's end.
-func (j *job) unreserved(run *model.FailoverRun, kept []handover.Reservation) (all []*reserving) {
+// unreserved returns the partitions whose lanes the run has ended below their reserve's end. It doubts those that it cannot fill.
+func (j *job) unreserved(run *model.FailoverRun, kept []handover.Reservation, doubts handover.Doubts) (all []*reserving) {
 	terms := j.View.Terms()
 	for _, r := range kept {
 		st, _ := j.View.Lane(model.Lane{Link: j.Link.Name, Topic: r.Topic, Partition: r.Partition})
 		mirror := kafka.Part{Topic: st.Opening.Identity.DstTopic, ID: st.Opening.Identity.Dst, Partition: r.Partition}
 		now := j.observed.Meta.Topics[mirror.Topic]
-		if st.Opening.Term.Owner != replicator.EndOwner(run.ID) || st.Cursor.Dst >= r.To || len(now.Parts) == 0 || now.ID.Differs(mirror.ID) {
+		if st.Cursor.Dst >= r.To {
+			continue
+		}
+		if st.Opening.Term.Owner != replicator.EndOwner(run.ID) || len(now.Parts) == 0 || now.ID.Differs(mirror.ID) {
+			doubts.Add(model.DoubtIncomplete, model.OfPartition(r.Topic, r.Partition))
 			continue
 		}
 		newest := terms[len(terms)-1] // no seal has fenced it

@@ -19,7 +19,8 @@ type runLists struct {
 	Unsealed []string             `json:"unsealed,omitempty"`
 	Excluded []string             `json:"excluded_topics,omitempty"`
 
-	Transactions *model.Transactions `json:"transactions,omitempty"`
+	Transactions  *model.Transactions  `json:"transactions,omitempty"`
+	StoredOffsets *model.StoredOffsets `json:"stored_offsets,omitempty"`
 }
 
 // prepareRecord returns the record of a run, after it has stored the lists that do not fit.
@@ -28,7 +29,7 @@ func (h *Hold) prepareRecord(ctx context.Context, run model.FailoverRun) (stateR
 	if whole, err := json.Marshal(rec); err != nil || len(whole) <= maxRecordBytes {
 		return rec, err
 	}
-	lists, err := json.Marshal(runLists{run.Plan.RPO, run.Plan.Groups, run.Unsealed, run.Plan.Excluded, run.Plan.Transactions})
+	lists, err := json.Marshal(runLists{run.Plan.RPO, run.Plan.Groups, run.Unsealed, run.Plan.Excluded, run.Plan.Transactions, run.StoredOffsets})
 	if err != nil {
 		return rec, err
 	}
@@ -39,6 +40,7 @@ func (h *Hold) prepareRecord(ctx context.Context, run model.FailoverRun) (stateR
 	rec.Run.Unsealed = nil
 	rec.Run.Plan.Excluded = nil
 	rec.Run.Plan.Transactions = nil
+	rec.Run.StoredOffsets = nil
 	if bytes.Equal(bytes.Join(h.journal.Kept(h.run, rec.Lists), nil), lists) {
 		return rec, nil
 	}
@@ -58,6 +60,7 @@ func (j *Journal) withListsLocked(rec stateRecord) model.FailoverRun {
 		run.Unsealed = lists.Unsealed
 		run.Plan.Excluded = lists.Excluded
 		run.Plan.Transactions = lists.Transactions
+		run.StoredOffsets = lists.StoredOffsets
 	}
 	return run
 }

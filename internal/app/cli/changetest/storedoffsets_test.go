@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -117,5 +119,17 @@ func TestSinks_NamedOnShiftedTopicsUntilAcknowledged(t *testing.T) {
 		if plan := w.must("failover", "plan", "dr", "--planned", "-o", "json"); strings.Contains(plan, "sink_offsets_outside") {
 			t.Errorf("the acknowledgement has not ended the warning:\n%s", plan)
 		}
+	})
+}
+
+func TestStoredOffsets_NotValidInAnUnsealedPartition(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withLostTail(t)
+		w.needSeal(trimmed)
+		failMarkers(w.dst.Target, kerr.NotEnoughReplicas)
+		w.dst.Target.(*kafkatest.Fake).Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.AddPartitionsToTxn}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		out, err := w.run("failover", "run", "dr", "--topics", trimmed, "--force", "--yes")
+		w.says(out+fmt.Sprint(err), "exit code 5", "not sealed", "may skip records where the reserve is incomplete: t.trimmed/0")
 	})
 }
