@@ -91,6 +91,7 @@ func TestReserve_CoversASourceThatIsOnlyCutOff(t *testing.T) {
 	y, job := newTally(t, src), fileJob(t)
 	r := newPreservingRound(t, src, dst, y.topic)
 	r.s.repeats = 20
+	y.write(src, 1)
 	r.s.start().sameOffsets(src, dst, y.topic)
 	y.writeSteadily(src, 5)
 	src.Proxy(1).Drop(true)

@@ -24,6 +24,7 @@ func TestHold_StoresALargeLinkInRecordsThatKafkaAccepts(t *testing.T) {
 			run.Plan.RPO, run.Unsealed = append(run.Plan.RPO, model.TopicRisk{Topic: name}), append(run.Unsealed, name+"/0")
 			names = append(names, name+name+name)
 		}
+		run.StoredOffsets = &model.StoredOffsets{Doubts: []model.OffsetsDoubt{{Topics: names}}}
 		if err := KeepAll(ctx, h, "names", names); err != nil {
 			t.Fatal(err)
 		}
