@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"lockstep/internal/base/phrase"
@@ -16,6 +17,26 @@ import (
 
 // The step reserve hands the partitions of a link with offsets: preserve to their applications, in every kind of failover and in a
 // restore. This file gives package handover its facts and reports the result, and reservestep.go writes the markers.
+
+// handOverFacts is what a plan asks the target about the offsets that are stored outside Kafka.
+type handOverFacts struct {
+	sinks     externalSinks
+	noMarkers bool
+}
+
+// checkHandOver fills in facts, which are complete when wg is done.
+func (s *Standby) checkHandOver(ctx context.Context, wg *sync.WaitGroup, facts *handOverFacts) {
+	wg.Go(func() { facts.sinks = s.findExternalSinks(ctx) })
+	wg.Go(func() { facts.noMarkers = s.Link.PreservesOffsets() && s.Dst.RefusesMarkers(ctx) })
+}
+
+// observeHandOver adds the reserve to p, and the sinks that it does not protect.
+func (s *Standby) observeHandOver(ctx context.Context, p *Picture, o model.FailoverOptions, facts handOverFacts) {
+	if s.Link.PreservesOffsets() {
+		p.handOver = s.planHandOver(ctx, p, p.Lanes, o, facts.noMarkers)
+	}
+	p.Problems = append(p.Problems, facts.sinks.findings(p, o, s.Shifts)...)
+}
 
 // planHandOver returns the reserve of some lanes. It lists the source's high watermarks if it was reachable: a consumer at
 // read_uncommitted gets further than the link.

@@ -178,10 +178,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	})
 	var offsets connectOffsets
 	wg.Go(func() { offsets = s.findConnectOffsets(ctx, o, scope) })
-	var sinks externalSinks
-	wg.Go(func() { sinks = s.findExternalSinks(ctx) })
-	var noMarkers bool
-	wg.Go(func() { noMarkers = s.Link.PreservesOffsets() && s.Dst.RefusesMarkers(ctx) })
+	var forJobs handOverFacts
+	s.checkHandOver(ctx, &wg, &forJobs)
 	var health TargetHealth
 	wg.Go(func() { health = s.checkTarget(ctx, scope) })
 	s.checkBrokers(ctx, &wg, s.Dst, kafka.Target, &ofDst)
@@ -223,10 +221,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.Inventory.Evidence = evidence
 	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
-	if s.Link.PreservesOffsets() {
-		p.handOver = s.planHandOver(ctx, &p, p.Lanes, o, noMarkers)
-	}
-	p.Problems = append(p.Problems, sinks.findings(&p, o, s.Shifts)...)
+	s.observeHandOver(ctx, &p, o, forJobs)
 	p.Target = health
 	p.Lacks = slices.Concat(ofSrc.lacks, ofDst.lacks)
 	p.Schemas = schemaStatus
