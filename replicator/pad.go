@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -19,18 +21,25 @@ import (
 // planPadding turns the openings of lanes whose copy would begin at too low a target offset into openings for padding. It first
 // finds out whether the padding can be deleted. Where the topic or the cluster never allows that, the lane is copied shifted.
 func (op *opener) planPadding(ctx context.Context, es []*entry) []*entry {
-	starts := make(map[kafka.Part]int64)
-	for _, e := range es {
-		if op.opt.PreserveOffsets && e.beginsCopy() && e.next.Origin.Dst < e.next.Origin.Src {
-			starts[e.part] = e.start
-		}
-	}
-	if len(starts) == 0 {
+	below := xslices.Filter(es, func(e *entry) bool {
+		return op.opt.PreserveOffsets && e.beginsCopy() && e.next.Origin.Dst < e.next.Origin.Src
+	})
+	if len(below) == 0 {
 		return es
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	probes := op.dst.DeleteRecords(ctx, starts)
+	sourceStarts := op.startsBeforeReserves(ctx, below)
+	starts := make(map[kafka.Part]int64)
+	for _, e := range below {
+		if start, listed := sourceStarts[e.lane.srcPart()]; !listed || start.Err == nil && start.Offset > 0 { // in doubt, markers only take longer
+			starts[e.part] = e.start
+		}
+	}
+	var probes map[kafka.Part]kafka.Offset
+	if len(starts) > 0 {
+		probes = op.dst.DeleteRecords(ctx, starts)
+	}
 	return slices.DeleteFunc(es, func(e *entry) bool {
 		switch probe, asked := probes[e.part]; {
 		case !asked, errors.Is(probe.Err, kerr.PolicyViolation), kafka.Unsupported(probe.Err):
@@ -44,6 +53,22 @@ func (op *opener) planPadding(ctx context.Context, es []*entry) []*entry {
 		}
 		return false
 	})
+}
+
+// startsBeforeReserves lists the source's start offset of the lanes that a failback has left with an empty mirror, and that could fill
+// it with markers. Where that is 0, the lane resumes after a reserve or a seal, and padding would put a stored offset 0 out of range.
+func (op *opener) startsBeforeReserves(ctx context.Context, es []*entry) map[kafka.Part]kafka.Offset {
+	var parts []kafka.Part
+	for _, e := range es {
+		was := &e.state.Opening
+		if strings.HasPrefix(was.Term.Owner, offsetsync.FailbackOwner) && !was.Anew && !e.repositioned && e.next.Origin.Src <= model.MaxMarkers {
+			parts = append(parts, e.lane.srcPart())
+		}
+	}
+	if len(parts) == 0 || op.markers.RefusesMarkers(ctx) {
+		return nil
+	}
+	return op.src.ListOffsets(ctx, parts, kafka.AtStart, false)
 }
 
 // beginsCopy reports whether the entry's next opening copies into a mirror that has no records to keep.

@@ -40,7 +40,8 @@ func (f *checks) checkOffsets(forth, back config.Link, lanes []*lane, tail strin
 }
 
 // startsShifted reports whether the old source's log ends above the first offset that the reverse link copies, or too far below it.
-// A log's end never moves down, not even when it is emptied. Only a log without records is padded.
+// A log's end never moves down, not even when it is emptied. Only a log without records is padded. If that passes offsets which the new source
+// has, a job that has stored one of them is out of range.
 func (l *lane) startsShifted(tail string, fills bool) bool {
 	switch {
 	case !l.onOldSource:
@@ -50,5 +51,5 @@ func (l *lane) startsShifted(tail string, fills bool) bool {
 	case fills:
 		return l.End > l.Next || l.End > 0 && l.Next-l.End > model.MaxMarkers
 	}
-	return l.End > l.Next || l.End > 0 && l.Next-l.End > model.MaxMatchedSeals
+	return l.End > l.Next || l.End > 0 && l.Next-l.End > model.MaxMatchedSeals || l.End == 0 && l.Next > l.newStart
 }

@@ -16,15 +16,16 @@ func TestOffsetWarnings_ReverseLinkAndTail(t *testing.T) {
 		end, next         int64
 		want              string
 	}{
-		"both map":            {"map", "map", "", 125, 120, ""},
-		"clean end":           {"preserve", "preserve", "", 120, 120, ""},
-		"sealed":              {"preserve", "preserve", "", 120, 121, ""},
-		"shifted before":      {"preserve", "preserve", "", 120, 126, "offsets_will_differ"},
-		"to be padded":        {"preserve", "preserve", "", 0, 100, ""},
-		"a tail":              {"preserve", "preserve", "", 125, 121, "offsets_will_differ"},
-		"rebuild":             {"preserve", "preserve", TailRebuild, 120, 120, "offsets_will_differ"},
-		"reverse link maps":   {"preserve", "map", "", 120, 120, "reverse_maps_offsets"},
-		"it maps, and a tail": {"preserve", "map", "", 125, 120, "reverse_maps_offsets offsets_will_differ"},
+		"both map":              {"map", "map", "", 125, 120, ""},
+		"clean end":             {"preserve", "preserve", "", 120, 120, ""},
+		"sealed":                {"preserve", "preserve", "", 120, 121, ""},
+		"shifted before":        {"preserve", "preserve", "", 120, 126, "offsets_will_differ"},
+		"to be padded":          {"preserve", "preserve", "", 0, 100, ""},
+		"padded over a reserve": {"preserve", "preserve", "", 0, 1100, "offsets_will_differ"},
+		"a tail":                {"preserve", "preserve", "", 125, 121, "offsets_will_differ"},
+		"rebuild":               {"preserve", "preserve", TailRebuild, 120, 120, "offsets_will_differ"},
+		"reverse link maps":     {"preserve", "map", "", 120, 120, "reverse_maps_offsets"},
+		"it maps, and a tail":   {"preserve", "map", "", 125, 120, "reverse_maps_offsets offsets_will_differ"},
 	} {
 		l := &lane{onOldSource: true, newStart: 100, divergence: divergence{From: 120, End: c.end, Next: c.next}}
 		var kinds []string

@@ -45,11 +45,16 @@ type Reserve struct {
 }
 
 // planOffsets says what becomes of the offsets that are stored outside Kafka. It assumes that the target's brokers lead equally many partitions.
-func (r *Restore) planOffsets(ctx context.Context, brokers int) {
+func (r *Restore) planOffsets(ctx context.Context, target targetState) {
 	if !r.o.preservesOffsets() {
 		if r.o.Rules == nil {
 			r.notef("offsets that are stored outside Kafka need translation afterwards; --offsets preserve keeps them valid")
 		}
+		return
+	}
+	r.Plan.Reserve = &Reserve{Warnings: []string{}}
+	if own := target.restores[r.Plan.Link]; own.promotion != nil && len(own.nonEmpty) > 0 {
+		r.Plan.Reserve.Warnings = append(r.Plan.Reserve.Warnings, r.ignoredReserve(*own.promotion)...)
 		return
 	}
 	r.planPadding()
@@ -64,12 +69,11 @@ func (r *Restore) planOffsets(ctx context.Context, brokers int) {
 		}
 		for p, id := range r.state.Topics[t.Name].Runs {
 			end := r.state.Runs[id].Next
-			partitions = append(partitions, handover.Partition{Topic: t.Name, Partition: int32(p), Leader: int32(len(partitions) % max(1, brokers)),
+			partitions = append(partitions, handover.Partition{Topic: t.Name, Partition: int32(p), Leader: int32(len(partitions) % max(1, len(target.meta.Brokers))),
 				Copy: model.Cursor{Src: end, Dst: end}, Source: sources[kafka.Part{Topic: t.Name, Partition: int32(p)}]})
 		}
 	}
 	plan := handover.NewPlan(partitions, options)
-	r.Plan.Reserve = &Reserve{Warnings: []string{}}
 	if !options.Refused {
 		r.Plan.Reserve.Markers, r.Plan.Reserve.Partitions = plan.Markers()
 	}
@@ -134,9 +138,21 @@ func (r *Restore) archivedSources(ctx context.Context) map[kafka.Part]handover.S
 	return sources
 }
 
+// ignoredReserve warns if an earlier attempt has chosen another reserve than --reserve.
+func (r *Restore) ignoredReserve(chosen model.FailoverOptions) []string {
+	if r.o.Reserve == nil || !r.o.preservesOffsets() || chosen.Reserve != nil && *chosen.Reserve == *r.o.Reserve {
+		return nil
+	}
+	return []string{"--reserve has no effect, because an earlier run of this restore has chosen the reserve; for another one, delete the topics and restore them again"}
+}
+
 func (r *Restore) reportStoredOffsets(run model.FailoverRun, res *Result) {
 	res.StoredOffsets = run.StoredOffsets
-	res.Warnings = append(res.Warnings, handover.Warnings(run.StoredOffsets)...)
+	doubts := handover.Warnings(run.StoredOffsets)
+	res.Warnings = append(res.Warnings, slices.Concat(r.ignoredReserve(run.Plan.Options), doubts)...)
+	if len(doubts) > 0 {
+		res.Warnings = append(res.Warnings, "lockstep translate needs a link named "+r.Plan.Link+" in its configuration: see lockstep runbook 'archive#after-a-restore'")
+	}
 	if r.o.preservesOffsets() && res.Promoted && run.StoredOffsets == nil {
 		res.Warnings = append(res.Warnings, "an earlier release has finished this restore, without a reserve: an offset that is stored outside Kafka and lies beyond the restored records skips new ones")
 	}

@@ -98,7 +98,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	}
 	r.planLacks(topics, requested)
 	r.planTransactions(ctx, topics)
-	r.planOffsets(ctx, len(t.meta.Brokers))
+	r.planOffsets(ctx, t)
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
 	}

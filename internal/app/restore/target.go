@@ -21,6 +21,7 @@ import (
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
+	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 )
 
@@ -35,6 +36,8 @@ type earlierRestore struct {
 	claims   []string
 	nonEmpty []string // the topics that the restore has written, and that still have records or are half padded
 	finished bool
+	// promotion has the options of its failover, once that has begun.
+	promotion *model.FailoverOptions
 	// schemaConflict says that the restore stopped at a conflict of schemas, before it claimed a topic.
 	schemaConflict bool
 }
@@ -81,7 +84,12 @@ func (r *Restore) readEarlierRestore(ctx context.Context, meta kafka.Meta, link 
 	nonEmpty = append(nonEmpty, halfPaddedTopics(s, meta)...)
 	slices.Sort(nonEmpty)
 	claims := slices.Collect(maps.Values(s.Claims.Held()))
+	var promotion *model.FailoverOptions
+	if len(runs) > 0 {
+		promotion = &runs[0].Plan.Options
+	}
 	return earlierRestore{
+		promotion:      promotion,
 		claims:         claims,
 		nonEmpty:       slices.Compact(nonEmpty),
 		finished:       len(runs) > 0 && len(failover.OpenRuns(runs)) == 0,

@@ -23,7 +23,7 @@ var explanations = []explanation{
 	{model.DoubtUnknown, "it is not known how far the source has got"},
 	{model.DoubtNoCopy, "the mirror has no copy of the source's log"},
 	{model.DoubtShifted, "records have other offsets than on the source"},
-	{model.DoubtAppended, "records are appended without their offsets, and without a reserve"},
+	{model.DoubtAppended, "records are appended from offset 0, without holes or a reserve"},
 }
 
 // Doubts are the partitions in which stored offsets may be wrong, by reason.
@@ -52,7 +52,7 @@ func (p *Plan) Doubts(reservations []Reservation) Doubts {
 	for _, r := range reservations {
 		switch about := r.subject(); {
 		case r.To < r.Wanted:
-			d.Add(model.DoubtShort, about.Saying(fmt.Sprintf("up to offset %d, not %d", r.To, r.Wanted)))
+			d.Add(model.DoubtShort, about.Saying(fmt.Sprintf("(the reserve ends at offset %d, the source perhaps at %d)", r.To, r.Wanted)))
 		case r.Unknown:
 			d.Add(model.DoubtUnknown, about.Saying(fmt.Sprintf("from offset %d", r.To)))
 		}
@@ -110,16 +110,10 @@ func (p *Plan) Reserved() map[string]bool {
 	return reserved
 }
 
-// Warnings returns a report's doubts as sentences, the last one with the remedy. r may be nil.
+// Warnings returns a report's doubts as sentences with their remedies. r may be nil.
 func Warnings(r *model.StoredOffsets) []string {
-	if r == nil || len(r.Doubts) == 0 {
+	if r == nil {
 		return nil
 	}
-	warnings := xslices.Map(r.Doubts, func(d model.OffsetsDoubt) string { return d.Detail })
-	remedy := translate
-	if r.Doubts[len(r.Doubts)-1].Reason == model.DoubtAppended {
-		remedy = translateBack
-	}
-	warnings[len(warnings)-1] += "; " + remedy
-	return warnings
+	return xslices.Map(r.Doubts, func(d model.OffsetsDoubt) string { return d.Detail + "; " + remedyOf(d.Reason) })
 }

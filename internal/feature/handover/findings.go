@@ -2,6 +2,7 @@ package handover
 
 import (
 	"fmt"
+	"time"
 
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
@@ -10,11 +11,19 @@ import (
 	"lockstep/internal/model"
 )
 
-// The remedies for the doubts that a run leaves.
-const (
-	translate     = "convert the stored offsets with lockstep translate"
-	translateBack = "before producers start, convert the stored offsets with lockstep translate --reverse"
-)
+const translate = "convert the stored offsets with lockstep translate"
+
+// remedyOf says what to do after a run that has left a doubt.
+func remedyOf(reason model.DoubtReason) string {
+	switch reason {
+	case model.DoubtNoCopy:
+		return "start the jobs at the earliest offset there"
+	case model.DoubtAppended:
+		return "before producers start, convert the mirror's offsets with lockstep translate --reverse"
+	default:
+		return translate
+	}
+}
 
 // Findings says before a run where the reserve will not cover the source. Shifts have findings of their own.
 func (p *Plan) Findings() (out []model.Finding) {
@@ -25,7 +34,7 @@ func (p *Plan) Findings() (out []model.Finding) {
 	advice := map[model.DoubtReason]string{
 		model.DoubtShort:   p.shortAdvice(),
 		model.DoubtUnknown: "--reserve N fills N offsets beyond each last known end; or after the run, " + translate,
-		model.DoubtNoCopy:  "start the jobs at the earliest offset there",
+		model.DoubtNoCopy:  remedyOf(model.DoubtNoCopy),
 	}
 	for _, e := range explanations {
 		if subjects := doubts[e.reason]; len(subjects) > 0 && advice[e.reason] != "" {
@@ -54,18 +63,22 @@ func (p *Plan) refusal() []model.Finding {
 		shifts.MarkersAdvice(p.Target).And(model.Say("or after the run, "+translate)), xslices.Map(p.Reservations, Reservation.subject)...)}
 }
 
-// shortAdvice names the --reserve that is enough, and its cost.
+// shortAdvice names the --reserve that is enough for a run within the next minute, and its cost.
 func (p *Plan) shortAdvice() string {
-	enough := int64(1)
-	for _, r := range p.Reservations {
-		enough = max(enough, r.Wanted-r.known)
+	afterwards := "after the run, " + translate
+	enough := int64(minReserve)
+	for _, part := range p.partitions {
+		enough = max(enough, part.Source.handsOut(part.Source.Unseen+margin+time.Minute))
 	}
 	with := NewPlan(p.partitions, Options{Reserve: &enough})
-	if len(with.Doubts(with.Reservations)[model.DoubtShort]) > 0 {
-		return "--reserve N fills N offsets beyond each last known end, but at most a million; for jobs that have read further, after the run, " + translate
+	switch markers, _ := with.Markers(); {
+	case p.FillsOnly():
+		return afterwards + "; or leave out --reserve 0"
+	case len(with.Doubts(with.Reservations)[model.DoubtShort]) > 0:
+		return afterwards + ": even --reserve fills at most a million offsets in a partition"
+	default:
+		return fmt.Sprintf("%s; or pass --reserve %d, which writes %s in all partitions together, or fewer with --topics", afterwards, enough, phrase.GroupedCount(markers, "marker"))
 	}
-	markers, _ := with.Markers()
-	return fmt.Sprintf("--reserve %d covers that, with %s; or after the run, %s", enough, phrase.GroupedCount(markers, "marker"), translate)
 }
 
 // Appending says before a failback restores deleted topics that their records get new offsets. A link that maps offsets has never
@@ -75,6 +88,6 @@ func Appending(topics []string, preserves bool) model.Finding {
 	if !preserves {
 		kind = kind.At(model.LevelNote)
 	}
-	return kind.For(string(model.DoubtAppended)).About("the restored records get new offsets, and no reserve follows them: offsets that are stored outside Kafka may skip records",
+	return kind.For(string(model.DoubtAppended)).About("the restored records are numbered from offset 0 without holes, and no reserve follows them: offsets that are stored outside Kafka may skip records",
 		model.Say("before the run, "+translate+", and after it the results with --reverse; or restore from an archive with --offsets preserve"), finding.Topics(topics)...)
 }

@@ -83,7 +83,7 @@ func TestNewPlan_SharesAShortReserveByRate(t *testing.T) {
 	if got := ends(p); got[0] < 74_000 || got[1] < 24_000 || got[0]+got[1] != perBroker || got[2] != 100_000 {
 		t.Errorf("the reserves end at %v", got)
 	}
-	if remedy := p.Findings()[0].Remedy; !strings.Contains(remedy, "--reserve 300000 covers that, with 900,000 markers") || !strings.Contains(remedy, "translate") {
+	if remedy := p.Findings()[0].Remedy; !strings.Contains(remedy, "--reserve 480000, which writes 1,440,000 markers") || !strings.Contains(remedy, "translate") {
 		t.Errorf("the remedy is %q", remedy)
 	}
 }

@@ -85,12 +85,15 @@ func TestRestore_ReservesWhatTheSourceMayHaveHandedOut(t *testing.T) {
 		"earlier": {first, "markers in 1 partition", 5000 + inTenSeconds, 101_000},
 		"chosen":  {first + " --reserve 7", "valid in 1 topic, up to 7 offsets beyond", 5007, 5007},
 		"none":    {"--reserve 0", "valid in 1 topic, up to the end of the copy", 5000, 5000},
-		"short":   {first + " --reserve 0", "orders/0 up to offset 1000, not 5000", 1000, 1000},
+		"short":   {first + " --reserve 0", "or leave out --reserve 0", 1000, 1000},
 	} {
 		flags := strings.Fields("--offsets preserve --rename " + name + ".{topic} " + c.flags)
 		v.restore(0, flags...).Contains(c.says)
 		end := kafkatest.End(t, v.dst, name+".orders", 0)
-		v.restore(0, flags...).Contains("0 records copied")
+		repeated := v.restore(0, append(flags, "--reserve", "9999")...).Contains("0 records copied", "warning: --reserve has no effect")
+		if strings.Contains(repeated.Stderr, "markers in") {
+			t.Errorf("%s: the repeated restore announces a reserve:\n%s", name, repeated.Stderr)
+		}
 		if again := kafkatest.End(t, v.dst, name+".orders", 0); end < c.least || end > c.most || again != end {
 			t.Errorf("%s: the topic ends at offset %d and then at %d, want %d to %d", name, end, again, c.least, c.most)
 		}

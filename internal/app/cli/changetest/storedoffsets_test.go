@@ -83,7 +83,7 @@ func TestStoredOffsets_FailbackOfDeletedTopicsSaysThatItRenumbers(t *testing.T) 
 		w.await(w.copied)
 		_, err := w.src.admin.DeleteTopic(t.Context(), trimmed)
 		w.src.check(err)
-		w.prints("failback plan dr --topics "+trimmed, "WARNING", "the restored records get new offsets", "with --reverse")
+		w.prints("failback plan dr --topics "+trimmed, "WARNING", "the restored records are numbered from offset 0", "with --reverse")
 		translates := func(flag, field string, want map[int]int) {
 			for from, to := range want {
 				w.prints(fmt.Sprintf("translate --link dr %s --topic %s --partition 0 --offset %d -o json", flag, trimmed, from), fmt.Sprintf(`"%s": %d,`, field, to))
@@ -131,5 +131,25 @@ func TestStoredOffsets_NotValidInAnUnsealedPartition(t *testing.T) {
 		w.dst.Target.(*kafkatest.Fake).Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.AddPartitionsToTxn}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		out, err := w.run("failover", "run", "dr", "--topics", trimmed, "--force", "--yes")
 		w.says(out+fmt.Sprint(err), "exit code 5", "not sealed", "may skip records where the reserve is incomplete: t.trimmed/0")
+	})
+}
+
+// A job that has stored offset 0 would be out of range if the reverse link padded up to the end of the reserve.
+func TestStoredOffsets_EmptyPartitionKeepsItsStartThereAndBack(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		const empty = "t.empty"
+		w := withTrimmed(t)
+		w.links = linksThatPreserve
+		kafkatest.Topic(t, w.src.Target, kafkatest.TopicOptions{Name: empty, Partitions: 1})
+		w.start().await(w.offsetsAre("3 topics equal"))
+		w.must("failover", "run", "dr", "--reserve", "50", "--force", "--yes")
+		w.failBackWith("keep")
+		w.await(w.offsetsAre("3 topics equal"))
+		w.restart()
+		w.prints("failover run back --planned --yes", "are valid in 3 topics")
+		if start, end := kafkatest.LogStart(t, w.dst.Target, empty, 0), kafkatest.End(t, w.dst.Target, empty, 0); start != 0 || end != 50 {
+			t.Errorf("the partition has the offsets %d to %d, want 0 to 50", start, end)
+		}
 	})
 }
