@@ -60,7 +60,8 @@ func (o *Oracle) checkOneCount(f Failover) {
 	after := f.After
 	var printed int64
 	for _, risk := range after.Run.Plan.RPO {
-		if risk.Records != nil {
+		// A resumed run that finds the source again also counts what was written after its stop, which is no loss.
+		if risk.Records != nil && !risk.AsOf.After(after.Run.Began) {
 			printed += *risk.Records
 		}
 	}

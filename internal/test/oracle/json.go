@@ -3,6 +3,7 @@ package oracle
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // These types have the fields of the commands' JSON that the oracle and the operator read.
@@ -44,7 +45,8 @@ type Plan struct {
 	RPO      []struct {
 		Topic   string
 		Records *int64
-		AtLeast bool `json:"at_least"`
+		AtLeast bool      `json:"at_least"`
+		AsOf    time.Time `json:"as_of"`
 	}
 	Groups       []Group
 	Offsets      *Shifts
@@ -79,6 +81,7 @@ type Shifts struct {
 // Run is an entry of lockstep failover list.
 type Run struct {
 	ID, State     string
+	Began         time.Time
 	Plan          Plan
 	StoredOffsets StoredOffsets `json:"stored_offsets"`
 }
