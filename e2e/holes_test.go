@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -107,16 +109,15 @@ func TestHoles_YoungCompactedTopic(t *testing.T) {
 func (s *service) resetsByTime(src, dst *kafkatest.Cluster, topic string) {
 	s.t.Helper()
 	at := time.Now().Add(-30 * time.Minute).Truncate(time.Second)
-	listed := func(c *kafkatest.Cluster) int64 {
-		offsets, err := c.Kadm().ListOffsetsAfterMilli(s.t.Context(), at.UnixMilli(), topic)
-		if err = cmp.Or(err, offsets.Error()); err != nil {
-			s.t.Fatal(err)
-		}
-		return offsets[topic][0].Offset
+	records := kafkatest.Read(s.t, src, topic, 0, true) // after compaction, the source's broker can miss the time too
+	want := records[slices.IndexFunc(records, func(r *kgo.Record) bool { return !r.Timestamp.Before(at) })].Offset
+	listed, err := dst.Kadm().ListOffsetsAfterMilli(s.t.Context(), at.UnixMilli(), topic)
+	if err = cmp.Or(err, listed.Error()); err != nil {
+		s.t.Fatal(err)
 	}
 	group := groupName("time")
 	s.command("offsets", "reset", "--link", s.link(), "--group", group, "--topic", topic, "--to-datetime", at.Format(time.RFC3339), "--yes").want(s.t, 0)
-	if got, want, marker := committedAt(s.t, dst, group, topic, 0), listed(src), listed(dst); got != want || marker >= want {
+	if got, marker := committedAt(s.t, dst, group, topic, 0), listed[topic][0].Offset; got != want || marker >= want {
 		s.t.Errorf("the reset gives offset %d, want the source's %d; the target's broker finds %d", got, want, marker)
 	}
 }
