@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -213,19 +214,7 @@ func TestDifferences_ADeletedMirrorLeavesAllOnTheSource(t *testing.T) {
 func TestDifferences_NameAPartitionThatCannotBeRead(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
-		w.node.Dst.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			w.node.Dst.KeepControl()
-			req := r.(*kmsg.ListOffsetsRequest)
-			if req.Topics[0].Topic != orders {
-				return nil, nil, false
-			}
-			resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
-			resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: orders}}
-			for _, p := range req.Topics[0].Partitions {
-				resp.Topics[0].Partitions = append(resp.Topics[0].Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.TopicAuthorizationFailed.Code})
-			}
-			return resp, nil, true
-		})
+		w.node.Dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: orders, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		w.says(w.must("gaps", "-o", "json"), "differences_incomplete", "read "+orders+"/0 on the target")
 		out, err := w.run("gaps", w.link, "--export", filepath.Join(w.t.TempDir(), "records"))
 		w.says(fmt.Sprint(out, err), "the export is incomplete: read "+orders+"/0 on the target")
