@@ -77,7 +77,7 @@ func (g *groupSync) Age(k checkpoint.Key, src int64) (age time.Duration, atLeast
 
 // accept executes lockstep groups accept: it syncs the groups to their current committed offsets on the source.
 func (g *groupSync) accept(ctx context.Context, o model.Order, outcomes []outcome.Group) ([]model.OrderStep, error) {
-	if err := g.atWork(); err != nil {
+	if err := g.waitUntilStarted(ctx); err != nil {
 		return nil, err
 	}
 	return g.AcceptSkips(ctx, o.Groups, outcomes, o.DryRun)

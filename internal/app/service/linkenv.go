@@ -13,6 +13,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -56,8 +57,22 @@ func (e *linkEnv) owned() bool {
 	}
 }
 
-// atWork returns an error unless this instance owns the link and has started it, as operators' commands require.
-func (e *linkEnv) atWork() error {
+// startWait is how long a request waits for a link that is starting, as it does after each election.
+const startWait = 2 * time.Second
+
+// waitUntilStarted returns an error unless this instance owns the link and has started it within startWait, as operators' commands require.
+func (e *linkEnv) waitUntilStarted(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	for {
+		err := e.checkStarted()
+		if err == nil || !pause.For(ctx, 50*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+func (e *linkEnv) checkStarted() error {
 	if !e.owned() {
 		return errors.New("this instance does not own the link, or not yet")
 	}

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"lockstep/internal/model"
@@ -27,8 +26,8 @@ func (l *link) currentOffsets() *model.Offsets {
 }
 
 func (l *link) acknowledgeShifts(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	if !l.ready.Load() {
-		return nil, errors.New("the link has not started yet")
+	if err := l.waitUntilStarted(ctx); err != nil {
+		return nil, err
 	}
 	l.placement.Flush(ctx) // a plan also sees the records after the stored cursors
 	if err := l.View.Barrier(ctx); err != nil {

@@ -37,7 +37,7 @@ type refresher struct {
 
 // refresh empties the mirrors of a staging link and starts their lanes again. It returns one step for each topic.
 func (r *refresher) refresh(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	if err := r.atWork(); err != nil {
+	if err := r.waitUntilStarted(ctx); err != nil {
 		return nil, err
 	}
 	if !r.refreshing.TryLock() {

@@ -10,9 +10,6 @@ import (
 	"lockstep/api"
 )
 
-// requestedWait is how long a requested task waits for a link that has only just started.
-const requestedWait = 2 * time.Second
-
 // requestedTasks runs the tasks that requests start. A task outlives its request, but not the link or this node's time as the leader.
 type requestedTasks struct {
 	link  string
@@ -40,7 +37,7 @@ func (r *requestedTasks) start(ctx context.Context, command string, task func(co
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-time.After(requestedWait):
+	case <-time.After(startWait):
 		return &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeNotReady, Message: fmt.Sprintf("link %s has not started yet", r.link),
 			Hint: "lockstep status shows what it waits for; " + command + " needs no service"}
 	}

@@ -66,7 +66,7 @@ func (c *configSync) syncTopic(ctx context.Context, topic string) error {
 
 // order executes lockstep topics sync.
 func (c *configSync) order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	if err := c.atWork(); err != nil {
+	if err := c.waitUntilStarted(ctx); err != nil {
 		return nil, err
 	}
 	if r := c.state().Check(linkstate.SyncTopics, o.Topics...); r != nil {

@@ -133,7 +133,7 @@ func TestShifts_OnEveryNodeOfACluster(t *testing.T) {
 	nodes := servicetest.StartCluster(t, w.src.Target.(*kafkatest.Fake), w.dst.Target.(*kafkatest.Fake), linksThatPreserve, 3)
 	w.node = nodes[0]
 	w.await(w.copied, w.offsetsAre("1 topic shifted"))
-	w.prints("topics acknowledge dr --yes")
+	w.mustBetweenElections("topics", "acknowledge", "dr", "--yes")
 	for _, w.node = range nodes {
 		w.await(w.offsetsAre("1 topic shifted and acknowledged"), w.shows("copying", "yes", ""))
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -108,6 +109,20 @@ func (w *world) must(args ...string) string {
 	w.t.Helper()
 	return w.lockstep().Want(0, args...).Stdout
 }
+
+// mustBetweenElections is must for a cluster of nodes. On a busy machine, its elections can outlast the time that a command waits for them.
+func (w *world) mustBetweenElections(args ...string) {
+	w.t.Helper()
+	w.await(func() error {
+		_, err := w.run(args...)
+		if err != nil && !refusedInElection.MatchString(err.Error()) {
+			w.t.Fatal(err)
+		}
+		return err
+	})
+}
+
+var refusedInElection = regexp.MustCompile(`the cluster has no leader now|the link has not started yet`)
 
 func (w *world) status() (api.Link, error) {
 	links, err := w.node.Client.Links(w.t.Context())

@@ -17,10 +17,13 @@ import (
 const forwardedHeader = "Lockstep-Passed-On-By"
 
 // ToLeader forwards API requests to the leader, which knows all lanes, topics and groups. Without a leader, own serves reads
-// and failovers, and other changes are rejected.
+// and failovers. Other changes wait briefly for an election to end, and are then rejected.
 func (m *Member) ToLeader(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		leader := m.node.Leader().ID
+		if decideRoute(r, m.node.ID(), leader) == routeReject {
+			leader = m.waitForNewLeader(r.Context(), leader)
+		}
 		switch decideRoute(r, m.node.ID(), leader) {
 		case routeLocal:
 			own.ServeHTTP(w, r)
@@ -90,7 +93,7 @@ func (m *Member) waitForNewLeader(ctx context.Context, leader string) string {
 	return ""
 }
 
-// newLeaderTimeout limits how long a GET waits for a new leader.
+// newLeaderTimeout limits how long a request waits for a new leader.
 const newLeaderTimeout = 4 * time.Second
 
 // forward proxies a request to the leader's peer port, and calls failed if there is no response.
