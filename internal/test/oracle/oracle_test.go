@@ -93,6 +93,12 @@ func (s *scene) passTwo() {
 	s.observe()
 }
 
+// keepTail lets a failback leave record 4 on a.
+func (s *scene) keepTail() {
+	s.Exported(4)
+	s.FailedBack([]string{orders.Topic}, time.Now(), false)
+}
+
 func (s *scene) foretell(plan string) { s.Report(s.Foretold(decode[Plan](s, plan), true)...) }
 
 func (s *scene) repairTo(offset int64) {
@@ -163,6 +169,11 @@ func TestOracle(t *testing.T) {
 		{"a foretold skip", func(s *scene) { s.passTwo(); s.foretell(counts("group_misses", "only_on_target", 2)) }, ""},
 		{"a plan without a skip", func(s *scene) { s.passTwo(); s.foretell(`{}`) },
 			"rule 2: the plan does not say that a consumer skips records that were written to the standby"},
+		{"a plan without a kept tail", func(s *scene) { s.keepTail(); s.foretell(`{}`) },
+			"rule 2: the plan does not say that a consumer skips records that were written to the source"},
+		{"a kept tail that a rebuild copies", func(s *scene) { s.keepTail(); s.Rebuilt(A, []string{"orders"}); s.foretell(`{}`) }, ""},
+		{"a kept tail and a rebuild from the other cluster", func(s *scene) { s.keepTail(); s.Rebuilt(B, []string{"orders"}); s.foretell(`{}`) },
+			"rule 2: the plan does not say that a consumer skips records that were written to the source"},
 		{"too low a count", func(s *scene) { s.passTwo(); s.failOver(counts("group_misses", "only_on_target", 1), oneLost) },
 			"rule 2: a group skips more than its count, with records that were written to the standby"},
 		{"too high a count", func(s *scene) { s.passTwo(); s.foretell(counts("group_misses", "only_on_target", 3)) },

@@ -174,6 +174,13 @@ func (o *Oracle) FailedBack(topics []string, began time.Time, ofSwitchover bool)
 	}
 }
 
+// Rebuilt notes that some topics are copied again from the start of a cluster's logs. What earlier failbacks have left there is lag now.
+func (o *Oracle) Rebuilt(from Cluster, topics []string) {
+	for _, r := range o.lacking(from.Other(), topics) {
+		r.leftBehind = r.leftBehind && !r.present[from]
+	}
+}
+
 // lacking returns the records of some topics that a cluster lacks.
 func (o *Oracle) lacking(c Cluster, topics []string) []*record {
 	return o.acknowledged(func(r *record) bool { return !r.present[c] && slices.Contains(topics, r.lane.Topic) })

@@ -178,6 +178,9 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 	case "failback":
 		s.observe()
 		s.oracle.FailedBack(topicsOf(s.selectedApps()), note.began, note.lossless)
+		if r.Plan.Options.Tail == "rebuild" {
+			s.oracle.Rebuilt(s.target(), topicsOf(s.selectedApps()))
+		}
 		s.lastFailover = ""
 		for _, earlier := range current {
 			s.runs[earlier.ID].past = true
