@@ -126,8 +126,7 @@ func TestShifts_AcknowledgementOutlastsTransactionsAndRestarts(t *testing.T) {
 }
 
 //lockstep:race
-func TestShifts_OnEveryNodeOfACluster(t *testing.T) {
-	t.Parallel()
+func TestShifts_OnEveryNodeOfACluster(t *testing.T) { //nolint:paralleltest // Raft runs on the real clock, and tests on simulated time would starve it
 	w := newWorld(t).withoutMarkers()
 	w.transact(steady, 9) // more holes than the seals of a starting cluster can fill
 	nodes := servicetest.StartCluster(t, w.src.Target.(*kafkatest.Fake), w.dst.Target.(*kafkatest.Fake), linksThatPreserve, 3)
