@@ -72,6 +72,7 @@ func (l *loader) check() {
 		l.checkRepartition(i)
 		l.checkOffsets(i)
 		l.checkTransactions(i)
+		l.checkMarkers(i)
 	}
 	for i := range l.config.Links {
 		l.checkRenames(i)

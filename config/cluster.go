@@ -22,6 +22,8 @@ type Cluster struct {
 
 	// SealByTransaction allows seals by transaction on a target that does not offer WriteTxnMarkers.
 	SealByTransaction bool `yaml:"seal_by_transaction" json:"seal_by_transaction"`
+	// NoMarkers is set by Config.ClusterOf for a link with markers: none. It overrides SealByTransaction.
+	NoMarkers bool `yaml:"-" json:"-"`
 
 	// Properties is a Java client.properties file. Load has copied its settings into the fields above.
 	Properties string `yaml:"properties,omitempty" json:"properties,omitempty"`

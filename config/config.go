@@ -76,6 +76,7 @@ type Link struct {
 	OnGap             string       `yaml:"on_gap" json:"on_gap"`                         // continue, pause
 	Offsets           string       `yaml:"offsets" json:"offsets"`                       // map, preserve
 	Transactions      string       `yaml:"transactions" json:"transactions"`             // TransactionsAll or "", TransactionsWhole
+	Markers           string       `yaml:"markers" json:"markers"`                       // MarkersAllow or "", MarkersNone
 	ReplicationFactor int          `yaml:"replication_factor" json:"replication_factor"` // 0 is the source's, -1 the target's default
 	Configs           Configs      `yaml:"configs" json:"configs"`
 	ACLs              ACLs         `yaml:"acls" json:"acls"`

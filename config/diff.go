@@ -47,7 +47,7 @@ func Diff(old, next *Config) []Change {
 func (c Cluster) Equal(o Cluster) bool {
 	d := &differ{}
 	d.section(keyTree().child("clusters").child("*"), Change{}, reflect.ValueOf(c), reflect.ValueOf(o))
-	return c.Name == o.Name && len(d.changes) == 0
+	return c.Name == o.Name && c.NoMarkers == o.NoMarkers && len(d.changes) == 0
 }
 
 // differ compares two configurations along the tree of keys. In its methods, at is a Change prefilled for the current key.

@@ -82,7 +82,7 @@ func TestEnv_Faults(t *testing.T) {
 		{"unknown section", twoClusters, "LOCKSTEP_APIS__LISTEN=x",
 			`LOCKSTEP_APIS__LISTEN: apis: unknown key; allowed: node, api, metrics, log, limits, cluster, clusters, links, hooks, archives, snapshots; did you mean "LOCKSTEP_API__LISTEN"?`},
 		{"other section", twoClusters, "LOCKSTEP_LINKS__DR_A__INCLUDE=x",
-			`LOCKSTEP_LINKS__DR_A__INCLUDE: links[0].include: unknown key; allowed: name, purpose, source, target, reverse_of, topics, start, stop_at, isolation, on_gap, offsets, transactions, replication_factor, configs, acls, quotas, mask_key, unmasked, rules, repartition, schemas, groups, mirrormaker, limits, merge, merge_topics, merge_ignores, failover, drill, verify; did you mean "LOCKSTEP_LINKS__0__TOPICS__INCLUDE"?`},
+			`LOCKSTEP_LINKS__DR_A__INCLUDE: links[0].include: unknown key; allowed: name, purpose, source, target, reverse_of, topics, start, stop_at, isolation, on_gap, offsets, transactions, markers, replication_factor, configs, acls, quotas, mask_key, unmasked, rules, repartition, schemas, groups, mirrormaker, limits, merge, merge_topics, merge_ignores, failover, drill, verify; did you mean "LOCKSTEP_LINKS__0__TOPICS__INCLUDE"?`},
 		{"too deep", twoClusters, "LOCKSTEP_API__LISTEN__PORT=1",
 			`LOCKSTEP_API__LISTEN__PORT: api.listen: has nothing below it`},
 		{"a section", twoClusters, "LOCKSTEP_CLUSTERS__BACKUP__TLS=true",

@@ -34,7 +34,7 @@ func TestLoad_SmallestFile(t *testing.T) {
 		Links: []Link{{
 			Name: "dr", Purpose: "standby", Source: "primary", Target: "backup", Unmasked: []string{}, Repartition: []string{},
 			Topics: Topics{Include: []string{".*"}, Exclude: []string{}, Rename: "{topic}"},
-			Start:  "earliest", Isolation: "read_committed", OnGap: "continue", Offsets: "map", Transactions: "all",
+			Start:  "earliest", Isolation: "read_committed", OnGap: "continue", Offsets: "map", Transactions: "all", Markers: "allow",
 			Configs: Configs{Sync: true, Exclude: []string{}, Retention: "open"}, ACLs: ACLs{Mode: "dr", Groups: true},
 			Schemas: Schemas{Interval: Duration(time.Minute), Include: []string{}, Exclude: []string{}, RewriteKeys: []string{}, RewriteValues: []string{}},
 			Groups: Groups{Include: []string{".*"}, Exclude: []string{"console-consumer-.*", "connect-.*", "__.*"}, Rename: "{group}",
@@ -78,7 +78,7 @@ func TestLoad_EveryKey(t *testing.T) {
 		Links: []Link{{
 			Name: "l", Purpose: "standby", Source: "a.b", Target: "c", Unmasked: []string{}, Repartition: []string{},
 			Topics: Topics{Include: []string{"a", "b{1,2}"}, Exclude: []string{"c"}, Rename: "x-{topic}"},
-			Start:  "2026-01-31T08:00:00Z", Isolation: "read_uncommitted", OnGap: "pause", Offsets: "map", Transactions: "all", ReplicationFactor: 3,
+			Start:  "2026-01-31T08:00:00Z", Isolation: "read_uncommitted", OnGap: "pause", Offsets: "map", Transactions: "all", Markers: "allow", ReplicationFactor: 3,
 			Configs: Configs{Exclude: []string{"d"}, Force: true, Strict: true, Retention: "source"},
 			ACLs:    ACLs{Sync: true, Mode: "migrate"}, Quotas: Quotas{Sync: true},
 			Schemas: Schemas{Interval: Duration(time.Minute), Include: []string{}, Exclude: []string{}, RewriteKeys: []string{}, RewriteValues: []string{}}, Limits: LinkLimits{BytesPerSecond: 5_000_000},

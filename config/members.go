@@ -216,7 +216,7 @@ func (c *Config) Digest() map[string]string {
 	}
 	for _, l := range c.Links {
 		// Older versions lack these keys, and would see their defaults as a conflict during an upgrade.
-		blank.Links = append(blank.Links, Link{Name: l.Name, Purpose: PurposeStandby, Merge: MergeAuto, Offsets: "map", Transactions: TransactionsAll,
+		blank.Links = append(blank.Links, Link{Name: l.Name, Purpose: PurposeStandby, Merge: MergeAuto, Offsets: "map", Transactions: TransactionsAll, Markers: MarkersAllow,
 			Verify: Verify{BytesPerSecond: defaultVerifyRate}, Schemas: Schemas{Interval: defaultSchemasInterval},
 			Groups: Groups{Alarms: true, ConnectSinks: l.Groups.ConnectSinks, sinksByDefault: l.Groups.sinksByDefault}}) // both values of connect_sinks are defaults, so the leader's applies
 		out["links["+l.Name+"]"] = digest("on")

@@ -47,7 +47,7 @@ func (s *Standby) planHandOver(ctx context.Context, p *Picture, lanes []Lane, o 
 		defer done()
 		ends = s.Src.ListOffsets(listing, sourceParts(lanes), kafka.AtEnd, false)
 	}
-	options := handover.Options{Target: s.Dst.Name(), Reserve: o.Reserve, Refused: refused}
+	options := handover.Options{Target: s.Dst.Name(), Reserve: o.Reserve, Refused: refused, Off: s.Dst.MarkersOff()}
 	if o.Planned {
 		options.Reserve = new(int64(0))
 	}
@@ -113,7 +113,7 @@ func (j *job) reserveAction() Action {
 func (j *job) reserveText(plan *handover.Plan) string {
 	switch {
 	case plan.Refused:
-		return "nothing, because " + j.Dst.Name() + " refuses markers"
+		return "nothing, because " + j.Dst.Name() + " gets no markers"
 	case plan.FillsOnly():
 		return "fills each partition with markers up to the source offset at which its copy ends"
 	}

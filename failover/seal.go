@@ -133,7 +133,7 @@ func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Te
 	case len(todo) > 0:
 		return Result{Left: fmt.Sprintf("%d of %s are not sealed (%s): %v", len(run.Unsealed), all, phrase.List(run.Unsealed), last[todo[0].Part].Err)}, ctx.Err()
 	case len(run.Unsealed) > 0:
-		return Result{Detail: fmt.Sprintf("%d of %s have no seal, because %s does not offer WriteTxnMarkers", len(run.Unsealed), all, j.Dst.Name())}, ctx.Err()
+		return Result{Detail: fmt.Sprintf("%d of %s have no seal, because %s", len(run.Unsealed), all, j.Dst.WhyNoMarkers())}, ctx.Err()
 	}
 	return Result{Detail: fmt.Sprintf("%s, %s", all, sealer.Way())}, ctx.Err()
 }

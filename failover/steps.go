@@ -63,7 +63,7 @@ func (j *job) actions(h *Hold) []Action {
 	}
 	seals := "seals " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", unless stopped cleanly"
 	if slices.ContainsFunc(j.observed.Lacks, kafka.Lack.NoSeal) {
-		seals = "waits for late batches in " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", which offers no seal"
+		seals = "waits for late batches in " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", which gets no seal"
 	}
 	commits := "commits the offsets of " + phrase.Count(countGroups(j.observed.Groups), "group")
 	if n := len(j.groupsOf(j.observed.Groups, MembersConsumer)); n > 0 {

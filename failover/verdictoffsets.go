@@ -113,7 +113,7 @@ func (v *verdict) shiftDraft(cause model.ShiftCause, topics []string) finding.Dr
 	switch {
 	case v.Source != nil: // the mirror is the only copy
 	case cause == model.ShiftHoles:
-		e.Remedy = e.Remedy.And(shifts.MarkersAdvice(v.Link.Target)).And(model.Say("with those, a restart of the service ends a shift of up to 100,000"))
+		e.Remedy = e.Remedy.And(shifts.MarkersAdvice(v.Link.Target, !v.Link.WritesMarkers())).And(model.Say("with markers, a restart of the service ends a shift of up to 100,000"))
 	case cause == model.ShiftTakenAhead, cause == model.ShiftSeal && !slices.ContainsFunc(topics, plain):
 		e.Remedy = e.Remedy.And(model.Say("the topic's next holes absorb the shift"))
 	case shifts.Curable(cause):

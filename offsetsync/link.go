@@ -50,6 +50,8 @@ type Seal struct {
 	LeaderEpoch int32     `json:"leader_epoch"`
 	Way         string    `json:"way"` // how the marker is written: direct, transaction or none
 	At          time.Time `json:"at"`
+	// Off says that Way is none because the link had markers: none, which says nothing of what the target allows.
+	Off bool `json:"off,omitempty"`
 }
 
 // Stop stops a link, or some of its topics: every node that reads it stops their lanes, group sync and topic sync. A failover

@@ -190,7 +190,7 @@ func (hf *holeFiller) settle(l *lane, m *kafka.Marking) {
 	case err == nil:
 		l.dense.since = hf.now()
 	case kafka.MarkersRefused(err):
-		hf.stopFillingLocked(l, model.ShiftHoles, "the target refuses markers: "+err.Error())
+		hf.stopFillingLocked(l, model.ShiftHoles, "the target gets no markers: "+err.Error())
 	default:
 		hf.handleFailureLocked(l, err)
 	}

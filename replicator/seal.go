@@ -146,7 +146,8 @@ func confirmSeals(ctx context.Context, store *offsetsync.Store, t model.Term, pl
 			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Confirmed: true,
 				Marker: o.Marker, LeaderEpoch: o.LeaderEpoch, Way: string(way), At: at})
 		} else if errors.Is(o.Err, term.ErrNoSeal) {
-			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Marker: -1, LeaderEpoch: -1, Way: string(term.WayNone), At: at})
+			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Marker: -1, LeaderEpoch: -1, Way: string(term.WayNone), At: at,
+				Off: errors.Is(o.Err, kafka.ErrMarkersOff)})
 		}
 	}
 	return store.PutSeal(ctx, seals...)
@@ -159,6 +160,7 @@ func (lk *link) sealWay() term.Way {
 }
 
 // SealWay returns how a link writes markers, by its newest seal that was confirmed or not allowed. A link must not mix the ways.
+// After a seal that markers: none has prevented, the way is unknown again.
 func SealWay(view *offsetsync.View) term.Way {
 	newest, way := uint64(0), term.WayUnknown
 	for _, id := range view.SealedLanes() {
@@ -166,6 +168,9 @@ func SealWay(view *offsetsync.View) term.Way {
 			if (s.Confirmed || s.Way == string(term.WayNone)) && s.Term.N >= newest {
 				newest = s.Term.N
 				way = term.Way(s.Way)
+				if s.Off {
+					way = term.WayUnknown
+				}
 			}
 		}
 	}

@@ -911,6 +911,12 @@ links:
     # Default: all. Variable: LOCKSTEP_LINKS__<N>__TRANSACTIONS.
     # Reload: automatic link restart.
     transactions: all
+    # Whether the link and its reverse link may write transaction markers: seals, and with offsets: preserve, holes and the reserve.
+    # Choose none only if a client library delivers markers as records: without a seal, a batch can be written twice after a crash.
+    # Allowed: allow, none.
+    # Default: allow. Variable: LOCKSTEP_LINKS__<N>__MARKERS.
+    # Reload: automatic link restart.
+    markers: allow
     # Replicas of new mirrors; 0 uses the source topic's, up to the number of target brokers, and -1 the target's default.
     # Set it if the target should keep more or fewer replicas than the source.
     # Allowed: a whole number, at least -1, at most 32767.

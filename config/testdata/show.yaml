@@ -76,6 +76,7 @@ links:
     on_gap: pause
     offsets: map
     transactions: all
+    markers: allow
     replication_factor: 3
     configs:
       sync: false

@@ -29,7 +29,7 @@ func (f *checks) checkOffsets(forth, back config.Link, lanes []*lane, tail strin
 	}
 	remedy := model.Say(advice)
 	if back.PreservesOffsets() && slices.ContainsFunc(shifted, func(l *lane) bool { return !l.startsShifted(tail, true) }) {
-		remedy = shifts.MarkersAdvice(back.Target).And(remedy)
+		remedy = shifts.MarkersAdvice(back.Target, !back.WritesMarkers()).And(remedy)
 	}
 	f.Count(finding.OffsetsWillDiffer, "topic", finding.Topics(slices.Compact(xslices.Map(shifted, func(l *lane) string { return l.Topic }))),
 		"offsets will differ in {count} ({names}): the logs on "+back.Target+" do not end where the copy from "+back.Source+" starts", remedy)

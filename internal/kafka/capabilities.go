@@ -23,7 +23,8 @@ type Capabilities struct {
 type offer struct{ min, max int16 }
 
 // Capabilities returns what the cluster offers. The first call asks every broker, because a cluster in the middle of an
-// upgrade has brokers of two versions; one that does not respond is skipped. The result is kept until ForgetVersions.
+// upgrade has brokers of two versions; one that does not respond is skipped. The result is kept until ForgetVersions. For a link
+// with markers: none it lacks WriteTxnMarkers.
 func (c *Cluster) Capabilities(ctx context.Context) (Capabilities, error) {
 	if known := c.capabilities.Load(); known != nil {
 		return *known, nil
@@ -32,7 +33,12 @@ func (c *Cluster) Capabilities(ctx context.Context) (Capabilities, error) {
 	if err != nil {
 		return Capabilities{}, fmt.Errorf("query cluster %s for its API versions: %w", c.Name(), err)
 	}
-	caps := Capabilities{brokers: brokers, sealByTransaction: c.cfg.SealByTransaction}
+	if c.cfg.NoMarkers {
+		for _, offers := range brokers {
+			delete(offers, kmsg.WriteTxnMarkers.Int16())
+		}
+	}
+	caps := Capabilities{brokers: brokers, sealByTransaction: c.cfg.SealByTransaction && !c.cfg.NoMarkers}
 	c.capabilities.Store(&caps)
 	return caps, nil
 }

@@ -17,6 +17,17 @@ import (
 // MarkersPerRequest is about how many markers one call of [Cluster.WriteMarkers] writes, in some 40 ms of a broker's thread.
 const MarkersPerRequest = 1000
 
+// ErrMarkersOff says that no marker was written because the link forbids it.
+var ErrMarkersOff = errors.New("the link has markers: none")
+
+// MarkersOff reports whether these are the clients of a link with markers: none.
+func (c *Cluster) MarkersOff() bool { return c.cfg.NoMarkers }
+
+// WhyNoMarkers returns the reason for a cluster whose Capabilities lack WriteTxnMarkers.
+func (c *Cluster) WhyNoMarkers() string {
+	return Lack{Use: Use{Key: kmsg.WriteTxnMarkers}, Cluster: c.Name(), Off: c.MarkersOff()}.cause()
+}
+
 // Marking asks for abort markers in a partition, each of which takes one offset. They leave the producer's sequence alone.
 type Marking struct {
 	Part
@@ -40,6 +51,12 @@ type Marker struct {
 
 // WriteMarkers sends the first markers of each partition to their leader. It repeats none that may have been written.
 func (c *Cluster) WriteMarkers(ctx context.Context, leader int32, all []*Marking) {
+	if c.MarkersOff() {
+		for _, m := range all {
+			m.Err = ErrMarkersOff
+		}
+		return
+	}
 	c.writeMarkersOnce(ctx, leader, all)
 	fenced := xslices.Filter(all, func(m *Marking) bool { return errors.Is(m.Err, kerr.TransactionCoordinatorFenced) })
 	if len(fenced) == 0 {
@@ -143,7 +160,8 @@ func markerErrors(resp *kmsg.WriteTxnMarkersResponse) map[partKey]error {
 
 // MarkersRefused reports whether an error says that this client cannot write markers, so that none was written.
 func MarkersRefused(err error) bool {
-	return errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.TransactionCoordinatorFenced) || Unsupported(err)
+	return errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.TransactionCoordinatorFenced) || Unsupported(err) ||
+		errors.Is(err, ErrMarkersOff)
 }
 
 // markerProbeTimeout is short, since a failover's plan waits for the probe.
@@ -152,6 +170,9 @@ const markerProbeTimeout = 2 * time.Second
 // RefusesMarkers reports whether the cluster is known to deny this client markers, or not to offer them. It writes nothing: it asks
 // for a marker in a partition that cannot exist.
 func (c *Cluster) RefusesMarkers(ctx context.Context) bool {
+	if c.MarkersOff() {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(ctx, markerProbeTimeout)
 	defer cancel()
 	if caps, err := c.Capabilities(ctx); err == nil && !caps.Seals().Direct {

@@ -48,15 +48,25 @@ type Lack struct {
 	Use
 	Cluster string
 	Older   bool // it is offered, but only below Version
+	Off     bool // the link's markers: none hides it
 }
 
 // String returns the cause and the consequence.
 func (l Lack) String() string {
-	what := l.Key.Name()
-	if l.Older {
-		what = fmt.Sprintf("version %d of %s", l.Version, what)
+	if l.Off {
+		return l.cause() + "; " + l.Without
 	}
-	return fmt.Sprintf("cluster %s does not offer %s: %s", l.Cluster, what, l.Without)
+	return l.cause() + ": " + l.Without
+}
+
+func (l Lack) cause() string {
+	switch {
+	case l.Off:
+		return ErrMarkersOff.Error()
+	case l.Older:
+		return fmt.Sprintf("cluster %s does not offer version %d of %s", l.Cluster, l.Version, l.Key.Name())
+	}
+	return fmt.Sprintf("cluster %s does not offer %s", l.Cluster, l.Key.Name())
 }
 
 // NoSeal reports whether this lack leaves a target without any seal.
@@ -97,7 +107,7 @@ func (c *Cluster) CheckRequests(ctx context.Context, side Side, link config.Link
 		c.ForgetVersions() // the next start may follow an upgrade
 		return nil, err
 	}
-	return caps.lacks(c.Name(), uses), nil
+	return caps.lacks(c, uses), nil
 }
 
 // refusal returns the error for the first broker, by number, that lacks a request whose effect is Refusal.
@@ -122,7 +132,7 @@ func (c Capabilities) refusal(cluster string, uses []Use) error {
 }
 
 // lacks returns the uses that any broker does not offer.
-func (c Capabilities) lacks(cluster string, uses []Use) (out []Lack) {
+func (c Capabilities) lacks(cluster *Cluster, uses []Use) (out []Lack) {
 	brokers := slices.Collect(maps.Values(c.brokers))
 	for _, u := range uses {
 		if !slices.ContainsFunc(brokers, func(offers map[int16]offer) bool { return u.missingIn(offers) != "" }) {
@@ -131,7 +141,8 @@ func (c Capabilities) lacks(cluster string, uses []Use) (out []Lack) {
 		if u.Key == kmsg.WriteTxnMarkers && c.Seals().Any() {
 			u.Effect, u.Without = Harmless, "it is sealed by transaction, as seal_by_transaction allows"
 		}
-		out = append(out, Lack{Use: u, Cluster: cluster, Older: c.Offers(u.Key) && c.MaxVersion(u.Key) < u.Version})
+		out = append(out, Lack{Use: u, Cluster: cluster.Name(), Older: c.Offers(u.Key) && c.MaxVersion(u.Key) < u.Version,
+			Off: u.Key == kmsg.WriteTxnMarkers && cluster.MarkersOff()})
 	}
 	return out
 }

@@ -58,5 +58,9 @@ func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
 		s.prepare(ctx, moving)
 		moving = slices.DeleteFunc(withoutError(moving), func(j *job) bool { return j.readOffset == before[j] })
 	}
+	if s.dst.MarkersOff() {
+		fail(jobs, fmt.Errorf("%w: %w", kafka.ErrMarkersOff, ErrNoSeal))
+		return
+	}
 	fail(jobs, ErrNoSeal)
 }

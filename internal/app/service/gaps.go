@@ -46,7 +46,7 @@ func (b *nodeBackend) listDifferences(ctx context.Context, r *running, idle bool
 	}
 	all := b.n.links.config()
 	cfg, _ := all.Link(r.cfg.Name)
-	src, err := b.n.clients.Take(all.Clusters[r.cfg.Source])
+	src, err := b.n.clients.Take(all.ClusterOf(r.cfg, r.cfg.Source))
 	if err != nil {
 		return found, err
 	}

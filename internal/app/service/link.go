@@ -68,11 +68,11 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 			l.close()
 		}
 	}()
-	l.src, err = n.clients.Take(all.Clusters[cfg.Source])
+	l.src, err = n.clients.Take(all.ClusterOf(cfg, cfg.Source))
 	if err != nil {
 		return nil, err
 	}
-	l.Dst, err = n.clients.Take(all.Clusters[cfg.Target])
+	l.Dst, err = n.clients.Take(all.ClusterOf(cfg, cfg.Target))
 	if err != nil {
 		return nil, err
 	}

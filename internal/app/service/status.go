@@ -139,13 +139,16 @@ func (r *running) ownStatus(buffer []model.LaneStatus) (s replicator.LinkStatus)
 	if r.link != nil {
 		s = r.link.manager.StatusInto(buffer)
 		s.Lanes = r.link.repartitioning.addCopied(s.Lanes)
-		if slices.ContainsFunc(r.link.startCheck.lacks.Load(), kafka.Lack.NoSeal) {
+		if r.failedOver.Load() != nil {
+			s.Seal = replicator.SealWay(r.link.View)
+		}
+		if !r.cfg.WritesMarkers() || slices.ContainsFunc(r.link.startCheck.lacks.Load(), kafka.Lack.NoSeal) {
 			s.Seal = term.WayNone // known before the first seal is needed
 		}
 	}
 	if r.failedOver.Load() != nil {
 		clearSpeed(&s)
-		s.Seal, s.Reason = replicator.SealWay(r.link.View), model.ReasonNone // a reason from before the failover no longer applies
+		s.Reason = model.ReasonNone // a reason from before the failover no longer applies
 		for i := range s.Lanes {
 			l := &s.Lanes[i]
 			l.State = model.StateClosed

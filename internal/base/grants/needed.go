@@ -151,7 +151,7 @@ func (n *list) target(l config.Link) {
 		n.option(Topic, topics, "lockstep links refresh of a compacted topic", AlterConfigs)
 	}
 	n.add(Cluster, cluster, "reading producer.id.expiration.ms and offsets.retention.minutes", DescribeConfigs)
-	if l.PreservesOffsets() {
+	if l.PreservesOffsets() && l.WritesMarkers() {
 		*n = append(*n, Grant{Resource: Cluster, Operation: Alter, Optional: true, Configured: true,
 			For: "the markers that keep transactional topics equal, and a failover's reserve (offsets: preserve)"})
 	}
@@ -190,7 +190,9 @@ func (n *list) drills(l config.Link) {
 		}
 	}
 	add(Topic, config.DrillTopics, Create, Write, Read, Describe, Delete)
-	add(TransactionalID, config.DrillTopics, Write, Describe)
+	if l.WritesMarkers() {
+		add(TransactionalID, config.DrillTopics, Write, Describe)
+	}
 	add(Group, config.DrillGroups, Read, Describe, Delete)
 }
 

@@ -16,7 +16,7 @@ type explanation struct {
 
 // explanations are in the order of a report.
 var explanations = []explanation{
-	{model.DoubtRefused, "{target} refuses markers"},
+	{model.DoubtRefused, "{target} gets no markers"},
 	{model.DoubtIncomplete, "the reserve is incomplete"},
 	{model.DoubtOvertaken, "a producer wrote before the reserve was complete"},
 	{model.DoubtShort, "the source may have got beyond the reserve"},

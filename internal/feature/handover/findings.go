@@ -59,8 +59,8 @@ func (p *Plan) refusal() []model.Finding {
 	default:
 		kind = kind.At(model.LevelNote)
 	}
-	return []model.Finding{kind.About(p.Target+" refuses markers, so the run has no reserve: an offset that is stored outside Kafka and lies beyond the copy would skip new records",
-		shifts.MarkersAdvice(p.Target).And(model.Say("or after the run, "+translate)), xslices.Map(p.Reservations, Reservation.subject)...)}
+	return []model.Finding{kind.About(p.Target+" gets no markers, so the run has no reserve: an offset that is stored outside Kafka and lies beyond the copy would skip new records",
+		shifts.MarkersAdvice(p.Target, p.Off).And(model.Say("or after the run, "+translate)), xslices.Map(p.Reservations, Reservation.subject)...)}
 }
 
 // shortAdvice names the --reserve that is enough for a run within the next minute, and its cost.

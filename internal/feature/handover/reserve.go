@@ -49,6 +49,7 @@ type Options struct {
 	Target  string // the cluster's name
 	Reserve *int64 // as in model.FailoverOptions
 	Refused bool   // the target allows no markers
+	Off     bool   // Refused is due to the link's markers: none
 }
 
 // FillsOnly reports whether markers end at the source offset at which the copy ends.

@@ -23,6 +23,7 @@ type history struct {
 const (
 	withPreserve   = "preserve"    // offsets: preserve
 	withWhole      = "whole"       // transactions: whole
+	withNoMarkers  = "no-markers"  // markers: none
 	withTwoBrokers = "two-brokers" // in each cluster
 	withBusy       = "busy"        // the website writes enough to exceed the smallest reserve
 	// withUpkeep has no running applications. Its steps change topics, ACLs and quotas on both clusters; see draw_test.go.
@@ -30,7 +31,7 @@ const (
 )
 
 func optionNames() []string {
-	names := []string{withPreserve, withWhole, withTwoBrokers, withBusy, withUpkeep}
+	names := []string{withPreserve, withWhole, withNoMarkers, withTwoBrokers, withBusy, withUpkeep}
 	for _, app := range allApplications() {
 		names = append(names, app.name)
 	}
@@ -60,6 +61,8 @@ func drawOptions(rnd *rand.Rand) (with []string) {
 	}
 	if slices.Contains(with, withWhole) { // kfake's coordinators are not the leaders of the __consumer_offsets that it is given
 		with = slices.DeleteFunc(with, func(option string) bool { return option == withTwoBrokers })
+	} else if !slices.Contains(with, withPreserve) && rnd.IntN(8) == 0 {
+		with = append(with, withNoMarkers)
 	}
 	return with
 }

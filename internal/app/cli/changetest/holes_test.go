@@ -154,7 +154,7 @@ func TestReserve_DeniedFailsNothing(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		w := withLostTail(t).withoutMarkers()
-		w.prints("failover run dr --force --yes", "may skip records where b refuses markers: t.trimmed/0")
+		w.prints("failover run dr --force --yes", "may skip records where b gets no markers: t.trimmed/0")
 		w.wantMirrorEnd(6)
 	})
 }

@@ -270,7 +270,7 @@ func (s *simulation) links() string {
 		topics = topicsOf(apps)
 	}
 	keys := fmt.Sprintf("topics: {include: [%s]}, groups: {pipelines: [%s]}", strings.Join(topics, ", "), pipelineGroup)
-	options := map[string]string{withPreserve: "offsets: preserve", withWhole: "transactions: whole"}
+	options := map[string]string{withPreserve: "offsets: preserve", withWhole: "transactions: whole", withNoMarkers: "markers: none"}
 	for _, option := range slices.Sorted(maps.Keys(options)) {
 		if s.history.has(option) {
 			keys += ", " + options[option]

@@ -2,7 +2,6 @@ package validate
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -87,7 +86,7 @@ func (p *pair) exactlyOnce(ctx context.Context) (result, detail string) {
 
 func (p *pair) seal(context.Context) (result, detail string) {
 	if !p.seals.Any() {
-		return givenNo, fmt.Sprintf("cluster %s does not offer WriteTxnMarkers: %s", p.link.Target, kafka.WithoutSeal)
+		return givenNo, p.dst.WhyNoMarkers() + "; " + kafka.WithoutSeal
 	}
 	direct, needs := givenNo, "ALTER"
 	if !p.seals.ByAlter {

@@ -19,6 +19,7 @@ const (
 type holeEstimate struct {
 	from, to int64
 	spent    float64
+	found    bool // a sample has a hole
 	err      error
 }
 
@@ -38,13 +39,14 @@ func (e *holeEstimate) add(i int64, raw []byte) {
 		}
 	}
 	if to > from {
+		e.found = e.found || records < to-from
 		share := float64(records) / float64(to-from)
 		e.spent = max(0, e.spent+float64(e.to-e.from)/holeSamples*(1-share-share*model.MarkersPerRecord))
 	}
 }
 
-// estimateHoles samples the source partitions from the given offsets on. It reads none that is too short to spend a budget.
-func estimateHoles(ctx context.Context, src *kafka.Cluster, parts []kafka.Part, from func(kafka.Part) int64) map[kafka.Part]*holeEstimate {
+// estimateHoles samples the source partitions from the given offsets on. It reads none that has at most budget offsets.
+func estimateHoles(ctx context.Context, src *kafka.Cluster, parts []kafka.Part, budget int64, from func(kafka.Part) int64) map[kafka.Part]*holeEstimate {
 	all := make(map[kafka.Part]*holeEstimate)
 	if len(parts) == 0 {
 		return all
@@ -55,7 +57,7 @@ func estimateHoles(ctx context.Context, src *kafka.Cluster, parts []kafka.Part, 
 	for i := range int64(holeSamples) {
 		reads := make(map[kafka.Part]kafka.Read)
 		for p, e := range all {
-			if e.to-e.from > model.MaxMarkers && !e.overBudget() {
+			if e.to-e.from > budget && !e.overBudget() {
 				reads[p] = kafka.Read{Offset: e.sampleAt(i), MaxBytes: holeSampleBytes}
 			}
 		}

@@ -34,6 +34,7 @@ const (
 	tooManyHoles
 	compacted
 	transactional
+	needsMarkers
 )
 
 // partitionFacts decide the outlook of a partition that is not shifted yet.
@@ -42,6 +43,7 @@ type partitionFacts struct {
 	compacted, transactional bool
 	noDeleteRecords          bool  // the target or the cleanup.policy allows no padding
 	fills, overBudget        bool  // markers are allowed, and the holes need too many
+	off, holes               bool  // the link has markers: none, and a sample has a hole
 	from                     int64 // the highest source offset at which the copy may start
 	dstStart, dstEnd         int64
 	err                      error
@@ -49,6 +51,8 @@ type partitionFacts struct {
 
 func (f partitionFacts) outlook() outlook {
 	switch {
+	case f.off && (f.transactional || f.holes):
+		return needsMarkers
 	case f.transactional && !f.fills:
 		return transactional
 	case f.compacted && !f.fills:
@@ -77,7 +81,8 @@ func (f partitionFacts) toPad() int64 {
 	return max(0, f.from-f.dstEnd)
 }
 
-// offsets says which topics of a link with offsets: preserve can keep their offsets, and how long the padding takes. It fails nothing.
+// offsets says which topics of a link with offsets: preserve can keep their offsets, and how long the padding takes. It fails only for
+// topics whose holes the link's own markers: none would leave unfilled.
 func (c *mirrorCheck) offsets(ctx context.Context, wanted []topicsync.Wanted) {
 	if !c.link.PreservesOffsets() || len(wanted) == 0 {
 		return
@@ -108,13 +113,31 @@ func (c *mirrorCheck) offsets(ctx context.Context, wanted []topicsync.Wanted) {
 	}
 	c.found = append(c.found, finding{What: what, Result: resultOK, Detail: phrase.Clauses(detail, paddingText(padding, len(c.dst.Brokers))), main: true})
 	if !fills && c.link.Allows().Failover {
-		c.add(what, resultWarning, "the target refuses markers, so an unplanned failover has no reserve", shifts.MarkersAdvice(c.link.Target).String())
+		c.add(what, resultWarning, c.withoutMarkers()+", so an unplanned failover has no reserve", c.markersAdvice())
 	}
 	for _, o := range slices.Sorted(maps.Keys(topics)) {
 		if why, remedy := c.explain(o, unknown); why != "" {
-			c.add(what, resultWarning, phrase.ListUpTo(namedTopics, topics[o])+": "+why, remedy)
+			c.add(what, o.result(), phrase.ListUpTo(namedTopics, topics[o])+": "+why, remedy)
 		}
 	}
+}
+
+func (o outlook) result() string {
+	if o == needsMarkers {
+		return resultFailed
+	}
+	return resultWarning
+}
+
+func (c *mirrorCheck) withoutMarkers() string {
+	if !c.link.WritesMarkers() {
+		return "the link writes no markers"
+	}
+	return "the target refuses markers"
+}
+
+func (c *mirrorCheck) markersAdvice() string {
+	return shifts.MarkersAdvice(c.link.Target, !c.link.WritesMarkers()).String()
 }
 
 // namedTopics is how many topics a finding about offsets names.
@@ -140,7 +163,7 @@ func (c *mirrorCheck) withoutShifted(what string, wanted []topicsync.Wanted) []t
 func (c *mirrorCheck) explain(o outlook, unknown error) (why, remedy string) {
 	recreate := "for equal offsets, delete the mirror on cluster " + c.link.Target + " before the link starts (kafka-topics.sh --delete); its records are lost"
 	accept := model.CmdAcceptShift.With(c.link.Name).In("translate the offsets that are stored outside Kafka; once a shift shows, ", " accepts it").String()
-	allow := phrase.Clauses(shifts.MarkersAdvice(c.link.Target).String(), "otherwise "+accept)
+	allow := phrase.Clauses(c.markersAdvice(), "otherwise "+accept)
 	switch o {
 	case notChecked:
 		return "not checked: " + unknown.Error(), ""
@@ -153,9 +176,12 @@ func (c *mirrorCheck) explain(o outlook, unknown error) (why, remedy string) {
 	case tooManyHoles:
 		return "will probably be shifted: by a sample, compaction has removed more records than a lane may replace with markers", accept
 	case compacted:
-		return "compacted, and the target refuses markers, so offsets are shifted if the source removes a record before it is copied, or if the copy starts above offset 0 and cleanup.policy lacks delete", allow
+		return "compacted, and " + c.withoutMarkers() + ", so offsets are shifted if the source removes a record before it is copied, or if the copy starts above offset 0 and cleanup.policy lacks delete", allow
 	case transactional:
 		return "will be shifted, because transaction markers take offsets on the source, and the target refuses markers", allow
+	case needsMarkers:
+		return "offsets: preserve needs markers for the holes that transactions or compaction have left, and the link has markers: none",
+			"remove one of the two keys, or copy these topics with a link of their own"
 	}
 	return "", ""
 }
@@ -188,8 +214,12 @@ func (c *mirrorCheck) partitionFacts(ctx context.Context, wanted []topicsync.Wan
 	caps, capsErr := dst.Capabilities(ctx)
 	cleanups := src.Cleanups(ctx, xslices.Map(wanted, func(w topicsync.Wanted) string { return w.Src.Name }))
 	producers := src.DescribeProducers(ctx, srcParts) // only a hint, so errors are ignored
-	sampled := xslices.Filter(srcParts, func(p kafka.Part) bool { return fills && cleanups[p.Topic].Compacted })
-	estimates := estimateHoles(ctx, src, sampled, func(p kafka.Part) int64 {
+	off, budget := !c.link.WritesMarkers(), int64(model.MaxMarkers)
+	if off {
+		budget = 0
+	}
+	sampled := xslices.Filter(srcParts, func(p kafka.Part) bool { return (fills || off) && cleanups[p.Topic].Compacted })
+	estimates := estimateHoles(ctx, src, sampled, budget, func(p kafka.Part) int64 {
 		st, _ := c.view.Lane(model.Lane{Link: c.link.Name, Topic: p.Topic, Partition: p.Partition})
 		return max(from[p].Offset, st.Cursor.Src)
 	})
@@ -203,7 +233,7 @@ func (c *mirrorCheck) partitionFacts(ctx context.Context, wanted []topicsync.Wan
 			started: started && exists, padding: c.beingPadded(id, c.dst.Topics[mirror.Topic].ID, ends[mirror].Offset),
 			compacted: cleanups[part.Topic].Compacted, transactional: !started && slices.ContainsFunc(producers[part].Active, usesTransactions),
 			noDeleteRecords: capsErr == nil && !caps.Offers(kmsg.DeleteRecords) || cleanups[part.Topic].CompactedOnly,
-			fills:           fills, overBudget: holes.overBudget(),
+			fills:           fills, overBudget: holes.overBudget(), off: off, holes: holes.found,
 			from: from[part].Offset, dstStart: starts[mirror].Offset, dstEnd: ends[mirror].Offset,
 			err: cmp.Or(from[part].Err, starts[mirror].Err, ends[mirror].Err, cleanups[part.Topic].Err, holes.err),
 		})

@@ -163,11 +163,12 @@ func csvTable(r report) *ui.Table {
 // validate checks every cluster, link and archive; with probes, also the ACLs that --probe needs. An error means that no check
 // could run.
 func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sampling, log *slog.Logger) (report, error) {
-	clusters, err := dialAll(cfg, log)
+	all := standby.NewClusters(cfg, log)
+	defer all.Close()
+	clusters, err := dialAll(all)
 	if err != nil {
 		return report{}, err
 	}
-	defer closeAll(clusters)
 	v := &validator{cfg: cfg, clusters: clusters, probes: probes, metas: make(map[string]kafka.Meta), unsupported: make(map[string]bool),
 		found: []finding{{What: "configuration", Result: resultOK, Detail: phrase.GroupedCount(len(cfg.Clusters), "cluster") + ", " + phrase.GroupedCount(len(cfg.Links), "link")}}}
 	if cfg.Members.Unsecured() {
@@ -181,7 +182,11 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sam
 	var guarantees []guarantee
 	hasRun := false
 	for _, l := range cfg.Links {
-		p := &pair{link: l, src: clusters[l.Source], dst: clusters[l.Target], acls: make(map[grants.Side]grants.Report)}
+		dst, err := all.Target(l)
+		if err != nil {
+			return report{}, fmt.Errorf("cluster %s: %w", l.Target, err)
+		}
+		p := &pair{link: l, src: clusters[l.Source], dst: dst, acls: make(map[grants.Side]grants.Report)}
 		v.link(ctx, p)
 		v.schemas(ctx, l)
 		v.masks(ctx, l, sampling.Masks)
@@ -201,23 +206,16 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sam
 }
 
 // dialAll prepares the clients of all clusters.
-func dialAll(cfg *config.Config, log *slog.Logger) (map[string]*kafka.Cluster, error) {
+func dialAll(all standby.Clusters) (map[string]*kafka.Cluster, error) {
 	out := make(map[string]*kafka.Cluster)
-	for name, c := range cfg.Clusters {
-		k, err := kafka.Dial(c, kafka.Options{Logger: log})
+	for name := range all.Config.Clusters {
+		k, err := all.Named(name)
 		if err != nil {
-			closeAll(out)
 			return nil, fmt.Errorf("cluster %s: %w", name, err)
 		}
 		out[name] = k
 	}
 	return out, nil
-}
-
-func closeAll(clusters map[string]*kafka.Cluster) {
-	for _, c := range clusters {
-		c.Close()
-	}
 }
 
 type validator struct {

@@ -51,7 +51,7 @@ func isIdle(ctx context.Context, cfg *config.Config, name string) (bool, error) 
 	o := NewOffline(ctx, cfg, slog.New(slog.DiscardHandler))
 	defer o.Close()
 	link := o.LinkConfig(name)
-	dst, err := o.clusters.Named(link.Target)
+	dst, err := o.clusters.Target(link)
 	if err != nil {
 		return false, err
 	}

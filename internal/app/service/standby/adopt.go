@@ -34,8 +34,8 @@ type adoptionPlan struct {
 // is still active is refused, and matched all the same. progress is called after each match, from several goroutines.
 func (o *Offline) PlanAdoption(ctx context.Context, name string, progress func(matched, all int)) ([]model.OrderStep, error) {
 	p := &adoptionPlan{link: o.LinkConfig(name), links: o.cfg.Links}
-	src, srcErr := o.clusters.Named(p.link.Source)
-	dst, dstErr := o.clusters.Named(p.link.Target)
+	src, srcErr := o.clusters.Source(p.link)
+	dst, dstErr := o.clusters.Target(p.link)
 	err := errors.Join(srcErr, dstErr)
 	if err != nil {
 		return nil, err

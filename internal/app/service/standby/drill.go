@@ -34,7 +34,7 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	if err != nil {
 		return drill.Report{}, err
 	}
-	src, err := off.clusters.Named(link.Source)
+	src, err := off.clusters.Source(link)
 	if err != nil {
 		return drill.Report{}, err
 	}

@@ -145,7 +145,7 @@ func (o *Offline) groupOffsets(ctx context.Context, name string, state *State, r
 	if req.Reverse {
 		return OffsetsNow(ctx, name, state.Dst, req, known, filter.Target, state.View)
 	}
-	if src := o.reachableSource(ctx, cfg.Source); src != nil {
+	if src := o.reachableSource(ctx, cfg); src != nil {
 		names := apiview.WantedGroups(req, known)
 		at := time.Now()
 		p, err := checkpoint.Resumable(ctx, src, checkpoint.Reread(ctx, src, names), checkpoint.ResumeOptions{Filter: filter, Bases: bases,
@@ -161,9 +161,9 @@ func (o *Offline) groupOffsets(ctx context.Context, name string, state *State, r
 // sourceTimeout bounds the check that a source is reachable.
 const sourceTimeout = 5 * time.Second
 
-// reachableSource returns the clients of a source, or nil if it does not respond.
-func (o *Offline) reachableSource(ctx context.Context, cluster string) *kafka.Cluster {
-	src, err := o.clusters.Named(cluster)
+// reachableSource returns the clients of a link's source, or nil if it does not respond.
+func (o *Offline) reachableSource(ctx context.Context, link config.Link) *kafka.Cluster {
+	src, err := o.clusters.Source(link)
 	if err != nil {
 		o.log.Warn("cannot query the source", "error", err)
 		return nil

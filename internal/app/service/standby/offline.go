@@ -63,7 +63,7 @@ func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 	if !ok {
 		return nil, api.NotFound("the configuration names the links", "no link %q", name)
 	}
-	dst, err := o.clusters.Named(cfg.Target)
+	dst, err := o.clusters.Target(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (o *Offline) openWithSource(ctx context.Context, name string) (*State, *kaf
 	if err != nil {
 		return nil, nil, err
 	}
-	src, err := o.clusters.Named(o.LinkConfig(name).Source)
+	src, err := o.clusters.Source(o.LinkConfig(name))
 	return state, src, err
 }
 

@@ -74,9 +74,19 @@ type Clusters struct {
 // NewClusters returns the clusters of cfg, in a pool of their own. The caller closes them.
 func NewClusters(cfg *config.Config, log *slog.Logger) Clusters { return Clusters{cfg, NewPool(log)} }
 
-// Named returns the clients of a cluster that the configuration has. It opens no connection.
+// Named returns the clients of a cluster that the configuration has, for work that belongs to no link. It opens no connection.
 func (c Clusters) Named(name string) (*kafka.Cluster, error) {
 	return c.pool.Take(c.Config.Clusters[name])
+}
+
+// Source returns the clients with which a link uses its source.
+func (c Clusters) Source(l config.Link) (*kafka.Cluster, error) {
+	return c.pool.Take(c.Config.ClusterOf(l, l.Source))
+}
+
+// Target returns the clients with which a link uses its target.
+func (c Clusters) Target(l config.Link) (*kafka.Cluster, error) {
+	return c.pool.Take(c.Config.ClusterOf(l, l.Target))
 }
 
 // Close closes all clients. Nothing may use them any more.

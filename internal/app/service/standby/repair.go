@@ -153,7 +153,7 @@ func (r *Repair) inspect(ctx context.Context) (map[string]repairNeeds, error) {
 	if err := apiview.CheckTopics(r.Link, scope, r.Topics); err != nil {
 		return nil, err
 	}
-	r.dst, err = r.Offline.clusters.Named(scope.Link.Target)
+	r.dst, err = r.Offline.clusters.Target(scope.Link)
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +200,7 @@ func addNeeds(found map[string]repairNeeds, items []drift.Item, syncsConfigs boo
 // inspectStateTopic compares the state topic's min.insync.replicas with the value that its replication factor and the link's
 // topics call for.
 func (r *Repair) inspectStateTopic(ctx context.Context, link config.Link) (repairNeeds, error) {
-	src, err := r.Offline.clusters.Named(link.Source)
+	src, err := r.Offline.clusters.Source(link)
 	if err != nil {
 		return repairNeeds{}, err
 	}

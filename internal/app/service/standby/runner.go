@@ -101,7 +101,7 @@ func (r *Runner) awaitUnreadState(ctx context.Context, name string, o model.Fail
 	if !known || cmp.Or(r.Kind, model.KindFailover) != model.KindFailover {
 		return nil
 	}
-	dst, err := r.Offline.clusters.Named(link.Target)
+	dst, err := r.Offline.clusters.Target(link)
 	if err != nil {
 		return nil // the plan reports it
 	}
@@ -301,7 +301,7 @@ func RefuseStaging(cfg *config.Config, name string) error {
 
 // openReverseState is failback.Options.Open. Without a state topic it returns nil, or creates the topic if create is set.
 func (o *Offline) openReverseState(ctx context.Context, link config.Link, create bool) (*failback.State, error) {
-	dst, err := o.clusters.Named(link.Target)
+	dst, err := o.clusters.Target(link)
 	if err != nil {
 		return nil, err
 	}
@@ -309,7 +309,7 @@ func (o *Offline) openReverseState(ctx context.Context, link config.Link, create
 	defer log.Close()
 	if create {
 		err = log.EnsureFor(ctx, func(ctx context.Context) (statelog.Durability, error) {
-			src, err := o.clusters.Named(link.Source)
+			src, err := o.clusters.Source(link)
 			if err != nil {
 				return statelog.Durability{}, err
 			}

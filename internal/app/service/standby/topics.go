@@ -33,8 +33,8 @@ func (o *Offline) Topics(ctx context.Context, name string) ([]api.Topic, error) 
 // topicsWithoutState lists the topics of a link that has not run: none is copied yet.
 func (o *Offline) topicsWithoutState(ctx context.Context, name string) ([]api.Topic, error) {
 	cfg := o.LinkConfig(name)
-	src, srcErr := o.clusters.Named(cfg.Source)
-	dst, dstErr := o.clusters.Named(cfg.Target)
+	src, srcErr := o.clusters.Source(cfg)
+	dst, dstErr := o.clusters.Target(cfg)
 	if err := errors.Join(srcErr, dstErr); err != nil {
 		return nil, err
 	}
