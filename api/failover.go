@@ -24,6 +24,8 @@ type FailoverRunAnswer struct {
 	SplitBrain string `json:"split_brain,omitempty"`
 	// LaterCommits are the groups that have committed on the old source since, and would read those records again.
 	LaterCommits []model.GroupOutcome `json:"later_commits,omitempty"`
+	// NotFollowed are the groups that do not read on the target, in the half hour after the run.
+	NotFollowed []model.NotFollowed `json:"not_followed,omitempty"`
 	// Loss is the count of failover status, until FollowedBy replaces it.
 	Loss *Loss `json:"loss,omitempty"`
 	// FollowedBy is the finished failback or discard of this failover.

@@ -72,7 +72,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	state := s.State()
 	switch r := state.Check(linkstate.RunFailover, o.Topics...); {
 	case r == nil:
-		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.checkHangingTransactions(ctx), j.reserveFindings())
+		p.Problems = slices.Concat(p.Problems, s.waveFindings(o), j.checkClients(ctx), j.checkHangingTransactions(ctx), j.reserveFindings(), j.markerFindings())
 	case r.Unfinished:
 		p.Problems = append(p.Problems, r.Finding(finding.RunOpen))
 	case state.Phase == linkstate.Idle:

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/internal/feature/members"
 	"lockstep/internal/feature/reads"
 	"lockstep/internal/statelog"
 )
@@ -17,6 +18,7 @@ import (
 //	source/group/NAME    a SourceGroup
 //	source/members/NAME  a membersRecord
 //	source/reads/NAME    a reads.Group
+//	source/clients/NAME  a members.Group
 //	source/listed        which of the two lists exist, and the Evidence; written after their records
 const (
 	kindSource = "source"
@@ -25,6 +27,7 @@ const (
 	keyGroup   = "group"
 	keyMembers = "members"
 	keyReads   = "reads"
+	keyClients = "clients"
 	keyListed  = "listed"
 )
 
@@ -55,6 +58,7 @@ type InventoryLog struct {
 	groups  *statelog.Table[string, SourceGroup]
 	members *statelog.Table[string, membersRecord]
 	listed  *statelog.Table[statelog.Only, listedRecord]
+	clients *statelog.Table[string, members.Group]
 	reads   *reads.Log
 }
 
@@ -64,10 +68,11 @@ func NewInventoryLog(view View, log Writer) *InventoryLog {
 		topics:  statelog.NewTable(statelog.Named(kindSource, keyTopic), statelog.Strict[SourceTopic](unmarshal)),
 		groups:  statelog.NewTable(statelog.Named(kindSource, keyGroup), statelog.Strict[SourceGroup](unmarshal)),
 		members: statelog.NewTable(statelog.Named(kindSource, keyMembers), statelog.Lenient[membersRecord]),
+		clients: statelog.NewTable(statelog.Named(kindSource, keyClients), statelog.Lenient[members.Group]),
 		listed:  statelog.NewTable(statelog.Single(kindSource, keyListed), statelog.Strict[listedRecord](unmarshal))}
 	l.reads = reads.NewLog(statelog.Named(kindSource, keyReads), view, log)
 	view.Handle(kindSource, func(e statelog.Entry) error {
-		return cmp.Or(l.topics.Read(e), l.groups.Read(e), l.members.Read(e), l.listed.Read(e), l.reads.Read(e))
+		return cmp.Or(l.topics.Read(e), l.groups.Read(e), l.members.Read(e), l.listed.Read(e), l.clients.Read(e), l.reads.Read(e))
 	})
 	return l
 }
@@ -102,6 +107,19 @@ func (l *InventoryLog) Reads() *reads.Log {
 	return l.reads
 }
 
+// Clients returns what was last seen of the members of the source's groups. A nil log has none.
+func (l *InventoryLog) Clients() map[string]members.Group {
+	if l == nil {
+		return nil
+	}
+	return l.clients.All()
+}
+
+// StoreClients writes what differs between next and Clients.
+func (l *InventoryLog) StoreClients(ctx context.Context, next map[string]members.Group) error {
+	return statelog.Commit(ctx, l.log, l.view, "the members of the source's groups", diffTable(l.clients, next, members.Group.Equal)...)
+}
+
 // Store writes what differs between inv and the stored inventory, and returns when Stored shows it.
 func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 	groups := maps.Clone(inv.Groups)
@@ -109,12 +127,12 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 		g.Unsynced = g.Unsynced[:min(len(g.Unsynced), maxUnsynced)]
 		groups[name] = g
 	}
-	members := make(map[string]membersRecord, len(inv.Members))
+	kinds := make(map[string]membersRecord, len(inv.Members))
 	for name, kind := range inv.Members {
-		members[name] = membersRecord{kind}
+		kinds[name] = membersRecord{kind}
 	}
 	changes := slices.Concat(diffTable(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), diffTable(l.groups, groups, SourceGroup.equal),
-		diffTable(l.members, members, func(a, b membersRecord) bool { return a == b }))
+		diffTable(l.members, kinds, func(a, b membersRecord) bool { return a == b }))
 	listed := listedRecord{inv.Topics != nil, inv.Groups != nil, inv.GroupsError, inv.Evidence}
 	if was, ok := l.listed.Get(statelog.Only{}); !ok || !bytes.Equal(statelog.Marshal(was), statelog.Marshal(listed)) {
 		changes = append(changes, l.listed.Set(statelog.Only{}, listed))
@@ -123,7 +141,7 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 }
 
 // diffTable returns the records and tombstones that turn the stored list into the next one, in the order of their keys.
-func diffTable[T SourceTopic | SourceGroup | membersRecord](list *statelog.Table[string, T], next map[string]T, equal func(a, b T) bool) (changes []statelog.Change) {
+func diffTable[T SourceTopic | SourceGroup | membersRecord | members.Group](list *statelog.Table[string, T], next map[string]T, equal func(a, b T) bool) (changes []statelog.Change) {
 	stored := list.All()
 	for name, v := range next {
 		if was, ok := stored[name]; !ok || !equal(was, v) {

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/handover"
 	"lockstep/internal/feature/linkstate"
+	"lockstep/internal/feature/members"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/feature/reads"
 	"lockstep/internal/kafka"
@@ -74,8 +75,9 @@ type Picture struct {
 	offsets    offsetFacts
 	handOver   *handover.Plan // nil on a node, and on a link that maps offsets
 	reads      map[string]reads.Group
-	shareSince map[string]time.Time // see findShareTimes; nil on a node
-	cut        *cutFacts            // nil without transactions: whole, and in a planned failover
+	clients    map[string]members.Group // nil on a node
+	shareSince map[string]time.Time     // see findShareTimes; nil on a node
+	cut        *cutFacts                // nil without transactions: whole, and in a planned failover
 }
 
 // Lane is the observed state of one lane.
@@ -163,6 +165,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	var open map[kafka.Part]bool
 	var listed listing
 	var reading map[string]reads.Group
+	var clients map[string]members.Group
 	var schemaStatus model.SchemaStatus
 	var ofSrc, ofDst brokerFacts
 	evidence := p.Inventory.Evidence
@@ -200,7 +203,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	}
 	listed.apply(&p, o.Topics)
 	link := p.Link
-	wg.Go(func() { reading = s.observeReads(ctx, link, listed.groups) })
+	wg.Go(func() { reading, clients = s.observeReads(ctx, link, listed.groups) })
 	s.markRecreatedSources(ctx, &p)
 	p.markExtra()
 	s.applySourceEnds(ctx, &p, ends)
@@ -216,7 +219,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 		return p, err
 	}
 	wg.Wait()
-	p.Promotes, p.reads = promotes, reading
+	p.Promotes, p.reads, p.clients = promotes, reading, clients
 	p.shareSince = s.findShareTimes(ctx, &p)
 	p.Inventory.Evidence = evidence
 	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/members"
 	"lockstep/internal/feature/reads"
 	"lockstep/internal/model"
 	"lockstep/internal/outcome"
@@ -143,16 +144,17 @@ func (j *job) commitLogStarts(ctx context.Context, run *model.FailoverRun, rows 
 }
 
 // observeReads returns the partitions that groups read without a committed offset: the stored ones, brought up to date as far
-// as the clusters respond. listed is nil if the source's groups were not read.
-func (s *Standby) observeReads(ctx context.Context, link config.Link, listed *checkpoint.Picture) map[string]reads.Group {
+// as the clusters respond. listed is nil if the source's groups were not read. It returns the groups' members too.
+func (s *Standby) observeReads(ctx context.Context, link config.Link, listed *checkpoint.Picture) (map[string]reads.Group, map[string]members.Group) {
 	var tracker reads.Tracker
-	groups := s.Inventory.Reads().All()
+	groups, clients := s.Inventory.Reads().All(), s.Inventory.Clients()
 	if listed != nil && !s.Src.IsArchive() {
 		describing, done := waiting.Optional(ctx, sourceTimeout)
 		groups = tracker.ReadSource(describing, s.Src, link, groups, *listed, time.Now())
 		done()
+		clients = members.Update(link, clients, *listed, tracker.Assigned, time.Now())
 	}
 	reading, done := waiting.Optional(ctx, listTimeout)
 	defer done()
-	return tracker.ReadTarget(reading, s.Dst, link, groups, time.Now())
+	return tracker.ReadTarget(reading, s.Dst, link, groups, time.Now()), clients
 }

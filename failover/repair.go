@@ -105,7 +105,7 @@ func (s *Standby) planRepairs(ctx context.Context, names []string) (repairs []re
 			}
 		}
 	}
-	p.reads = s.observeReads(ctx, p.Link, nil)
+	p.reads, _ = s.observeReads(ctx, p.Link, nil)
 	for _, r := range p.readsWithout(p.Groups) {
 		// A group without any commit may be meant to start at the earliest offset, so it has to be named.
 		chosen := slices.Contains(names, r.group) || len(names) == 0 && (r.commits || r.automatic)

@@ -47,7 +47,7 @@ func (inv Inventory) withMembers(read map[string]checkpoint.Group, unread func(g
 }
 
 // clientsText says what to do with clients, and names those that cannot keep running. Its advice is for all of them, because
-// brokers may not know of a consumer that uses assign(), and never tell its library.
+// brokers may not know of a consumer that uses assign(), and a client id need not name its library.
 func (j *job) clientsText() string {
 	p := &j.observed
 	restartClients := "stop all consumers and producers, then restart them on " + j.Dst.Name() + " (lockstep runbook applications)"

@@ -14,11 +14,17 @@ import (
 // describeAtOnce is how many groups one request describes.
 const describeAtOnce = 200
 
-// Assignments returns the partitions that are assigned to the members of groups, without topic ids. types has each group's
-// GroupListing.Type. Groups that cannot be described are missing.
-func (c *Cluster) Assignments(ctx context.Context, types map[string]string) map[string][]Part {
+// Assigned is what a group's members read, without topic ids, and their client ids.
+type Assigned struct {
+	Parts     []Part
+	ClientIDs []string
+}
+
+// Assignments describes the members of groups. types has each group's GroupListing.Type.
+// Groups that cannot be described are missing.
+func (c *Cluster) Assignments(ctx context.Context, types map[string]string) map[string]Assigned {
 	var mu sync.Mutex // guards out
-	out := make(map[string][]Part)
+	out := make(map[string]Assigned)
 	c.eachCoordinator(ctx, slices.Sorted(maps.Keys(types)), func(ctx context.Context, broker int32, groups []string, heard func()) {
 		for groupType, ofType := range xslices.Group(groups, func(group string) string { return types[group] }) {
 			for some := range slices.Chunk(ofType, describeAtOnce) {
@@ -47,23 +53,26 @@ func (c *Cluster) eachCoordinator(ctx context.Context, groups []string, ask func
 	})
 }
 
-func addAssignments(out map[string][]Part, resp kmsg.Response) {
+func addAssignments(out map[string]Assigned, resp kmsg.Response) {
 	switch resp := resp.(type) {
 	case *kmsg.DescribeGroupsResponse:
 		for _, g := range resp.Groups {
-			out[g.Group] = classicAssignment(g)
+			out[g.Group] = Assigned{classicAssignment(g), xslices.Map(g.Members, func(m kmsg.DescribeGroupsResponseGroupMember) string { return m.ClientID })}
 		}
 	case *kmsg.ConsumerGroupDescribeResponse:
 		for _, g := range resp.Groups {
+			var a Assigned
 			for _, m := range g.Members {
+				a.ClientIDs = append(a.ClientIDs, m.ClientID)
 				for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
-					out[g.Group] = appendParts(out[g.Group], t.Topic, t.Partitions)
+					a.Parts = appendParts(a.Parts, t.Topic, t.Partitions)
 				}
 			}
+			out[g.Group] = a
 		}
 	case *kmsg.StreamsGroupDescribeResponse:
 		for _, g := range resp.Groups {
-			out[g.Group] = streamsAssignment(g)
+			out[g.Group] = Assigned{streamsAssignment(g), xslices.Map(g.Members, func(m kmsg.StreamsGroupDescribeResponseGroupMember) string { return m.ClientID })}
 		}
 	}
 }

@@ -219,6 +219,22 @@ type FailoverRun struct {
 	StoredOffsets *StoredOffsets `json:"stored_offsets,omitempty"`
 }
 
+// NotFollowed is a group that had members on the source shortly before a failover, and does not read on the target.
+type NotFollowed struct {
+	Run        string   `json:"run"`
+	Group      string   `json:"group"` // on the target
+	State      string   `json:"state"`
+	Partitions []string `json:"partitions,omitempty"` // of FollowNoProgress
+	Detail     string   `json:"detail"`
+}
+
+// The states of a NotFollowed.
+const (
+	FollowNoMembers  = "no_members"
+	FollowNoProgress = "no_progress"
+	FollowUnknown    = "unknown"
+)
+
 // Lost is the source offsets [From, To) of a partition that never reached the target. To is null until the source has reported
 // its end offset.
 type Lost struct {

@@ -10,6 +10,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/latecommit"
@@ -24,10 +25,12 @@ type lossWatch struct {
 	*linkEnv
 	lateCommits latest[[]checkpoint.Row]
 	losses      latest[[]api.Loss]
+	notFollowed latest[[]model.NotFollowed]
 }
 
 // Run looks for offsets that are committed on the old source after a failover, and counts its loss, until ctx ends.
 func (w *lossWatch) Run(ctx context.Context) {
+	defer parallel.Start(ctx, w.watchMembers)()
 	for wait := watchEvery; pause.For(ctx, wait); {
 		s := w.Standby(*w.selection.Load())
 		s.Src = w.src
@@ -43,6 +46,18 @@ func (w *lossWatch) Run(ctx context.Context) {
 			w.log.Warn("a group has committed on the old source since the failover", "group", rows[0].Group, "topic", rows[0].Topic, "remedy", model.CarryAdvice(w.cfg.Name).String())
 		}
 		w.lateCommits.Store(rows)
+	}
+}
+
+// watchMembers finds the groups that have not followed a recent failover. It does not wait for the source.
+func (w *lossWatch) watchMembers(ctx context.Context) {
+	for pause.For(ctx, lateEvery) {
+		s := w.Standby(*w.selection.Load())
+		var found []model.NotFollowed
+		for _, f := range s.State().Failovers {
+			found = append(found, s.NotFollowed(ctx, f.Run)...)
+		}
+		w.notFollowed.Store(found)
 	}
 }
 

@@ -68,7 +68,7 @@ func linkStatus(f linkFacts) api.Link {
 		a.State = api.LinkStateClosed
 		a.Reason = "other_direction"
 		a.Detail = "the link in the other direction is active"
-		a.Losses = nil
+		a.Losses, a.NotFollowed = nil, nil
 		a.Remedy = "nothing; a failback switches the direction after a failover"
 	case f.stop != nil && f.intruder != nil:
 		a.State, a.Reason, a.Detail = api.LinkStateFailedOver, api.SplitBrain, f.intruder.String()
@@ -122,7 +122,7 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 		}
 		a.Kept, a.GroupsUnread, a.Drill = apiview.Kept(l.keeper.Report()), groupsUnread(l.groups.Last()), apiDrill(l.Drills.History(), time.Now())
 		a.Schemas = l.schemaSync.status()
-		a.Losses = l.lossWatch.losses.Load()
+		a.Losses, a.NotFollowed = l.lossWatch.losses.Load(), l.lossWatch.notFollowed.Load()
 		a.Offsets = r.offsets(s.Lanes)
 	}
 	f := linkFacts{figures: s, lanes: lanes, details: a, intruder: r.splitBrain()}

@@ -76,8 +76,11 @@ var (
 		Meaning: "A broker's [address leads to another broker](lanes.md#brokers-that-respond-wrongly), so groups and offsets may be missing.",
 		Action:  "Give each broker an advertised address that reaches only it."})
 	NoSeal = Failover.add(Kind{Name: "no_seal", Level: unsafe,
-		Meaning: "Lockstep may not seal the target, so a frozen Lockstep process could still write after the failover. It is a warning if the target [offers no seal](platforms.md#without-a-seal).",
+		Meaning: "Lockstep may not seal the target, so a frozen Lockstep process could still write after the failover. It is a warning if the target [offers no seal](platforms.md#without-a-seal), or the link has `markers: none`.",
 		Action:  "Grant the [ACLs](permissions.md#replication) that `lockstep validate` prints. Otherwise stop all Lockstep processes before you fail over."})
+	MarkersDelivered = Failover.add(Kind{Name: "markers_delivered", Level: warning, Runbook: "applications#markers",
+		Meaning: "A group's client library [delivers markers as records](applications.md#markers). It is a note if the libraries that would read a large reserve are not known. Only the plan and `validate` check this.",
+		Action:  "Upgrade the library, drop those records in the application, or weigh `markers: none`."})
 	SharedAddress = Failover.add(Kind{Name: "shared_address", Level: warning,
 		Meaning: "Several brokers advertise one address, as behind a proxy. Lockstep cannot check that it lists all groups.",
 		Action:  "Check that `lockstep groups list` has every group that you need."})
@@ -129,7 +132,7 @@ var (
 		Meaning: "With `offsets: preserve`, a topic has [other offsets](same-offsets.md#shifts) on the target. It is a note once acknowledged, and a warning in a restore or if the next transactions absorb it.",
 		Action:  "[Make the mirror equal](same-offsets.md#turning-it-on), or accept the shift with `lockstep topics acknowledge`."})
 	ReserveShort = Failover.add(Kind{Name: "reserve_short", Level: warning, Runbook: "same-offsets#the-reserve",
-		Meaning: "With `offsets: preserve`, [the reserve](same-offsets.md#the-reserve) may not cover the source: it would take too long, the source's rate is not known, a partition has no copy, or the target refuses markers. Only the plan checks this.",
+		Meaning: "With `offsets: preserve`, [the reserve](same-offsets.md#the-reserve) may not cover the source: it would take too long, the source's rate is not known, a partition has no copy, or the target gets no markers. Only the plan checks this.",
 		Action:  "Pass `--reserve`, or grant ALTER on the cluster. Otherwise [translate](offsets.md#translating-offsets) the jobs' stored offsets after the run."})
 	OffsetsEqualFrom = Failover.add(Kind{Name: "offsets_equal_from", Level: warning, Runbook: "same-offsets#shifts",
 		Meaning: "With `offsets: preserve`, only a topic's newer records have their source offsets.",

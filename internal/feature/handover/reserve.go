@@ -130,6 +130,17 @@ func (p *Plan) Markers() (markers int64, partitions int) {
 	return markers, partitions
 }
 
+// MarkersByTopic returns how many the plan writes in each source topic that gets any.
+func (p *Plan) MarkersByTopic() map[string]int64 {
+	markers := make(map[string]int64)
+	for _, r := range p.Reservations {
+		if r.To > r.from {
+			markers[r.Topic] += r.To - r.from
+		}
+	}
+	return markers
+}
+
 func shareAtLeaders(all []Reservation) {
 	byLeader := make(map[int32][]*Reservation)
 	for i := range all {

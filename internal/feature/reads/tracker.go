@@ -28,7 +28,7 @@ const (
 
 // Source is what a Tracker requests from the source.
 type Source interface {
-	Assignments(ctx context.Context, types map[string]string) map[string][]kafka.Part
+	Assignments(ctx context.Context, types map[string]string) map[string]kafka.Assigned
 	ShareStarts(ctx context.Context, groups []string) map[string]map[kafka.Part]kafka.Offset
 	ListOffsets(ctx context.Context, parts []kafka.Part, at int64, committed bool) map[kafka.Part]kafka.Offset
 }
@@ -36,6 +36,9 @@ type Source interface {
 // Tracker updates the groups of one link, and remembers which requests are not due yet. The zero value is ready to use, by one
 // goroutine. Its methods do not change the groups that they are given.
 type Tracker struct {
+	// Assigned has the groups that the last ReadSource has described.
+	Assigned map[string]kafka.Assigned
+
 	described map[string]description
 	targetDue time.Time
 }
@@ -48,6 +51,7 @@ type description struct {
 
 // ReadSource returns the groups after a read of the source's groups and committed offsets, listed.
 func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, stored map[string]Group, listed checkpoint.Picture, now time.Time) map[string]Group {
+	t.Assigned = nil
 	filter, err := link.Groups.Filter()
 	if err != nil || !link.Groups.Sync {
 		return nil
@@ -101,10 +105,10 @@ func (t *Tracker) due(listed checkpoint.Picture, now time.Time, synced func(grou
 
 // describe adds to next the wanted partitions that the due groups are assigned, and checks those that they had.
 func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Group, due map[string]checkpoint.Group, wanted func(string, checkpoint.Key) bool) {
-	assigned := src.Assignments(ctx, withMembers(due))
+	t.Assigned = src.Assignments(ctx, WithMembers(due))
 	reading, all := make(map[string]map[kafka.Part]bool), make(map[kafka.Part]bool)
 	for name, g := range due {
-		for _, part := range append(xslices.Map(next[name].Partitions, Partition.part), assigned[name]...) {
+		for _, part := range append(xslices.Map(next[name].Partitions, Partition.part), t.Assigned[name].Parts...) {
 			if g.Supported() && wanted(name, checkpoint.Key{Topic: part.Topic, Partition: part.Partition}) {
 				xslices.PutIn(reading, name, part, true)
 				all[part] = true
@@ -126,8 +130,8 @@ func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Grou
 	}
 }
 
-// withMembers returns the types of the groups that have assignments.
-func withMembers(groups map[string]checkpoint.Group) map[string]string {
+// WithMembers returns the types of the groups that have assignments.
+func WithMembers(groups map[string]checkpoint.Group) map[string]string {
 	types := make(map[string]string)
 	for name, g := range groups {
 		if g.Supported() && !g.Idle() {
@@ -217,7 +221,7 @@ func (t *Tracker) ReadTarget(ctx context.Context, dst *kafka.Cluster, link confi
 	}
 	t.targetDue = now.Add(targetEvery)
 	target := checkpoint.Reread(ctx, dst, xslices.Map(names, filter.Target))
-	assigned := dst.Assignments(ctx, withMembers(target.Groups))
+	assigned := dst.Assignments(ctx, WithMembers(target.Groups))
 	next := maps.Clone(groups)
 	for _, name := range names {
 		g := groups[name]
@@ -229,7 +233,7 @@ func (t *Tracker) ReadTarget(ctx context.Context, dst *kafka.Cluster, link confi
 		g.Partitions = xslices.Map(g.Partitions, func(p Partition) Partition {
 			mirror := Partition{Topic: link.TargetTopic(p.Topic), Partition: p.Partition}
 			_, committed := there.Offsets[mirror.Key()]
-			p.OnTarget = committed || slices.Contains(assigned[filter.Target(name)], mirror.part())
+			p.OnTarget = committed || slices.Contains(assigned[filter.Target(name)].Parts, mirror.part())
 			return p
 		})
 		next[name] = g

@@ -37,12 +37,12 @@ func newScene(t *testing.T) *scene {
 	return s
 }
 
-func (s *scene) Assignments(_ context.Context, types map[string]string) map[string][]kafka.Part {
+func (s *scene) Assignments(_ context.Context, types map[string]string) map[string]kafka.Assigned {
 	if len(types) == 0 {
 		return nil
 	}
 	s.describes++
-	return map[string][]kafka.Part{"app": {busy, quiet, {Topic: "other"}}}
+	return map[string]kafka.Assigned{"app": {Parts: []kafka.Part{busy, quiet, {Topic: "other"}}}}
 }
 
 func (s *scene) ShareStarts(_ context.Context, groups []string) map[string]map[kafka.Part]kafka.Offset {

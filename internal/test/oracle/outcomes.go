@@ -28,7 +28,7 @@ func (c *claim) add(kind string, count int64) {
 		c.again += count
 	case "results_left":
 		c.results = true
-	case "group_on_source", "metadata_dropped", "restart_consumers", "left_behind": // these say nothing of its offsets on the target
+	case "group_on_source", "metadata_dropped", "restart_consumers", "markers_delivered", "left_behind": // these say nothing of its offsets on the target
 	case "group_held", "group_blocked", "group_active", "group_read_ahead", "group_ahead":
 		c.anyRepeat, c.readAhead = true, true
 	default:

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/feature/members"
 	"lockstep/internal/feature/shifts"
 	"lockstep/internal/model"
 )
@@ -139,9 +140,9 @@ func writeReserve(w io.Writer, r *restore.Reserve) {
 		return
 	}
 	if r.Markers > 0 {
-		ui.WriteHanging(w, "reserve: ", fmt.Sprintf("%s in %s take the offsets that the source may have handed out since. Some client libraries, "+
-			"such as segmentio/kafka-go and kafka-python 2.0, deliver markers as records; --reserve 0 writes no reserve",
-			phrase.GroupedCount(r.Markers, "marker"), phrase.GroupedCount(r.Partitions, "partition")))
+		ui.WriteHanging(w, "reserve: ", fmt.Sprintf("%s in %s take the offsets that the source may have handed out since. "+
+			"Consumers with %s get them as records; --reserve 0 writes no reserve",
+			phrase.GroupedCount(r.Markers, "marker"), phrase.GroupedCount(r.Partitions, "partition"), members.Delivering()))
 	}
 	writeLines(w, "warning", r.Warnings)
 }

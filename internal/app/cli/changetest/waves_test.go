@@ -69,12 +69,13 @@ func (w *world) hasCause(kind string, want bool) func() error {
 }
 
 // join makes a member of the topic's group, which reads nothing and commits only when it is told to.
-func (c *cluster) join(topic string) *kgo.Client {
+func (c *cluster) join(topic string, more ...kgo.Opt) *kgo.Client {
 	c.t.Helper()
 	assigned := make(chan struct{})
 	once := sync.OnceFunc(func() { close(assigned) })
-	member := kafkatest.NewClient(c.t, c.Target, kgo.ConsumerGroup(groupOf(topic)), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
-		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { once() }))
+	opts := []kgo.Opt{kgo.ConsumerGroup(groupOf(topic)), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { once() })}
+	member := kafkatest.NewClient(c.t, c.Target, append(opts, more...)...)
 	<-assigned
 	return member
 }

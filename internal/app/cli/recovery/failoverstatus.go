@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +25,7 @@ import (
 func (a *app) failoverStatusCommand() *cobra.Command {
 	return a.OneLink(&cobra.Command{
 		Use:     "status [LINK] [RUN]",
-		Short:   "Show a run's steps, its losses and writes to the old source",
+		Short:   "Show a run's steps and losses, and clients that have not followed",
 		Example: `  lockstep failover status dr`, Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withRuns(cmd, func(d api.FailoverKeeper, runs []model.FailoverRun) error {
@@ -63,7 +65,9 @@ func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, run model.
 			return err
 		}
 	default:
-		after.takeCounted(a.clustersOf(cmd, run.Plan.Link).Losses)
+		link := a.clustersOf(cmd, run.Plan.Link)
+		after.takeCounted(link.Losses)
+		after.NotFollowed = xslices.Filter(link.NotFollowed, func(n model.NotFollowed) bool { return n.Run == run.ID })
 	}
 	if after.FollowedBy != nil {
 		after.Loss = nil // a failback changes the old source's logs
@@ -84,6 +88,7 @@ func (a *aftermath) readClusters(ctx context.Context, o *standby.Offline) error 
 	if !s.State().InEffect(a.Run.ID) {
 		return nil // the link copies again, so its lanes say nothing of that run
 	}
+	a.NotFollowed = s.NotFollowed(ctx, a.Run)
 	found, err := s.After(ctx, a.Run)
 	if err != nil {
 		return err
@@ -131,6 +136,23 @@ func (a *app) writeAftermath(after aftermath) {
 		fmt.Fprintln(a.Stdout)
 		writeGroups(a.Stdout, after.LaterCommits)
 		a.writeCarry(a.Stdout, after.Run.Plan.Link)
+	}
+	writeNotFollowed(a.Stdout, after.NotFollowed)
+	if len(after.NotFollowed) > 0 && after.Run.State == model.RunDone { // otherwise their offsets may still be missing
+		ui.WriteHanging(a.Stdout, "next: ", "if they should be running, restart their members with the target's brokers")
+	}
+}
+
+// writeNotFollowed names the groups without members in one line, since right after a failover that is all of them.
+func writeNotFollowed(w io.Writer, groups []model.NotFollowed) {
+	if len(groups) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "\ngroups that had members on the source, and have not followed:")
+	byDetail := xslices.Group(groups, func(n model.NotFollowed) string { return n.Detail })
+	for _, detail := range slices.Sorted(maps.Keys(byDetail)) {
+		names := xslices.Map(byDetail[detail], func(n model.NotFollowed) string { return n.Group })
+		ui.WriteItem(w, strings.Join(names, ", ")+": "+detail)
 	}
 }
 

@@ -38,12 +38,13 @@ type pair struct {
 	link     config.Link
 	src, dst *kafka.Cluster
 
-	unchecked bool                          // a cluster did not respond
-	refused   bool                          // run would not start the link
-	idle      bool                          // a reverse link that no failback has released
-	seals     kafka.Seals                   // that the target offers
-	acls      map[grants.Side]grants.Report // a side is missing if its ACLs could not be checked
-	limited   []string                      // topics for whose new mirrors the target rejects unlimited retention
+	unchecked       bool // a cluster did not respond
+	refused         bool // run would not start the link
+	idle            bool // a reverse link that no failback has released
+	warnedOfMarkers bool
+	seals           kafka.Seals                   // that the target offers
+	acls            map[grants.Side]grants.Report // a side is missing if its ACLs could not be checked
+	limited         []string                      // topics for whose new mirrors the target rejects unlimited retention
 }
 
 // guarantees returns the link's rows of the table.

@@ -26,17 +26,18 @@ import (
 // mirrorCheck finds what would stop a link's lanes, with the functions that a running link decides by.
 type mirrorCheck struct {
 	*validator
-	pair     *pair
-	link     config.Link
-	what     string
-	src, dst kafka.Meta
-	view     *offsetsync.View
-	claims   *claims.Journal
-	progress *repartition.Journal
-	runs     *failover.Journal
-	shifts   *shifts.Log
-	copies   []topicsync.Wanted // the topics that run has not refused
-	stored   bool               // the link has a state topic, and view follows it
+	pair      *pair
+	link      config.Link
+	what      string
+	src, dst  kafka.Meta
+	view      *offsetsync.View
+	claims    *claims.Journal
+	progress  *repartition.Journal
+	runs      *failover.Journal
+	shifts    *shifts.Log
+	inventory *failover.InventoryLog
+	copies    []topicsync.Wanted // the topics that run has not refused
+	stored    bool               // the link has a state topic, and view follows it
 }
 
 // mirrors adds a finding for each topic that the link would not copy, or one that all is well. It writes nothing.
@@ -48,6 +49,7 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 	c.view = offsetsync.NewView(log)
 	c.claims, c.progress = claims.NewJournal(c.view, log), repartition.NewJournal(c.view, log)
 	c.runs, c.shifts = failover.NewJournal(c.view, log), shifts.NewLog(c.view, log)
+	c.inventory = failover.NewInventoryLog(c.view, log)
 	claimer := claims.New(c.claims, v.clusters[l.Source], v.clusters[l.Target], nil)
 	defer claimer.Close()
 	_, c.stored = c.dst.Topics[log.Topic()]
@@ -68,6 +70,7 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 		v.add(c.what, resultOK, "no other writer, no cycle, and no records of unknown origin", "")
 	}
 	c.offsets(ctx, c.copies)
+	c.libraries(ctx)
 }
 
 func (c *mirrorCheck) run(ctx context.Context, claimer *claims.Claimer) error {

@@ -13,7 +13,8 @@ import (
 
 // verdictChecks returns the failover verdict of a link that has run, as checks of validate. A "no" is a warning: running
 // the link is often its remedy, and a start that depends on validate must not be blocked by it.
-func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *slog.Logger) []finding {
+func verdictChecks(ctx context.Context, cfg *config.Config, p *pair, log *slog.Logger) []finding {
+	link := p.link.Name
 	o := standby.NewOffline(ctx, cfg, log)
 	defer o.Close()
 	what := "link " + link + " failover"
@@ -34,7 +35,7 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 	}
 	for _, f := range plan.Findings {
 		switch {
-		case kinds.Named(f.Kind).AtFailover:
+		case kinds.Named(f.Kind).AtFailover, f.Kind == kinds.MarkersDelivered.Name && p.warnedOfMarkers:
 		case f.Level == model.LevelUnsafe:
 			out = append(out, finding{What: what, Result: resultWarning, Detail: "safe: no: " + f.Detail, Remedy: f.Remedy})
 		case f.Level == model.LevelWarning:

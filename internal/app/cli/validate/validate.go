@@ -195,7 +195,7 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sam
 		_, ran := v.metas[l.Target].Topics[statelog.Topic(l.Name)]
 		hasRun = hasRun || ran
 		if ran && l.Allows().Failover && !p.idle {
-			v.found = append(v.found, verdictChecks(ctx, cfg, l.Name, log)...)
+			v.found = append(v.found, verdictChecks(ctx, cfg, p, log)...)
 		}
 	}
 	for _, a := range cfg.Archives {

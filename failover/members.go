@@ -1,0 +1,35 @@
+package failover
+
+import (
+	"context"
+	"slices"
+
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/members"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// markerFindings names the groups whose client libraries would deliver the run's markers.
+func (j *job) markerFindings() []model.Finding {
+	p := &j.observed
+	if !j.Link.WritesMarkers() || j.Src.IsArchive() || slices.ContainsFunc(p.Lacks, kafka.Lack.NoSeal) {
+		return nil
+	}
+	topics := xslices.SetOf(topicsWhere(p.Lanes, func(Lane) bool { return true }))
+	m := members.Markers{Link: j.Link, Covers: func(topic string) bool { return topics[topic] }}
+	if plan := p.handOver; plan != nil && !plan.Refused && !j.opts.Planned {
+		m.Reserve = plan.MarkersByTopic()
+		m.Avoidable = len(m.Reserve) > 0 && !plan.FillsOnly()
+	}
+	return m.Findings(p.clients)
+}
+
+// NotFollowed returns the groups that had members on the source, and do not read on the target. It is optional work, and has no
+// result unless the run is a failover that has ended recently.
+func (s *Standby) NotFollowed(ctx context.Context, run model.FailoverRun) []model.NotFollowed {
+	if !members.Watched(run) || s.State().Rests() {
+		return nil
+	}
+	return members.Failover{Link: s.Link, Run: run, Groups: s.Inventory.Clients(), Bases: s.Bases.All()}.NotFollowed(ctx, s.Dst)
+}

@@ -1,0 +1,119 @@
+package members
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/kafka"
+)
+
+const kafkaGo, oldPython = "segmentio/kafka-go", "kafka-python before 2.0.6"
+
+var link = config.Link{Name: "dr", Topics: config.Topics{Include: []string{"orders"}}, Groups: config.Groups{Sync: true, Include: []string{"app"}}}
+
+func TestLibraryOf(t *testing.T) {
+	t.Parallel()
+	for id, want := range map[string]string{
+		"shop@pod-7 (github.com/segmentio/kafka-go)": kafkaGo, "kafka-python-1.4.7": oldPython, "kafka-python-2.0.5": oldPython, "kafka-python-2.0.3-dev": oldPython,
+		"kafka-python-2.0.6": "kafka-python", "kafka-python-2.0.10": "kafka-python", "kafka-python-10.0.2": "kafka-python",
+		"consumer-app-1": "Java", "consumer-of-orders": "", "my-kafka-python-2.0.2": "", "": "",
+	} {
+		if got := libraryOf(id); got != want {
+			t.Errorf("%q is %q, want %q", id, got, want)
+		}
+	}
+}
+
+func TestUpdate(t *testing.T) {
+	t.Parallel()
+	now := time.Unix(1e9, 0).UTC()
+	left := func(at time.Time) *Group {
+		return &Group{Topics: []string{"orders"}, Libraries: []string{kafkaGo}, Left: at}
+	}
+	active, longAgo := left(time.Time{}), now.Add(-time.Hour)
+	in := func(state string) checkpoint.Picture {
+		return checkpoint.Picture{Groups: map[string]checkpoint.Group{"app": {State: state}}}
+	}
+	reads := func(topic string, ids ...string) *kafka.Assigned {
+		return &kafka.Assigned{Parts: []kafka.Part{{Topic: topic}}, ClientIDs: ids}
+	}
+	for name, c := range map[string]struct {
+		stored    *Group
+		listed    checkpoint.Picture
+		described *kafka.Assigned
+		want      *Group
+	}{
+		"upgraded":              {active, in("Stable"), reads("orders", "sarama", "x", "sarama"), &Group{Topics: []string{"orders"}, Libraries: []string{"", "IBM/sarama"}}},
+		"rebalancing":           {active, in("PreparingRebalance"), &kafka.Assigned{ClientIDs: []string{"x"}}, active},
+		"reads another topic":   {active, in("Stable"), reads("other", "x"), nil},
+		"stopped":               {active, in("Empty"), nil, left(now)},
+		"stopped long ago":      {left(longAgo), in("Empty"), nil, left(longAgo)},
+		"started again":         {left(longAgo), in("Stable"), nil, active},
+		"vanished":              {active, checkpoint.Picture{}, nil, left(now)},
+		"deleted long ago":      {left(longAgo), checkpoint.Picture{}, nil, nil},
+		"its coordinator fails": {active, checkpoint.Picture{Partial: errors.New("down")}, nil, active},
+		"unreadable":            {left(longAgo), checkpoint.Picture{Failed: map[string]error{"app": errors.New("denied")}}, nil, left(longAgo)},
+	} {
+		described, want := map[string]kafka.Assigned{}, map[string]Group{}
+		if c.described != nil {
+			described["app"] = *c.described
+		}
+		if c.want != nil {
+			want["app"] = *c.want
+		}
+		got := Update(link, map[string]Group{"app": *c.stored, "excluded": *active}, c.listed, described, now)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestMarkers_Findings(t *testing.T) {
+	t.Parallel()
+	reserve := map[string]int64{"orders": 1000}
+	for name, c := range map[string]struct {
+		Markers
+		libraries []string
+		want      string // the level, and a word of each remedy
+	}{
+		"no reader":              {want: ""},
+		"other libraries":        {libraries: []string{"", "Java"}},
+		"no fixed version":       {libraries: []string{kafkaGo, "Java"}, want: "warning drop link dr, twice"},
+		"a fixed version":        {libraries: []string{oldPython}, want: "warning upgrade drop link dr, twice"},
+		"a reverse link":         {Markers{Link: config.Link{Name: "back", ReverseOf: "dr"}}, []string{kafkaGo}, "warning drop link dr, twice"},
+		"whole transactions":     {Markers{Link: config.Link{Transactions: config.TransactionsWhole}}, []string{kafkaGo}, "warning drop"},
+		"a reserve":              {Markers{Link: config.Link{Name: "dr", Offsets: "preserve"}, Reserve: reserve, Avoidable: true}, []string{kafkaGo}, "warning drop --reserve link dr, twice shift"},
+		"a reserve, no group":    {Markers{Reserve: reserve}, nil, "note"},
+		"a reserve, unnamed":     {Markers{Reserve: reserve}, []string{"", "Java"}, "note"},
+		"a reserve, all skip it": {Markers{Reserve: reserve}, []string{"Java"}, ""},
+		"a few markers":          {Markers{Reserve: map[string]int64{"orders": 3}}, nil, ""},
+	} {
+		groups := map[string]Group{"elsewhere": {Topics: []string{"other"}, Libraries: []string{kafkaGo}}}
+		if c.libraries != nil {
+			groups["app"] = Group{Topics: []string{"orders"}, Libraries: c.libraries}
+		}
+		if c.Link.Name == "" {
+			c.Link.Name = "dr"
+		}
+		c.Covers = func(topic string) bool { return topic == "orders" }
+		var got []string
+		for _, f := range c.Findings(groups) {
+			got = append(got, fmt.Sprint(f.Level))
+			for _, word := range []string{"upgrade", "drop", "--reserve", "link dr,", "twice", "shift"} {
+				if strings.Contains(f.Remedy, word) {
+					got = append(got, word)
+				}
+			}
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
