@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 // LiveClient describes a client that runs in the background. Records have numbers as values: a producer writes 0, 1, 2, …
@@ -16,12 +17,15 @@ type LiveClient struct {
 	Kind    string // subscribe, produce or, only in Java, assign
 	Topics  []string
 	Configs []string // key=value; all others have the client's defaults. With a transactional.id, each record is a transaction.
+	// DefaultID leaves the client id to the library. Otherwise it is the name.
+	DefaultID bool
 }
 
 // LiveClients is a running process with such clients.
 type LiveClients struct {
-	log    string
-	counts string // a directory with a file for each producer, whose size is the number of records to send
+	process *process
+	log     string
+	counts  string // a directory with a file for each producer, whose size is the number of records to send
 }
 
 // NewJavaLiveClients compiles the program that StartLiveClients runs.
@@ -41,27 +45,36 @@ func NewJavaLiveClientsOf(t testing.TB, version string) *Java {
 // StartLiveClients runs clients until the test ends. The receiver comes from NewJavaLiveClients.
 func (j *Java) StartLiveClients(t testing.TB, bootstrap string, clients ...LiveClient) *LiveClients {
 	t.Helper()
-	return startLiveClients(t, bootstrap, clients, "java", "-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-		"-Dlog4j2.level=WARN", "-Djava.net.preferIPv4Stack=true", "-cp", j.classPath, "LiveClients")
+	return startLiveClients(t, bootstrap, clients, j.liveClientsCommand()...)
+}
+
+func (j *Java) liveClientsCommand() []string {
+	return []string{"java", "-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+		"-Dlog4j2.level=WARN", "-Djava.net.preferIPv4Stack=true", "-cp", j.classPath, "LiveClients"}
 }
 
 // StartPythonLiveClients runs clients of confluent-kafka for Python until the test ends.
 func StartPythonLiveClients(t testing.TB, bootstrap string, clients ...LiveClient) *LiveClients {
 	t.Helper()
-	return startLiveClients(t, bootstrap, clients, loadPython(t), "-I", "-c", pythonLiveClients)
+	return startLiveClients(t, bootstrap, clients, loadPython(t), "-I", "-c", pythonLiveCommon+pythonLiveClients)
 }
 
 func startLiveClients(t testing.TB, bootstrap string, clients []LiveClient, argv ...string) *LiveClients {
 	t.Helper()
 	l := &LiveClients{log: filepath.Join(t.TempDir(), "log"), counts: t.TempDir()}
-	argv = append(argv, bootstrap, l.counts)
+	argv = slices.Concat(argv, []string{bootstrap, l.counts})
 	for _, c := range clients {
-		argv = append(argv, strings.Join(slices.Concat([]string{c.Name, c.Kind, strings.Join(c.Topics, ",")}, c.Configs), " "))
+		words := []string{c.Name, c.Kind, strings.Join(c.Topics, ",")}
+		if !c.DefaultID {
+			words = append(words, "client.id="+c.Name)
+		}
+		argv = append(argv, strings.Join(append(words, c.Configs...), " "))
 	}
 	p, err := startProcess(l.log, argv...)
 	if err != nil {
 		t.Fatal(err)
 	}
+	l.process = p
 	t.Cleanup(func() {
 		if err := p.kill(); err != nil {
 			t.Error(err)
@@ -71,6 +84,14 @@ func startLiveClients(t testing.TB, bootstrap string, clients []LiveClient, argv
 		}
 	})
 	return l
+}
+
+// Stop ends the process cleanly: its consumers commit and leave their groups.
+func (l *LiveClients) Stop(t testing.TB) {
+	t.Helper()
+	if err := l.process.stop(Deadline(10 * time.Second)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Send lets a producer continue until it has sent total records, each in a batch of its own. It does not wait for them.
@@ -99,6 +120,12 @@ func (l *LiveClients) Values(t testing.TB, client, topic string) (values []int) 
 		values = append(values, n)
 	}
 	return values
+}
+
+// Others returns the values that a client has read and that are not numbers, such as 0x000000000000.
+func (l *LiveClients) Others(t testing.TB, client string) []string {
+	t.Helper()
+	return l.printed(t, client+" other")
 }
 
 // Exception returns the exception that has stopped a client, "" while it runs.

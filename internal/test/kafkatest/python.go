@@ -16,6 +16,8 @@ var (
 	pythonRequirements string
 	//go:embed python/read_avro.py
 	pythonReadAvro string
+	//go:embed python/live_common.py
+	pythonLiveCommon string
 	//go:embed python/live_clients.py
 	pythonLiveClients string
 )

@@ -100,7 +100,7 @@ func needs(program string) string {
 		what, how = "MIT's krb5kdc, kdb5_util and kadmin.local", gate
 	case "helm", "kubeconform":
 		how = "with a network: .ci/tools"
-	case "azurite-blob", "fake-gcs-server":
+	case "azurite-blob", "fake-gcs-server", "node", "npm":
 		how = "with a network and micromamba: .ci/tools --e2e"
 	case "initdb":
 		what, how = "PostgreSQL's bin directory", long

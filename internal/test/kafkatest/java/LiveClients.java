@@ -1,8 +1,10 @@
 import java.io.File;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Properties;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -15,9 +17,14 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /**
  * Runs clients until it is killed. The first argument is bootstrap.servers. The second is a directory with a file for each producer,
  * whose size is the number of records to send. Each further one describes a client, in words: its name, its kind (subscribe,
- * assign or produce), its topics, and any configs as key=value.
+ * assign or produce), its topics, and any configs as key=value. On SIGTERM, the consumers commit and leave their groups.
+ *
+ * <p>It prints "> NAME TOPIC NUMBER" for each record, or "> NAME other 0xHEX" if the value is not a number. An error is
+ * "> NAME failed TEXT" if the client continues, and "> NAME error TEXT" if it stops.
  */
 public class LiveClients {
+    static volatile boolean stopping;
+
     public static void main(String[] args) {
         for (String client : Arrays.copyOfRange(args, 2, args.length)) {
             String[] words = client.split(" ");
@@ -25,7 +32,6 @@ public class LiveClients {
             List<String> topics = List.of(words[2].split(","));
             Properties configs = new Properties();
             configs.put("bootstrap.servers", args[0]);
-            configs.put("client.id", name);
             for (String config : Arrays.copyOfRange(words, 3, words.length))
                 configs.put(config.split("=")[0], config.split("=")[1]);
             new Thread(() -> {
@@ -47,9 +53,26 @@ public class LiveClients {
             consumer.assign(topics.stream().map(topic -> new TopicPartition(topic, 0)).toList());
         else
             consumer.subscribe(topics);
-        while (true)
-            for (ConsumerRecord<String, String> r : consumer.poll(Duration.ofMillis(200)))
-                System.out.println("> " + name + " " + r.topic() + " " + r.value());
+        CompletableFuture<Void> closed = new CompletableFuture<>();
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+            stopping = true;
+            closed.join();
+        }));
+        try {
+            while (!stopping)
+                for (ConsumerRecord<String, String> r : consumer.poll(Duration.ofMillis(200)))
+                    report(name, r.topic(), r.value() == null ? "" : r.value());
+            consumer.close();
+        } finally {
+            closed.complete(null);
+        }
+    }
+
+    static void report(String name, String topic, String value) {
+        if (value.matches("-?[0-9]+"))
+            System.out.println("> " + name + " " + topic + " " + value);
+        else
+            System.out.println("> " + name + " other 0x" + HexFormat.of().formatHex(value.getBytes()));
     }
 
     static void produce(String name, String topic, File count, Properties configs) throws Exception {

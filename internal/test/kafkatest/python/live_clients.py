@@ -1,15 +1,10 @@
-"""Runs clients of confluent-kafka until it is killed. The arguments and the output are those of LiveClients.java."""
+"""Runs clients of confluent-kafka. It is appended to live_common.py."""
 
 import os
 import sys
-import threading
 import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
-
-
-def report(name, subject, text):
-    os.write(1, f"> {name} {subject} {text}\n".encode())  # one write, so that the threads' lines do not mix
 
 
 def report_failure(name, error):
@@ -21,14 +16,15 @@ def report_failure(name, error):
 def consume(name, topics, configs):
     consumer = Consumer(configs)
     consumer.subscribe(topics)
-    while True:
+    while not stopping.is_set():
         message = consumer.poll(0.2)
         if message is None:
             continue
         if message.error():
             report_failure(name, message.error())
         else:
-            report(name, message.topic(), message.value().decode())
+            report_record(name, message.topic(), message.value())
+    consumer.close()
 
 
 def await_turn(count, record):
@@ -66,19 +62,11 @@ def produce(name, topic, count, configs):
         report(name, topic, record)
 
 
-def run(name, kind, topics, *pairs):
-    configs = {"bootstrap.servers": sys.argv[1], "client.id": name} | dict(pair.split("=") for pair in pairs)
-    try:
-        if kind == "produce":
-            produce(name, topics, os.path.join(sys.argv[2], name), configs)
-        else:
-            consume(name, topics.split(","), configs)
-    except Exception as e:
-        report(name, "error", e.__cause__ or e)
+def run(name, kind, topics, configs):
+    if kind == "produce":
+        produce(name, topics[0], os.path.join(sys.argv[2], name), configs)
+    else:
+        consume(name, topics, configs)
 
 
-threads = [threading.Thread(target=run, args=client.split()) for client in sys.argv[3:]]
-for thread in threads:
-    thread.start()
-for thread in threads:
-    thread.join()
+run_clients(run)
