@@ -59,18 +59,19 @@ func newMoveScene(t *testing.T, version string, brokers int) *moveScene {
 
 func (m *moveScene) conf() conf {
 	c := groupsBetween(m.primary, m.backup, "", m.topics)
-	c.primary = m.unproxied(m.primary)
-	c.backup = m.unproxied(m.backup)
+	c.primary = unproxied(m.t, m.primary)
+	c.backup = unproxied(m.t, m.backup)
 	c.links[0].name = "dr"
 	c.links = append(c.links, linkConf{name: "dr-back", include: c.links[0].include, back: true, more: []string{keeping(""), "reverse_of: dr"}})
 	return c
 }
 
 // unproxied returns the addresses of the listener that the test's admin client uses.
-func (m *moveScene) unproxied(c *kafkatest.Cluster) (addresses []string) {
-	brokers, err := c.Kadm().ListBrokers(m.t.Context())
+func unproxied(t *testing.T, c *kafkatest.Cluster) (addresses []string) {
+	t.Helper()
+	brokers, err := c.Kadm().ListBrokers(t.Context())
 	if err != nil {
-		m.t.Fatal(err)
+		t.Fatal(err)
 	}
 	for _, b := range brokers {
 		addresses = append(addresses, fmt.Sprintf("%s:%d", b.Host, b.Port))
@@ -106,10 +107,13 @@ func (m *moveScene) startClients(language, cooperative string, start func(testin
 		m.producer(language+"-plain"+firstProducers, "enable.idempotence=false"),
 		m.producer(language+"-transactional"+firstProducers, "transactional.id="+language),
 	}
-	if language == "java" && len(m.nodes) > 1 {
-		// Otherwise a client waits, for up to five minutes, until all brokers happen to be in their reconnect backoff at once.
-		for i := range clients {
-			clients[i].Configs = append(clients[i].Configs, "metadata.recovery.rebootstrap.trigger.ms=10000")
+	for i := range clients {
+		switch {
+		case language == "python":
+			clients[i].Configs = append(clients[i].Configs, rebootstrapSoon, refreshSoon)
+		case len(m.nodes) > 1:
+			// Otherwise a client waits, for up to five minutes, until all brokers happen to be in their reconnect backoff at once.
+			clients[i].Configs = append(clients[i].Configs, rebootstrapSoon)
 		}
 	}
 	process := start(m.t, m.bootstrap.Addr(), clients...)

@@ -40,6 +40,7 @@ func parts() []part {
 		{"reserve", `e2e/Reserve_*`},
 		{"jobs", `e2e/PreserveJobs_*`},
 		{"clients", `e2e/Failover_*CountsOn e2e/Failover_Spark* e2e/Failover_ParallelConsumer* e2e/Failover_LiveJava* e2e/RunningClients_*`},
+		{"libraries", `e2e/Libraries_*`},
 		{"iceberg", `e2e/Connect_Iceberg*`},
 		{"connect", `e2e/Connect_*`},
 		{"failover", `e2e/Failover_*`},
