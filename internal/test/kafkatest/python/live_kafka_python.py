@@ -13,7 +13,7 @@ def typed(value):
 
 def poll(name, consumer):
     try:
-        return consumer.poll(200)
+        return consumer.poll(2000)
     except KafkaConnectionError as e:
         report(name, "failed", e)
         stopping.wait(1)
@@ -22,6 +22,9 @@ def poll(name, consumer):
 
 def run(name, _kind, topics, configs):
     consumer = KafkaConsumer(*topics, **{key.replace(".", "_"): typed(value) for key, value in configs.items()})
+    # A member that joins without its topics' metadata joins again. If poll times out during that, 3.0.13 never reads.
+    for topic in topics:
+        consumer.partitions_for_topic(topic)
     while not stopping.is_set():
         for records in poll(name, consumer).values():
             for record in records:
