@@ -116,7 +116,8 @@ type Link struct {
 	Problems []TopicProblem `json:"problems,omitempty"`
 	// Losses has an entry for the link's failover, or for each one of some topics, until a failback or a discard.
 	Losses []Loss `json:"losses,omitempty"`
-	// NotFollowed are the groups that do not read on the target, in the half hour after a failover.
+	// NotFollowed are the groups that do not read on the target, in the half hour after this link's failover. That includes
+	// groups which the link in the other direction has moved back since.
 	NotFollowed []model.NotFollowed `json:"not_followed,omitempty"`
 	// Causes explain the link's lanes, groups and verdict, the worst first. A healthy link has none. It is nil in the response of an
 	// older version.

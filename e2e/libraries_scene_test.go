@@ -17,7 +17,7 @@ const (
 	paymentsTopic = "payments"
 	recordsAtOnce = 20
 	// runningMembers of each library keep running, each in its own group, so that one that follows only by chance shows.
-	runningMembers = 3
+	runningMembers = 4
 	followBound    = 60 * time.Second
 	markerValue    = "0x000000000000"
 )
@@ -27,8 +27,6 @@ type library struct {
 	name string
 	kafkatest.Library
 	settings []string
-	// unreliable is set if its members follow a moved address in some runs only. Any result is then accepted.
-	unreliable bool
 
 	running, restarted *kafkatest.LiveClients
 

@@ -29,7 +29,7 @@ func testedLibraries(t *testing.T) []*library {
 	t.Helper()
 	return []*library{
 		{name: "Java", Library: kafkatest.JavaLibrary(t, kafkatest.Kafka4), settings: []string{rebootstrapSoon}},
-		{name: "librdkafka", Library: kafkatest.Librdkafka(t, "2.0.2"), unreliable: true}, // it mostly keeps its source offset, and skips records,
+		{name: "librdkafka", Library: kafkatest.Librdkafka(t, "2.0.2")},
 		{name: "librdkafka", Library: kafkatest.Librdkafka(t, "2.16.2"), settings: []string{rebootstrapSoon, refreshSoon}},
 		{name: "kafka-python", Library: kafkatest.KafkaPython(t, "2.0.2")},
 		{name: "kafka-python", Library: kafkatest.KafkaPython(t, "2.0.6")},
@@ -115,12 +115,9 @@ func (c *libraryScene) failOver() {
 
 func (l *library) row() string {
 	yesOrNo := map[bool]string{true: "yes", false: "**no**"}
-	follows := "yes"
-	switch {
-	case l.unreliable, 0 < l.followed && l.followed < runningMembers:
-		follows = "not reliably"
-	case l.followed == 0:
-		follows = "no"
+	follows := "no"
+	if l.followed == runningMembers {
+		follows = "yes"
 	}
 	settings := ""
 	if len(l.settings) > 0 {

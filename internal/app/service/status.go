@@ -68,7 +68,7 @@ func linkStatus(f linkFacts) api.Link {
 		a.State = api.LinkStateClosed
 		a.Reason = "other_direction"
 		a.Detail = "the link in the other direction is active"
-		a.Losses, a.NotFollowed = nil, nil
+		a.Losses = nil
 		a.Remedy = "nothing; a failback switches the direction after a failover"
 	case f.stop != nil && f.intruder != nil:
 		a.State, a.Reason, a.Detail = api.LinkStateFailedOver, api.SplitBrain, f.intruder.String()

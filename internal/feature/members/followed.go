@@ -31,9 +31,9 @@ type Failover struct {
 	Bases  map[string]map[checkpoint.Key]checkpoint.Base
 }
 
-// Watched reports whether the run has taken all its steps, and so recently that its groups are checked.
+// Watched reports whether a failover has taken all its steps, and so recently that its groups are checked.
 func Watched(run model.FailoverRun) bool {
-	return (run.State == model.RunDone || run.State == model.RunPartly) && time.Since(run.Ended) < recently
+	return run.Plan.Kind == model.KindFailover && (run.State == model.RunDone || run.State == model.RunPartly) && time.Since(run.Ended) < recently
 }
 
 // NotFollowed returns the groups that had members on the source, and have none on the target or leave records unread there.

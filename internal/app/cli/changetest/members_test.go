@@ -164,3 +164,32 @@ func TestMembers_StatusNamesThoseThatHaveNotFollowed(t *testing.T) {
 		})
 	}
 }
+
+func TestMembers_AreWatchedAfterASwitchoverUntilTheyReturn(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withTrimmed(t).start()
+		member := w.src.joinAs("shop", "app", trimmed)
+		w.src.consume(member)
+		<-time.After(5 * time.Second)
+		member.Close()
+		w.must("switchover", "--to", "b", "--quiet", "0.1", "--yes")
+		w.await(w.notFollowed("shop no_members[]"))
+		w.prints("failover status dr", "shop: no member on b")
+		w.must("failover", "run", "back", "--planned", "--quiet", "0.1", "--yes")
+		w.await(w.notFollowed())
+	})
+}
+
+func TestMembers_AreNotWatchedAfterADiscard(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withTrimmed(t).start()
+		w.src.consume(w.src.joinAs("shop", "app", trimmed))
+		<-time.After(5 * time.Second)
+		w.must("failover", "run", "dr", "--yes")
+		w.await(w.notFollowed("shop no_members[]"))
+		w.must("failover", "discard", "dr", "--quiet", "0.1", "--yes")
+		w.await(w.notFollowed())
+	})
+}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,15 +31,24 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if i := slices.IndexFunc(runs, func(r model.FailoverRun) bool { return r.Plan.Kind == model.KindFailover }); i > 0 && len(args) == 0 && a.Output != "json" {
+				moved := run
+				if i := slices.IndexFunc(runs, func(r model.FailoverRun) bool { return r.Plan.Kind == model.KindFailover }); i > 0 && len(args) == 0 {
+					moved = runs[i]
+				}
+				answer := api.FailoverRunAnswer{Schema: api.Schema, Run: run, NotFollowed: a.notFollowed(cmd, d, moved, runs)}
+				switch {
+				case moved.ID != run.ID && a.Output != "json":
 					writeRun(a.Stdout, run)
-					ui.WriteNext(a.Stdout, fmt.Sprintf("this is the link's newest run, a %s; to see the failover before it", run.Plan.Kind), a.Line("failover status", command.Link(cmd), runs[i].ID))
-					return nil
+					ui.WriteNext(a.Stdout, fmt.Sprintf("this is the link's newest run, a %s; to see the failover before it", run.Plan.Kind), a.Line("failover status", command.Link(cmd), moved.ID))
+				case run.Plan.Kind == model.KindFailover && run.Started(failover.StepSeal):
+					err = a.showAftermath(cmd, d, answer, runs)
+				case a.Output == "json":
+					err = a.Print(answer, nil)
+				default:
+					err = a.showFailoverRun(run)
 				}
-				if run.Plan.Kind != model.KindFailover || !run.Started(failover.StepSeal) {
-					return a.showFailoverRun(run)
-				}
-				return a.showAftermath(cmd, d, run, runs)
+				a.writeNotFollowed(answer.NotFollowed, moved)
+				return err
 			})
 		},
 	})
@@ -53,8 +60,10 @@ type aftermath struct {
 	table []model.TopicRisk // the newest counts by topic; only in the text
 }
 
-func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, run model.FailoverRun, runs []model.FailoverRun) error {
-	after := aftermath{api.FailoverRunAnswer{Schema: api.Schema, Run: run, FollowedBy: follower(run, runs)}, run.Plan.RPO}
+func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, answer api.FailoverRunAnswer, runs []model.FailoverRun) error {
+	run := answer.Run
+	answer.FollowedBy = follower(run, runs)
+	after := aftermath{answer, run.Plan.RPO}
 	switch own, here := d.(*standby.Runner); {
 	case after.FollowedBy != nil && a.Output != "json":
 		writeFollowed(a.Stdout, run, *after.FollowedBy)
@@ -65,9 +74,7 @@ func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, run model.
 			return err
 		}
 	default:
-		link := a.clustersOf(cmd, run.Plan.Link)
-		after.takeCounted(link.Losses)
-		after.NotFollowed = xslices.Filter(link.NotFollowed, func(n model.NotFollowed) bool { return n.Run == run.ID })
+		after.takeCounted(a.clustersOf(cmd, run.Plan.Link).Losses)
 	}
 	if after.FollowedBy != nil {
 		after.Loss = nil // a failback changes the old source's logs
@@ -88,7 +95,6 @@ func (a *aftermath) readClusters(ctx context.Context, o *standby.Offline) error 
 	if !s.State().InEffect(a.Run.ID) {
 		return nil // the link copies again, so its lanes say nothing of that run
 	}
-	a.NotFollowed = s.NotFollowed(ctx, a.Run)
 	found, err := s.After(ctx, a.Run)
 	if err != nil {
 		return err
@@ -136,23 +142,6 @@ func (a *app) writeAftermath(after aftermath) {
 		fmt.Fprintln(a.Stdout)
 		writeGroups(a.Stdout, after.LaterCommits)
 		a.writeCarry(a.Stdout, after.Run.Plan.Link)
-	}
-	writeNotFollowed(a.Stdout, after.NotFollowed)
-	if len(after.NotFollowed) > 0 && after.Run.State == model.RunDone { // otherwise their offsets may still be missing
-		ui.WriteHanging(a.Stdout, "next: ", "if they should be running, restart their members with the target's brokers")
-	}
-}
-
-// writeNotFollowed names the groups without members in one line, since right after a failover that is all of them.
-func writeNotFollowed(w io.Writer, groups []model.NotFollowed) {
-	if len(groups) == 0 {
-		return
-	}
-	fmt.Fprintln(w, "\ngroups that had members on the source, and have not followed:")
-	byDetail := xslices.Group(groups, func(n model.NotFollowed) string { return n.Detail })
-	for _, detail := range slices.Sorted(maps.Keys(byDetail)) {
-		names := xslices.Map(byDetail[detail], func(n model.NotFollowed) string { return n.Group })
-		ui.WriteItem(w, strings.Join(names, ", ")+": "+detail)
 	}
 }
 
