@@ -9,12 +9,17 @@ import (
 	"lockstep/internal/feature/members"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 )
 
 // markerFindings names the groups whose client libraries would deliver the run's markers.
 func (j *job) markerFindings() []model.Finding {
 	p := &j.observed
-	if !j.Link.WritesMarkers() || j.Src.IsArchive() || slices.ContainsFunc(p.Lacks, kafka.Lack.NoSeal) {
+	groups := p.clients
+	switch {
+	case !j.Link.WritesMarkers():
+		groups = j.beforeSeals()
+	case j.Src.IsArchive(), slices.ContainsFunc(p.Lacks, kafka.Lack.NoSeal):
 		return nil
 	}
 	topics := xslices.SetOf(topicsWhere(p.Lanes, func(Lane) bool { return true }))
@@ -23,7 +28,20 @@ func (j *job) markerFindings() []model.Finding {
 		m.Reserve = plan.MarkersByTopic()
 		m.Avoidable = len(m.Reserve) > 0 && !plan.FillsOnly()
 	}
-	return m.Findings(p.clients)
+	return m.Findings(groups)
+}
+
+// beforeSeals returns the groups that would resume before a seal that a mirror already has.
+func (j *job) beforeSeals() map[string]members.Group {
+	groups := make(map[string]members.Group)
+	for i := range j.observed.Groups {
+		r := &j.observed.Groups[i]
+		ahead := func(s offsetsync.Seal) bool { return s.Confirmed && s.Marker >= max(r.Translated, r.Target) }
+		if g, seen := j.observed.clients[r.Group]; seen && slices.ContainsFunc(j.View.Seals(model.Lane{Link: j.Link.Name, Topic: r.Topic, Partition: r.Partition}), ahead) {
+			groups[r.Group] = g
+		}
+	}
+	return groups
 }
 
 // NotFollowed returns the groups that had members on the source, and do not read on the target. It is optional work, and has no

@@ -225,9 +225,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
 	s.observeHandOver(ctx, &p, o, forJobs)
-	p.Target = health
+	p.Target, p.Schemas = health, schemaStatus
 	p.Lacks = slices.Concat(ofSrc.lacks, ofDst.lacks)
-	p.Schemas = schemaStatus
 	return p, ctx.Err()
 }
 

@@ -270,7 +270,7 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 			case i >= 0:
 				todo = append(todo, replicator.Ending{Shutting: s, End: seals[i].Marker + 1})
 				t = seals[i].Term
-			case len(seals) > 0 && (j.observed.Way == term.WayNone || seals[len(seals)-1].Way == string(term.WayNone)):
+			case len(seals) > 0 && (j.observed.Way == term.WayNone || slices.Contains([]string{string(term.WayNone), kafka.SealOff}, seals[len(seals)-1].Way)):
 				todo = append(todo, replicator.Ending{Shutting: s, End: -1}) // no marker, so the high watermark is used
 				t = seals[len(seals)-1].Term
 			default:

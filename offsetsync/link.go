@@ -48,10 +48,8 @@ type Seal struct {
 	// LeaderEpoch is that of the target partition when the marker was confirmed: after an unclean election the marker
 	// may be gone. -1 when not known.
 	LeaderEpoch int32     `json:"leader_epoch"`
-	Way         string    `json:"way"` // how the marker is written: direct, transaction or none
+	Way         string    `json:"way"` // how the marker is written: direct, transaction, none or off
 	At          time.Time `json:"at"`
-	// Off says that Way is none because the link had markers: none, which says nothing of what the target allows.
-	Off bool `json:"off,omitempty"`
 }
 
 // Stop stops a link, or some of its topics: every node that reads it stops their lanes, group sync and topic sync. A failover

@@ -146,8 +146,11 @@ func confirmSeals(ctx context.Context, store *offsetsync.Store, t model.Term, pl
 			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Confirmed: true,
 				Marker: o.Marker, LeaderEpoch: o.LeaderEpoch, Way: string(way), At: at})
 		} else if errors.Is(o.Err, term.ErrNoSeal) {
-			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Marker: -1, LeaderEpoch: -1, Way: string(term.WayNone), At: at,
-				Off: errors.Is(o.Err, kafka.ErrMarkersOff)})
+			why := term.WayNone
+			if errors.Is(o.Err, kafka.ErrMarkersOff) {
+				why = kafka.SealOff
+			}
+			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Marker: -1, LeaderEpoch: -1, Way: string(why), At: at})
 		}
 	}
 	return store.PutSeal(ctx, seals...)
@@ -165,14 +168,14 @@ func SealWay(view *offsetsync.View) term.Way {
 	newest, way := uint64(0), term.WayUnknown
 	for _, id := range view.SealedLanes() {
 		for _, s := range view.Seals(id) {
-			if (s.Confirmed || s.Way == string(term.WayNone)) && s.Term.N >= newest {
+			if (s.Confirmed || s.Way == string(term.WayNone) || s.Way == kafka.SealOff) && s.Term.N >= newest {
 				newest = s.Term.N
 				way = term.Way(s.Way)
-				if s.Off {
-					way = term.WayUnknown
-				}
 			}
 		}
+	}
+	if way == kafka.SealOff {
+		return term.WayUnknown
 	}
 	return way
 }

@@ -78,7 +78,7 @@ func (d *drill) estimateRTO(context.Context, *findings) (string, error) {
 	part("read the state", d.opts.StateRead > 0, d.opts.StateRead, "measured")
 	part("take the right to write", d.sealed.Partitions > 0, d.sealed.Term, "measured")
 	if d.noSeal {
-		part("seal", true, 0, "not allowed, so it is skipped")
+		part("seal", true, d.sealed.Took, "measured; there is none, so a failover waits for late batches")
 	} else {
 		part("seal", d.sealed.Partitions > 0 && d.laneCount > 0, time.Duration(d.laneCount)*d.sealed.perPartition(),
 			fmt.Sprintf("%s, %s each as measured on %d", phrase.Count(d.laneCount, "partition"), shortTime(d.sealed.perPartition()), d.sealed.Partitions))

@@ -20,6 +20,10 @@ const MarkersPerRequest = 1000
 // ErrMarkersOff says that no marker was written because the link forbids it.
 var ErrMarkersOff = errors.New("the link has markers: none")
 
+// SealOff is the stored way of a seal that markers: none has prevented. Unlike "none", it says nothing of what the target allows,
+// and older releases ignore it.
+const SealOff = "off"
+
 // MarkersOff reports whether these are the clients of a link with markers: none.
 func (c *Cluster) MarkersOff() bool { return c.cfg.NoMarkers }
 

@@ -42,6 +42,12 @@ func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old 
 	s.awaitQuiet(ctx, slices.Concat(own, old))
 }
 
+// markersOffError is ErrNoSeal for a link with markers: none.
+type markersOffError struct{}
+
+func (markersOffError) Error() string   { return kafka.ErrMarkersOff.Error() }
+func (markersOffError) Unwrap() []error { return []error{kafka.ErrMarkersOff, ErrNoSeal} }
+
 // awaitQuiet waits until the partitions' end offsets stop moving, and then gives ErrNoSeal to those that have no other error.
 func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
 	moving := withoutError(jobs)
@@ -59,7 +65,7 @@ func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
 		moving = slices.DeleteFunc(withoutError(moving), func(j *job) bool { return j.readOffset == before[j] })
 	}
 	if s.dst.MarkersOff() {
-		fail(jobs, fmt.Errorf("%w: %w", kafka.ErrMarkersOff, ErrNoSeal))
+		fail(jobs, markersOffError{})
 		return
 	}
 	fail(jobs, ErrNoSeal)

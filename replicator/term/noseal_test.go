@@ -93,3 +93,17 @@ func TestNext_TargetWithoutTransactionalIDs(t *testing.T) {
 		}
 	}
 }
+
+// Without a seal, only a higher epoch of the same producer id fences the older term.
+func TestNext_MarkersOffKeepsTheProducerID(t *testing.T) {
+	t.Parallel()
+	fake := kafkatest.NewFake(t)
+	last := mustNext(t, linktest.DialWith(t, config.Cluster{Name: "dst", Brokers: fake.Brokers()}, kafka.Options{}), model.Term{}, WayUnknown)
+	off := linktest.DialWith(t, config.Cluster{Name: "dst", Brokers: fake.Brokers(), NoMarkers: true, SealByTransaction: true}, kafka.Options{})
+	if next := mustNext(t, off, last, WayTransaction); next.PID != last.PID || next.Epoch != last.Epoch+1 {
+		t.Errorf("%+v follows %+v", next, last)
+	}
+	if caps, err := off.Capabilities(within(t)); err != nil || caps.Seals().Any() {
+		t.Errorf("seals: %+v, %v", caps.Seals(), err)
+	}
+}

@@ -54,7 +54,7 @@ func Next(ctx context.Context, dst *kafka.Cluster, link string, last model.Term,
 		return t, err
 	case errors.Is(err, ErrDenied) && o.Logger != nil:
 		o.Logger.Warn("the target does not allow the transactional id; starting a term without one", "error", err)
-	case errors.Is(err, ErrNoTransactions) && o.Way == WayTransaction:
+	case errors.Is(err, ErrNoTransactions) && o.Way == WayTransaction && !dst.MarkersOff():
 		last.Epoch = rotateAt // seal_by_transaction was switched off: make TakePlain replace the id that had transactions
 	}
 	return TakePlain(ctx, dst, last, owner)

@@ -80,10 +80,13 @@ func (m Markers) warning(groups []string, used map[string]bool) model.Finding {
 	if m.Link.PreservesOffsets() {
 		when, cost = "for each seal, hole and offset of the reserve", cost+", there is no reserve, and holes shift offsets"
 	}
-	if !m.Link.KeepsTransactions() {
-		remedies = append(remedies, "set markers: none in link "+cmp.Or(m.Link.ReverseOf, m.Link.Name)+", with which "+cost)
+	switch {
+	case !m.Link.WritesMarkers():
+		when = "where the link has written a seal before it got markers: none"
+	case !m.Link.KeepsTransactions():
+		remedies = append(remedies, "set markers: none in link "+cmp.Or(m.Link.ReverseOf, m.Link.Name)+", which removes no marker, and with which "+cost)
 	}
-	text := fmt.Sprintf("%s (%s) with %s would get a marker as a false record %s",
+	text := fmt.Sprintf("%s (%s) with %s can get a marker as a false record %s",
 		phrase.Count(len(groups), "group"), phrase.ListUpTo(finding.NamedItems, groups), strings.Join(names, " or "), when)
 	return finding.MarkersDelivered.About(text, model.Say(strings.Join(remedies, "; or ")), finding.Groups(groups)...)
 }

@@ -40,6 +40,7 @@ func TestUpdate(t *testing.T) {
 	left := func(at time.Time) *Group {
 		return &Group{Topics: []string{"orders"}, Libraries: []string{kafkaGo}, Left: at}
 	}
+	vanished := func(at time.Time) *Group { g := left(at); g.Vanished = true; return g }
 	active, longAgo := left(time.Time{}), now.Add(-time.Hour)
 	in := func(state string) checkpoint.Picture {
 		return checkpoint.Picture{Groups: map[string]checkpoint.Group{"app": {State: state}}}
@@ -59,8 +60,10 @@ func TestUpdate(t *testing.T) {
 		"stopped":               {active, in("Empty"), nil, left(now)},
 		"stopped long ago":      {left(longAgo), in("Empty"), nil, left(longAgo)},
 		"started again":         {left(longAgo), in("Stable"), nil, active},
-		"vanished":              {active, checkpoint.Picture{}, nil, left(now)},
-		"deleted long ago":      {left(longAgo), checkpoint.Picture{}, nil, nil},
+		"vanished":              {active, checkpoint.Picture{}, nil, vanished(now)},
+		"vanished recently":     {vanished(now), checkpoint.Picture{}, nil, vanished(now)},
+		"vanished long ago":     {vanished(longAgo), checkpoint.Picture{}, nil, nil},
+		"deleted":               {left(now), checkpoint.Picture{}, nil, nil},
 		"its coordinator fails": {active, checkpoint.Picture{Partial: errors.New("down")}, nil, active},
 		"unreadable":            {left(longAgo), checkpoint.Picture{Failed: map[string]error{"app": errors.New("denied")}}, nil, left(longAgo)},
 	} {

@@ -28,11 +28,13 @@ type Group struct {
 	Libraries []string `json:"libraries"`
 	// Left is since when the group has had no members.
 	Left time.Time `json:"left,omitzero"`
+	// Vanished says that the group went with its last member, as one without committed offsets does. It was not deleted.
+	Vanished bool `json:"vanished,omitempty"`
 }
 
 // Equal reports whether both records are the same.
 func (g Group) Equal(o Group) bool {
-	return slices.Equal(g.Topics, o.Topics) && slices.Equal(g.Libraries, o.Libraries) && g.Left.Equal(o.Left)
+	return slices.Equal(g.Topics, o.Topics) && slices.Equal(g.Libraries, o.Libraries) && g.Left.Equal(o.Left) && g.Vanished == o.Vanished
 }
 
 // Update returns the stored groups after a read of the source's groups, listed, some of which were also described. A group without
@@ -51,10 +53,10 @@ func Update(link config.Link, stored map[string]Group, listed checkpoint.Picture
 			continue
 		case listed.Failed[name] != nil, !exists && listed.Partial != nil:
 		case exists && !seen.Idle():
-			g.Left = time.Time{}
+			g.Left, g.Vanished = time.Time{}, false
 		case g.Left.IsZero():
-			g.Left = now.UTC().Truncate(time.Second)
-		case !exists && now.Sub(g.Left) > recently: // without offsets, a group vanishes with its last member
+			g.Left, g.Vanished = now.UTC().Truncate(time.Second), !exists
+		case !exists && (!g.Vanished || now.Sub(g.Left) > recently):
 			continue
 		}
 		next[name] = g

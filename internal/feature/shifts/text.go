@@ -50,7 +50,7 @@ func RecreateAdvice(link, target string) model.Advice {
 // MarkersAdvice says what hole markers and the reserve need on a cluster. off says that the link has markers: none.
 func MarkersAdvice(cluster string, off bool) model.Advice {
 	if off {
-		return model.Say("the link has markers: none; remove that if all its consumers skip markers")
+		return model.Say("remove markers: none from the configuration if all consumers skip markers")
 	}
 	return model.Say("markers need WriteTxnMarkers, and ALTER on the cluster resource of " + cluster + " (CLUSTER_ACTION before Kafka 3.8)")
 }

@@ -84,6 +84,29 @@ func TestMembers_ValidateAndThePlanNameALibraryThatDeliversMarkers(t *testing.T)
 	})
 }
 
+func TestMembers_AnEarlierSealIsNamedUntilTheGroupHasPassedIt(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withTrimmed(t).start()
+		shop := w.src.joinAs("shop", kafkaGoID, trimmed)
+		w.src.consume(shop)
+		w.crash()
+		w.node.Run(w.links)
+		w.appendOne()
+		w.await(w.copied)
+		w.node.Reload(markersOff(w.links))
+		if got := markerFinding(t, w.must("failover", "plan", "dr", "-o", "json")); !strings.HasPrefix(got, "warning[shop]") || strings.Contains(got, "markers: none") {
+			t.Errorf("before the seal: %q", got)
+		}
+		w.prints("validate", "1 group (shop)")
+		w.src.commitAs(shop, trimmed, kafkatest.End(t, w.src.Target, trimmed, 0))
+		kafkatest.Eventually(t, patience, func() (bool, string) {
+			got := markerFinding(t, w.must("failover", "plan", "dr", "-o", "json"))
+			return got == "", "after the seal: " + got
+		})
+	})
+}
+
 func TestMembers_ValidateNamesAReaderOfTheMirror(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
@@ -176,6 +199,7 @@ func TestMembers_AreWatchedAfterASwitchoverUntilTheyReturn(t *testing.T) {
 		w.must("switchover", "--to", "b", "--quiet", "0.1", "--yes")
 		w.await(w.notFollowed("shop no_members[]"))
 		w.prints("failover status dr", "shop: no member on b")
+		w.lockstep().Line(3, "failover status", "lockstep failover status dr")
 		w.must("failover", "run", "back", "--planned", "--quiet", "0.1", "--yes")
 		w.await(w.notFollowed())
 	})

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -126,5 +127,17 @@ func TestNoMarkers_ValidateRefusesHolesThatPreserveWouldFill(t *testing.T) {
 		w.says(out, "t.compacted, t.trimmed: offsets: preserve needs markers")
 		w.node.WriteConfig(markersOff(bothLinks))
 		w.must("validate")
+	})
+}
+
+func TestNoMarkers_ValidateRefusesTransactionsThatTheLinkHasCopied(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := preservingWorld(t)
+		w.transact(trimmed, 2)
+		w.await(w.copied)
+		<-time.After(10 * time.Second) // until the node has reported them
+		w.node.WriteConfig(markersOff(linksThatPreserve))
+		w.lockstep().Line(1, "validate", "t.trimmed: offsets: preserve needs markers")
 	})
 }

@@ -29,7 +29,7 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 			return a.withRuns(cmd, func(d api.FailoverKeeper, runs []model.FailoverRun) error {
 				run, err := chosenRun(runs, command.Link(cmd), args)
 				if err != nil {
-					return err
+					return a.withForwardLink(cmd, err, len(runs) == 0)
 				}
 				moved := run
 				if i := slices.IndexFunc(runs, func(r model.FailoverRun) bool { return r.Plan.Kind == model.KindFailover }); i > 0 && len(args) == 0 {
@@ -52,6 +52,14 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 			})
 		},
 	})
+}
+
+// withForwardLink adds the command for the other direction to the error about a reverse link without runs, as after a switchover.
+func (a *app) withForwardLink(cmd *cobra.Command, err error, noRuns bool) error {
+	if forward := a.clustersOf(cmd, command.Link(cmd)).ReverseOf; forward != "" && noRuns {
+		return fmt.Errorf("%w\nnext: see the runs of the other direction:\n%s", err, ui.CommandIndent+a.Line("failover status", forward))
+	}
+	return err
 }
 
 // aftermath is a failover with what it turned out to have lost.

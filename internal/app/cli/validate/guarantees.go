@@ -38,10 +38,10 @@ type pair struct {
 	link     config.Link
 	src, dst *kafka.Cluster
 
-	unchecked       bool // a cluster did not respond
-	refused         bool // run would not start the link
-	idle            bool // a reverse link that no failback has released
-	warnedOfMarkers bool
+	unchecked       bool                          // a cluster did not respond
+	refused         bool                          // run would not start the link
+	idle            bool                          // a reverse link that no failback has released
+	warnedOfMarkers bool                          // libraries has added its finding
 	seals           kafka.Seals                   // that the target offers
 	acls            map[grants.Side]grants.Report // a side is missing if its ACLs could not be checked
 	limited         []string                      // topics for whose new mirrors the target rejects unlimited retention
@@ -86,8 +86,11 @@ func (p *pair) exactlyOnce(ctx context.Context) (result, detail string) {
 }
 
 func (p *pair) seal(context.Context) (result, detail string) {
+	if p.dst.MarkersOff() {
+		return givenNo, p.dst.WhyNoMarkers()
+	}
 	if !p.seals.Any() {
-		return givenNo, p.dst.WhyNoMarkers() + "; " + kafka.WithoutSeal
+		return givenNo, p.dst.WhyNoMarkers() + ": " + kafka.WithoutSeal
 	}
 	direct, needs := givenNo, "ALTER"
 	if !p.seals.ByAlter {

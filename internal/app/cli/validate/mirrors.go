@@ -36,6 +36,7 @@ type mirrorCheck struct {
 	runs      *failover.Journal
 	shifts    *shifts.Log
 	inventory *failover.InventoryLog
+	seen      *failover.Sightings
 	copies    []topicsync.Wanted // the topics that run has not refused
 	stored    bool               // the link has a state topic, and view follows it
 }
@@ -49,7 +50,7 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 	c.view = offsetsync.NewView(log)
 	c.claims, c.progress = claims.NewJournal(c.view, log), repartition.NewJournal(c.view, log)
 	c.runs, c.shifts = failover.NewJournal(c.view, log), shifts.NewLog(c.view, log)
-	c.inventory = failover.NewInventoryLog(c.view, log)
+	c.inventory, c.seen = failover.NewInventoryLog(c.view, log), failover.NewSightings(c.view, log)
 	claimer := claims.New(c.claims, v.clusters[l.Source], v.clusters[l.Target], nil)
 	defer claimer.Close()
 	_, c.stored = c.dst.Topics[log.Topic()]

@@ -43,7 +43,7 @@ type partitionFacts struct {
 	compacted, transactional bool
 	noDeleteRecords          bool  // the target or the cleanup.policy allows no padding
 	fills, overBudget        bool  // markers are allowed, and the holes need too many
-	off, holes               bool  // the link has markers: none, and a sample has a hole
+	off, holes               bool  // the link has markers: none, and a sample or a lane has found a hole
 	from                     int64 // the highest source offset at which the copy may start
 	dstStart, dstEnd         int64
 	err                      error
@@ -218,6 +218,7 @@ func (c *mirrorCheck) partitionFacts(ctx context.Context, wanted []topicsync.Wan
 	if off {
 		budget = 0
 	}
+	transactional := c.seen.TransactionalTopics()
 	sampled := xslices.Filter(srcParts, func(p kafka.Part) bool { return (fills || off) && cleanups[p.Topic].Compacted })
 	estimates := estimateHoles(ctx, src, sampled, budget, func(p kafka.Part) int64 {
 		st, _ := c.view.Lane(model.Lane{Link: c.link.Name, Topic: p.Topic, Partition: p.Partition})
@@ -233,7 +234,7 @@ func (c *mirrorCheck) partitionFacts(ctx context.Context, wanted []topicsync.Wan
 			started: started && exists, padding: c.beingPadded(id, c.dst.Topics[mirror.Topic].ID, ends[mirror].Offset),
 			compacted: cleanups[part.Topic].Compacted, transactional: !started && slices.ContainsFunc(producers[part].Active, usesTransactions),
 			noDeleteRecords: capsErr == nil && !caps.Offers(kmsg.DeleteRecords) || cleanups[part.Topic].CompactedOnly,
-			fills:           fills, overBudget: holes.overBudget(), off: off, holes: holes.found,
+			fills:           fills, overBudget: holes.overBudget(), off: off, holes: holes.found || transactional[part.Topic],
 			from: from[part].Offset, dstStart: starts[mirror].Offset, dstEnd: ends[mirror].Offset,
 			err: cmp.Or(from[part].Err, starts[mirror].Err, ends[mirror].Err, cleanups[part.Topic].Err, holes.err),
 		})

@@ -284,7 +284,7 @@ func (v *validator) requests(ctx context.Context, p *pair, side kafka.Side, c *k
 		v.add("cluster "+c.Name()+" versions", resultFailed, err.Error(), "")
 	}
 	for _, lack := range lacks {
-		if lack.Effect == kafka.Weaker {
+		if lack.Effect == kafka.Weaker && (!lack.Off || p.link.ReverseOf == "") { // the key is the forward link's
 			v.add(what, resultWarning, lack.String(), "")
 		}
 	}
