@@ -2,6 +2,7 @@ package validate
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -86,11 +87,11 @@ func (p *pair) exactlyOnce(ctx context.Context) (result, detail string) {
 }
 
 func (p *pair) seal(context.Context) (result, detail string) {
-	if p.dst.MarkersOff() {
-		return givenNo, p.dst.WhyNoMarkers()
+	if !p.link.WritesMarkers() {
+		return givenNo, kafka.ErrMarkersOff.Error()
 	}
 	if !p.seals.Any() {
-		return givenNo, p.dst.WhyNoMarkers() + ": " + kafka.WithoutSeal
+		return givenNo, fmt.Sprintf("cluster %s does not offer WriteTxnMarkers: %s", p.link.Target, kafka.WithoutSeal)
 	}
 	direct, needs := givenNo, "ALTER"
 	if !p.seals.ByAlter {
