@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/feature/members"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -47,7 +46,7 @@ func (j *job) beforeSeals() map[string]members.Group {
 // NotFollowed returns the groups that had members on the source, and do not read on the target. It is optional work, and has no
 // result unless the run is a failover that has ended recently, and is not undone.
 func (s *Standby) NotFollowed(ctx context.Context, run model.FailoverRun) []model.NotFollowed {
-	if !members.Watched(run) || !slices.ContainsFunc(s.State().Failovers, func(f linkstate.Failover) bool { return f.ID == run.ID }) {
+	if !members.Watched(run) || !s.State().InEffect(run.ID) {
 		return nil
 	}
 	return members.Failover{Link: s.Link, Run: run, Groups: s.Inventory.Clients(), Bases: s.Bases.All()}.NotFollowed(ctx, s.Dst)

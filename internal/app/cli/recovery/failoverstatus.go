@@ -28,8 +28,11 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withRuns(cmd, func(d api.FailoverKeeper, runs []model.FailoverRun) error {
 				run, err := chosenRun(runs, command.Link(cmd), args)
+				if len(runs) == 0 {
+					return a.withForwardLink(cmd, err)
+				}
 				if err != nil {
-					return a.withForwardLink(cmd, err, len(runs) == 0)
+					return err
 				}
 				moved := run
 				if i := slices.IndexFunc(runs, func(r model.FailoverRun) bool { return r.Plan.Kind == model.KindFailover }); i > 0 && len(args) == 0 {
@@ -55,8 +58,8 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 }
 
 // withForwardLink adds the command for the other direction to the error about a reverse link without runs, as after a switchover.
-func (a *app) withForwardLink(cmd *cobra.Command, err error, noRuns bool) error {
-	if forward := a.clustersOf(cmd, command.Link(cmd)).ReverseOf; forward != "" && noRuns {
+func (a *app) withForwardLink(cmd *cobra.Command, err error) error {
+	if forward := a.clustersOf(cmd, command.Link(cmd)).ReverseOf; forward != "" {
 		return fmt.Errorf("%w\nnext: see the runs of the other direction:\n%s", err, ui.CommandIndent+a.Line("failover status", forward))
 	}
 	return err
