@@ -107,12 +107,9 @@ func (m *moveScene) startClients(language, cooperative string, start func(testin
 		m.producer(language+"-plain"+firstProducers, "enable.idempotence=false"),
 		m.producer(language+"-transactional"+firstProducers, "transactional.id="+language),
 	}
-	for i := range clients {
-		switch {
-		case language == "python":
-			clients[i].Configs = append(clients[i].Configs, rebootstrapSoon, refreshSoon)
-		case len(m.nodes) > 1:
-			// Otherwise a client waits, for up to five minutes, until all brokers happen to be in their reconnect backoff at once.
+	if language == "java" && len(m.nodes) > 1 {
+		// Otherwise a client waits, for up to five minutes, until all brokers happen to be in their reconnect backoff at once.
+		for i := range clients {
 			clients[i].Configs = append(clients[i].Configs, rebootstrapSoon)
 		}
 	}
