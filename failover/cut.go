@@ -98,9 +98,13 @@ func (s *Standby) doubtAbout(c *pending.Cut, p *Picture) string {
 		}
 	}
 	if len(c.Uncovered) > 0 {
-		return "cuts do not cover transaction version 1, used by " + cut.UncoveredText(c.Uncovered)
+		return uncoveredText(c.Uncovered)
 	}
 	return p.keptTail()
+}
+
+func uncoveredText(byTopic map[string][]model.UncoveredProducer) string {
+	return "cuts do not cover transaction version 1, used by " + cut.UncoveredText(byTopic)
 }
 
 // keptTail names the mirrors with transactions that the source never had, so that applications have computed them again.

@@ -104,14 +104,47 @@ func (v *verdict) checkWhole(c *model.LinkCut) {
 		return
 	}
 	e := finding.Draft{Kind: finding.NotWhole, Text: "an unplanned failover may leave transactions in part: " + c.NotWhole, Remedy: model.DenialAdvice(c.NotWhole + c.HeldBy)}
-	if c.NotWhole == v.keptTail() {
+	switch {
+	case c.NotWhole == v.keptTail():
 		e = v.keptTailDraft()
+	case v.cut.fault != "":
+		e.Remedy = e.Remedy.Or(v.holderAdvice())
+	case c.NotWhole == uncoveredText(c.Uncovered):
+		e.Remedy = model.Say("give those producers a client with transaction version 2, such as Java's from 4.0 on, or copy their topics with another link")
 	}
 	if v.options.Transactions == config.TransactionsWhole {
 		e.Kind.Level = model.LevelUnsafe
-		e.Remedy = model.Say("omit --transactions whole to accept that")
+		e.Remedy = v.cutChoices(c)
 	}
 	v.Add(e)
+}
+
+// holderAdvice says how the transaction ends that the next cut waits for.
+func (v *verdict) holderAdvice() model.Advice {
+	if v.Source != nil {
+		return nil
+	}
+	return v.cut.progress.Remedy
+}
+
+// cutChoices returns the commands that are not refused because of the cut, and where each ends.
+func (v *verdict) cutChoices(c *model.LinkCut) model.Advice {
+	const atLast = "to end at the last pending record, which can split transactions and makes applications write those after the cut again: "
+	all := model.CmdFailover.With(v.link, "--transactions all").In("or, "+atLast, "")
+	switch {
+	case v.cut.fault != "":
+		return model.Say("omit --transactions whole to end at the last pending record, which can split transactions; the run then exits with 5")
+	case !v.costly(c):
+		return model.Say("omit --transactions whole to end at the cut all the same; the run then exits with 5")
+	case c.Whole:
+		return model.CmdFailover.With(v.link, "--transactions whole").In("to end at the cut, without those records: ", "").And(all)
+	}
+	return model.CmdForce.With(v.link, "").In("to end at the cut, although it is old and not whole: ", "").And(all)
+}
+
+// costly reports whether the cut leaves out so much that a run needs a decision.
+func (v *verdict) costly(c *model.LinkCut) bool {
+	return len(c.LeftOut) > 0 && v.cut.progress.ReadAt.Sub(c.At) > cutStaleAfter
 }
 
 func (v *verdict) keptTailDraft() finding.Draft {
@@ -123,21 +156,21 @@ func (v *verdict) keptTailDraft() finding.Draft {
 }
 
 func (v *verdict) checkCutAge(c *model.LinkCut) {
-	costly := len(c.LeftOut) > 0 && v.cut.progress.ReadAt.Sub(c.At) > cutStaleAfter
+	costly := v.costly(c)
 	if !costly && (v.Source != nil || c.AgeSeconds <= cutStaleAfter.Seconds()) {
 		return
 	}
-	e := finding.Draft{Kind: finding.CutStale, Text: fmt.Sprintf("the newest cut of whole transactions is of %s, and so are the offsets of all groups; it leaves out %s", timeText(c.At), leftOutText(c.LeftOut))}
+	e := finding.Draft{Kind: finding.CutStale, Remedy: v.holderAdvice(),
+		Text: fmt.Sprintf("the newest cut of whole transactions is of %s, and so are the offsets of all groups; it leaves out %s", timeText(c.At), leftOutText(c.LeftOut))}
 	if c.HeldBy != "" {
 		e.Text += ": " + c.HeldBy
 	}
 	if costly && v.options.Transactions == "" {
 		e.Kind.Level = model.LevelUnsafe
-		remedy := "fail over with --transactions whole to accept it, or with --transactions all to keep those records, which applications then write again"
 		if v.Source == nil {
-			remedy = "end what holds the cut back; or " + remedy
+			e.Remedy = e.Remedy.Or(model.Say("end what holds the cut back"))
 		}
-		e.Remedy = model.Say(remedy)
+		e.Remedy = e.Remedy.And(v.cutChoices(c).Prefixed("in a failover, "))
 	}
 	v.Add(e)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -51,6 +52,27 @@ func (c *Cluster) ReadAt(ctx context.Context, p Part, off int64, maxBytes int32,
 // is always in the result.
 func (c *Cluster) ReadMany(ctx context.Context, reads map[Part]Read, committed bool) map[Part]Fetched {
 	return c.readMany(ctx, c.read, reads, committed)
+}
+
+// ReadCommittedExcept is ReadMany with read_committed, but with read_uncommitted for one topic.
+func (c *Cluster) ReadCommittedExcept(ctx context.Context, reads map[Part]Read, topic string) map[Part]Fetched {
+	committed, uncommitted := make(map[Part]Read, len(reads)), make(map[Part]Read)
+	for p, r := range reads {
+		if p.Topic == topic {
+			uncommitted[p] = r
+		} else {
+			committed[p] = r
+		}
+	}
+	var others map[Part]Fetched
+	var reading sync.WaitGroup
+	if len(uncommitted) > 0 {
+		reading.Go(func() { others = c.ReadMany(ctx, uncommitted, false) })
+	}
+	out := c.ReadMany(ctx, committed, true)
+	reading.Wait()
+	maps.Copy(out, others)
+	return out
 }
 
 func (c *Cluster) readMany(ctx context.Context, cl *kgo.Client, reads map[Part]Read, committed bool) map[Part]Fetched {

@@ -68,19 +68,34 @@ func (c *Cluster) openOnLeaders(ctx context.Context, parts []Part) (open []OpenT
 	return open, undescribed
 }
 
-// describeTransactions returns what the coordinators show of the transactions' producers, by producer id.
-func (c *Cluster) describeTransactions(ctx context.Context, open []OpenTransaction) map[int64]kmsg.DescribeTransactionsResponseTransactionState {
-	list, describe := kmsg.NewPtrListTransactionsRequest(), kmsg.NewPtrDescribeTransactionsRequest()
-	for _, t := range open {
-		list.ProducerIDFilters = append(list.ProducerIDFilters, t.PID)
-	}
-	listed, err := list.RequestWith(ctx, c.admin)
-	if err != nil || len(listed.TransactionStates) == 0 {
+// TransactionalIDs returns those of some producer ids, as far as the coordinators show them; see [OpenTransaction].
+func TransactionalIDs(ctx context.Context, c *Cluster, producers []int64) map[int64]string {
+	if len(producers) == 0 { // no filter would list all
 		return nil
 	}
-	for _, t := range listed.TransactionStates {
-		describe.TransactionalIDs = append(describe.TransactionalIDs, t.TransactionalID)
+	ctx, cancel := c.deadline(ctx)
+	defer cancel()
+	list := kmsg.NewPtrListTransactionsRequest()
+	list.ProducerIDFilters = producers
+	listed, err := list.RequestWith(ctx, c.admin)
+	if err != nil {
+		return nil
 	}
+	ids := make(map[int64]string)
+	for _, t := range listed.TransactionStates {
+		ids[t.ProducerID] = t.TransactionalID
+	}
+	return ids
+}
+
+// describeTransactions returns what the coordinators show of the transactions' producers, by producer id.
+func (c *Cluster) describeTransactions(ctx context.Context, open []OpenTransaction) map[int64]kmsg.DescribeTransactionsResponseTransactionState {
+	ids := TransactionalIDs(ctx, c, xslices.Map(open, func(t OpenTransaction) int64 { return t.PID }))
+	if len(ids) == 0 {
+		return nil
+	}
+	describe := kmsg.NewPtrDescribeTransactionsRequest()
+	describe.TransactionalIDs = slices.Collect(maps.Values(ids))
 	described, err := describe.RequestWith(ctx, c.admin)
 	if err != nil {
 		return nil

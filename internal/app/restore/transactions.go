@@ -108,6 +108,7 @@ func (r *Restore) planTransactions(ctx context.Context, topics []string) {
 		return
 	case r.o.Transactions == config.TransactionsAll:
 		t.HeldBy = ""
+		t.Next = nil
 		return
 	case !s.IsCut():
 		r.lackf("whole transactions; to accept partial ones, give --transactions all")

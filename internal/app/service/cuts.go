@@ -8,10 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/cut"
 	"lockstep/internal/feature/pending"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -45,8 +47,14 @@ func (c *cutter) scope(once bool) pending.Scope {
 	claim, _ := c.View.Claim()
 	filter, err := cfg.Groups.Filter()
 	s := pending.Scope{Link: cfg, Cluster: claim.SourceCluster, Moved: state.HandedOver(), Transactional: c.Seen.TransactionalTopics(),
-		Paused: xslices.Set(c.View.Pauses(), func(p model.Pause) string { return p.Topic }),
-		Syncs:  func(group string) bool { return err == nil && cfg.Groups.Sync && filter.Excludes(group) == "" }}
+		Paused:  xslices.Set(c.View.Pauses(), func(p model.Pause) string { return p.Topic }),
+		Stopped: make(map[cut.Partition]bool),
+		Syncs:   func(group string) bool { return err == nil && cfg.Groups.Sync && filter.Excludes(group) == "" }}
+	for l, seen := range c.Seen.All(cfg.Name) {
+		if seen.State == model.StateStopped {
+			s.Stopped[cut.Partition{Topic: l.Topic, Number: l.Partition}] = true
+		}
+	}
 	if once {
 		s.Patience = oncePatience
 	}
@@ -83,12 +91,12 @@ func (c *cutter) await(ctx context.Context, since time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, oncePatience)
 	defer cancel()
 	for c.keeper != nil {
-		cut, progress := c.Cuts.Newest()
-		if cut.Promised() && !cut.At.Before(since) {
+		newest, progress := c.Cuts.Newest()
+		if newest.Promised() && !newest.At.Before(since) {
 			break
 		}
 		if !pause.For(ctx, 50*time.Millisecond) {
-			return errors.New("there is no new cut of whole transactions: " + cmp.Or(progress.HeldBy, cut.Fault(pending.StoredPositions(c.View))))
+			return errors.New("there is no new cut of whole transactions: " + cmp.Or(progress.HeldBy, newest.Fault(pending.StoredPositions(c.View))))
 		}
 	}
 	return nil
@@ -103,4 +111,12 @@ type cutFilter struct {
 // Pipeline is asked after a group's offsets were read.
 func (f cutFilter) Pipeline(group string) bool {
 	return f.GroupFilter.Pipeline(group) || f.cuts != nil && f.cuts.HoldsGroups()
+}
+
+// OnlyForCuts reports whether a group is a pipeline only because of them.
+func (f cutFilter) OnlyForCuts(group string) bool { return !f.GroupFilter.Pipeline(group) }
+
+// PassedByCuts reports whether the uncopied records of a partition have no transaction that had ended by some time.
+func (f cutFilter) PassedByCuts(k checkpoint.Key, by time.Time) bool {
+	return f.cuts != nil && f.cuts.Passed(cut.Partition{Topic: k.Topic, Number: k.Partition}, by)
 }

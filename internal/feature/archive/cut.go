@@ -23,6 +23,7 @@ type Transactions struct {
 	CutIn     time.Time                            `json:"cut_in,omitzero"`
 	CutAt     time.Time                            `json:"cut_at,omitzero"`
 	HeldBy    string                               `json:"held_by,omitempty"`
+	Remedy    model.Advice                         `json:"remedy,omitempty"`    // for HeldBy
 	Uncovered map[string][]model.UncoveredProducer `json:"uncovered,omitempty"` // by topic
 
 	// The commit's own cut differs in these from its state.
@@ -107,7 +108,8 @@ func (s *State) CutOf(topics []string) *model.ArchiveCut {
 	if t == nil {
 		return nil
 	}
-	out := &model.ArchiveCut{At: t.CutAt, HeldBy: selected.Transactions.HeldBy, Uncovered: make(map[string][]model.UncoveredProducer)}
+	out := &model.ArchiveCut{At: t.CutAt, HeldBy: selected.Transactions.HeldBy, Next: selected.Transactions.Remedy.Steps(),
+		Uncovered: make(map[string][]model.UncoveredProducer)}
 	for _, topic := range topics {
 		if named := t.Uncovered[topic]; len(named) > 0 {
 			out.Uncovered[topic] = named

@@ -72,7 +72,7 @@ func (r *round) lastOffsets(ctx context.Context) (map[OffsetKey]Committed, error
 func (r *round) finishCut(offsets map[OffsetKey]Committed) {
 	c, t, out := r.cut, r.cut.tracker, r.commit.Transactions
 	if !c.fresh() {
-		out.HeldBy = c.heldBy()
+		out.HeldBy, out.Remedy = c.heldBy()
 	}
 	if t == nil {
 		return
@@ -116,27 +116,4 @@ func (r *round) offsetsOfCut() map[OffsetKey]Committed {
 		return c.Offset < 0 || k.Partition < 0 || int(k.Partition) >= len(r.topics[k.Topic].Runs)
 	})
 	return out
-}
-
-// heldBy says why the cut is older than its round.
-func (c *roundCut) heldBy() string {
-	if c.err != nil {
-		return c.err.Error()
-	}
-	if err := firstError(c.lanes); err != nil {
-		return err.Error()
-	}
-	why, awaited := "the newest transactions are not read yet", c.tracker.cutter.Awaited()
-	for _, l := range c.lanes {
-		if !l.done() {
-			return fmt.Sprintf("%s is read only up to offset %d", l.part, l.Next)
-		}
-		if l.Next < min(awaited[l.partition()], l.high) {
-			why = fmt.Sprintf("a transaction is open in %s at offset %d", l.part, l.Next)
-		}
-	}
-	if c.found == nil {
-		why += "; the search started over when " + c.tracker.cutter.Cause()
-	}
-	return why
 }

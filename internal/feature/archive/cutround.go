@@ -13,18 +13,20 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/cut"
+	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
 
 // roundCut is what a round with transactions: whole has beyond others.
 type roundCut struct {
-	tracker  *cutTracker // nil if there can be no cut
-	lanes    []*lane     // with those of __consumer_offsets
-	baseline *baseline   // of this round
-	high     cut.Offsets // of its last observation
-	found    *cut.Cut    // for the lanes as they are
-	err      error       // ended the search
+	tracker  *cutTracker    // nil if there can be no cut
+	lanes    []*lane        // with those of __consumer_offsets
+	baseline *baseline      // of this round
+	high     cut.Offsets    // of its last observation
+	found    *cut.Cut       // for the lanes as they are
+	err      error          // ended the search
+	holder   opentxn.Report // on the transactions that the cut waits for
 }
 
 // The pause between two observations grows from one of these to the other.
@@ -103,6 +105,7 @@ func (r *round) findCut(ctx context.Context, p *packer, patience time.Duration) 
 	}
 	clear(r.commit.Open)
 	r.findTransactions(ctx)
+	r.nameProducers(ctx)
 	return ctx.Err()
 }
 
@@ -128,6 +131,9 @@ func (r *round) readOn(ctx context.Context, p *packer) (behind bool, _ error) {
 	}
 	for _, l := range lanes {
 		l.stable = max(l.stable, o.Stable[l.partition()])
+		if l.isOffsets() {
+			l.stable = max(l.stable, o.High[l.partition()])
+		}
 		l.high = max(l.high, c.high[l.partition()]) // only one that was listed earlier proves an open transaction
 		l.busy = false
 	}

@@ -46,7 +46,7 @@ func (s *source) trackCuts(ctx context.Context) (*cutTracker, error) {
 	if t := s.cuts; t != nil && len(t.offsetLanes) == len(topic.Parts) && checkLeaders(t.offsetLanes, meta) == nil {
 		return t, nil
 	}
-	t := &cutTracker{cutter: cut.New(), positions: make(map[cut.Partition]position)}
+	t := &cutTracker{cutter: cut.New(func(group string) bool { return s.groups.Excludes(group) == "" }), positions: make(map[cut.Partition]position)}
 	for _, p := range topic.Parts {
 		t.offsetLanes = append(t.offsetLanes, &lane{part: kafka.Part{Topic: cut.OffsetsTopic, ID: topic.ID, Partition: p.Partition}, leaderEpoch: p.Epoch, tracked: true})
 	}
@@ -100,18 +100,16 @@ func (r *round) track(l *lane, k kept) error {
 	t, raw := r.cut.tracker, k.batches
 	t.advance(l, k.From, k.to())
 	for _, h := range k.headers {
-		var commits []cut.Commit
-		if l.isOffsets() && !h.Control() {
+		if l.isOffsets() {
 			decoder, err := codecs()
 			if err == nil {
-				commits, err = cut.ReadCommits(decoder, h, raw[:h.Size()])
+				err = t.cutter.AddOffsets(decoder, l.partition(), h, raw[:h.Size()])
 			}
 			if err != nil {
 				return err
 			}
 			raw = raw[h.Size():]
-		}
-		if t.cutter.Add(l.partition(), h, commits) && !l.isOffsets() {
+		} else if t.cutter.Add(l.partition(), h) {
 			r.commit.Transactions.addUncovered(h.PID, l.part.Topic, r.commit.Time)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/feature/cut"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -93,7 +94,7 @@ func (s *source) fetch(ctx context.Context, queue []*lane) (asked []*lane, got m
 	if asked = queue[:min(len(queue), farLanes)]; s.far && !slices.ContainsFunc(asked, func(l *lane) bool { return !l.busy }) {
 		fetched, size := make([]kafka.Fetched, len(asked)), int32(max(s.fetchBytes/len(asked), blockBytes))
 		parallel.For(len(asked), farLanes, func(i int) {
-			fetched[i].Partition, fetched[i].Err = kafka.Bulk{Cluster: s.cluster}.ReadAt(ctx, asked[i].part, asked[i].Next, size, true)
+			fetched[i].Partition, fetched[i].Err = kafka.Bulk{Cluster: s.cluster}.ReadAt(ctx, asked[i].part, asked[i].Next, size, !asked[i].isOffsets())
 		})
 		bytes := float64(size) * float64(len(asked))
 		s.fetchBytes = int(min(bytes/time.Since(began).Seconds(), 4*bytes, farFetchBytes))
@@ -111,7 +112,7 @@ func (s *source) fetch(ctx context.Context, queue []*lane) (asked []*lane, got m
 			reads[l.part] = kafka.Read{Offset: l.Next - 1, MaxBytes: blockBytes}
 		}
 	}
-	got = s.cluster.ReadMany(ctx, reads, true)
+	got = s.cluster.ReadCommittedExcept(ctx, reads, cut.OffsetsTopic)
 	s.far = time.Since(began) > farFetch
 	return asked, got
 }
@@ -234,7 +235,7 @@ func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (extents []kept, err err
 		if l.part.ID.IsZero() {
 			k.CRC = h.CRC
 		}
-		keep = keep && h.Count != 0
+		keep = keep && h.Count != 0 || l.isOffsets() // the cutter reads the markers there
 		if l.tracked && (keep || h.Control()) {
 			k.headers = append(k.headers, h)
 		}

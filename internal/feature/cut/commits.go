@@ -19,15 +19,16 @@ type Commit struct {
 // storedCommit is a key's newest commit below the limits, and the place of its newest transactional one in OffsetsTopic.
 type storedCommit struct {
 	Commit
-	in Partition
-	at int64
+	in    Partition
+	at    int64
+	plain bool // it was seeded, and its group has made a plain commit since
 }
 
-// store applies the commits of an entry. As on a broker, the order of the records decides, not that of the markers.
+// store applies the commits of an entry.
 func (c *Cutter) store(p Partition, e *entry) {
 	for _, commit := range e.commits {
 		if e.transactional() {
-			c.commits[commit.Key] = storedCommit{commit, p, e.From}
+			c.commits[commit.Key] = storedCommit{Commit: commit, in: p, at: e.From}
 			continue
 		}
 		switch stored, ok := c.commits[commit.Key]; {
@@ -36,6 +37,7 @@ func (c *Cutter) store(p Partition, e *entry) {
 			delete(c.commits, commit.Key)
 		case c.seeded:
 			stored.AtLeast = true
+			stored.plain = stored.in == Partition{}
 			c.commits[commit.Key] = stored
 		case e.of == nil: // a transaction of version 1 may have unread records
 			stored.Commit = commit
@@ -69,6 +71,7 @@ func (c *Cutter) includedCommits() map[Key]Commit {
 func (c *Cutter) Seed(fetched []Commit) {
 	c.seeded = true
 	clear(c.commits)
+	clear(c.undecided)
 	for _, commit := range fetched {
 		commit.AtLeast = true
 		c.commits[commit.Key] = storedCommit{Commit: commit}

@@ -36,6 +36,7 @@ func (o Offsets) Reach(marks Offsets) bool {
 // refreshes the metadata, and then lists the latter.
 type Observation struct {
 	Stable, High Offsets
+	earlier      Offsets // high watermarks from before it began
 	restarts     int
 }
 
@@ -49,6 +50,7 @@ type Range struct {
 // Cut is everything up to the partitions' ends, except for some transactions.
 type Cut struct {
 	Limits  Offsets
+	Reached Offsets               // the limits, raised over passed records; see [Cutter.Pass]
 	LeftOut map[Partition][]Range // in order
 	// Commits has the newest commit in the cut of each key that a transaction has committed. See [Cutter.Forget].
 	Commits map[Key]Commit
@@ -67,12 +69,15 @@ const causeTooMany = "too many transactions waited for a cut"
 
 // Cutter makes cuts, each of which includes the one before. It is not safe for concurrent use.
 type Cutter struct {
+	covers   func(group string) bool
 	rules    []rule
 	maxBytes int
 
 	logs         map[Partition]*log
 	transactions map[identity]*transaction
 	unmarked     map[writer]int16 // the epoch of the records that await their marker
+	undecided    map[Partition][]undecided
+	passed       Offsets
 	commits      map[Key]storedCommit
 	seeded       bool
 	bytes        int
@@ -81,12 +86,15 @@ type Cutter struct {
 	cause    string        // of the last restart
 	floor    *Observation  // the first since then; no cut ends below its high watermarks
 	pending  []Observation // oldest first
+	high     Offsets       // of the newest
 }
 
-// New returns a Cutter. Each partition may be read from any offset.
-func New() *Cutter {
-	return &Cutter{rules: []rule{(*Cutter).followInput, (*Cutter).followEpochs, (*Cutter).followMarkers}, maxBytes: maxBytes,
-		logs: make(map[Partition]*log), transactions: make(map[identity]*transaction), unmarked: make(map[writer]int16), commits: make(map[Key]storedCommit)}
+// New returns a Cutter for a caller that uses the offsets of some groups. [OffsetsTopic] must be read from last stable offsets, and other
+// partitions may be read from any offset.
+func New(covers func(group string) bool) *Cutter {
+	return &Cutter{covers: covers, rules: []rule{(*Cutter).followInput, (*Cutter).followEpochs, (*Cutter).followMarkers, (*Cutter).followUndecided},
+		maxBytes: maxBytes, logs: make(map[Partition]*log), transactions: make(map[identity]*transaction), unmarked: make(map[writer]int16),
+		undecided: make(map[Partition][]undecided), passed: make(Offsets), commits: make(map[Key]storedCommit)}
 }
 
 // Restart forgets all headers and observations. Call it when the source has removed records before they were read, and when
@@ -96,6 +104,7 @@ func (c *Cutter) Restart(cause string) {
 		c.trim(p, l, math.MaxInt64)
 	}
 	clear(c.logs)
+	clear(c.passed)
 	c.transactions = make(map[identity]*transaction)
 	if len(c.unmarked) > maxUnmarked {
 		clear(c.unmarked)
@@ -105,6 +114,7 @@ func (c *Cutter) Restart(cause string) {
 	c.cause = cause
 	c.floor = nil
 	c.pending = nil
+	c.high = nil
 }
 
 // Cause says why the Cutter last restarted. It is empty if it never has.
@@ -112,7 +122,7 @@ func (c *Cutter) Cause() string { return c.cause }
 
 // Begin returns an empty observation. Call it before the first request.
 func (c *Cutter) Begin() Observation {
-	return Observation{Stable: make(Offsets), High: make(Offsets), restarts: c.restarts}
+	return Observation{Stable: make(Offsets), High: make(Offsets), earlier: c.high, restarts: c.restarts}
 }
 
 // Observe takes a finished observation. It ignores one that began before the last restart.
@@ -123,6 +133,7 @@ func (c *Cutter) Observe(o Observation) {
 	if c.floor == nil {
 		c.floor = &o
 	}
+	c.high = o.High
 	c.pending = append(c.pending[:min(len(c.pending), maxPending-1)], o)
 }
 
@@ -140,17 +151,18 @@ func (c *Cutter) Cut(ends Offsets) (_ Cut, ok bool) {
 	if c.floor == nil {
 		return Cut{}, false
 	}
-	for len(c.pending) > 0 && ends.Reach(c.pending[0].High) {
-		c.markKnown(c.pending[0].Stable)
+	for read := c.withPassed(ends); len(c.pending) > 0 && read.Reach(c.pending[0].High); {
+		c.markKnown(c.pending[0])
+		c.dropUnmarked(c.pending[0].Stable)
 		c.pending = slices.Delete(c.pending, 0, 1)
 	}
-	c.leaveOut()
+	c.leaveOut(ends)
 	limits := maps.Clone(ends)
 	maps.Copy(limits, c.firstLeftOut())
-	if !limits.Reach(c.floor.High) {
+	out := Cut{Limits: limits, Reached: c.withPassed(limits), LeftOut: make(map[Partition][]Range)}
+	if _, lacksInput := c.includesPassedInput(ends); lacksInput || !out.Reached.Reach(c.floor.High) || c.lacksForgotten(ends) {
 		return Cut{}, false
 	}
-	out := Cut{Limits: limits, LeftOut: make(map[Partition][]Range)}
 	ranges := 0
 	for p, l := range c.logs {
 		c.trim(p, l, limits[p])

@@ -1,6 +1,7 @@
 package cut
 
 import (
+	"maps"
 	"testing"
 
 	"lockstep/replicator/batch"
@@ -12,19 +13,53 @@ type feed struct {
 	ends Offsets
 }
 
-func (f feed) add(p Partition, attributes, epoch int16, commits ...Commit) (uncovered bool) {
+func newFeed() feed { return feed{New(func(string) bool { return true }), Offsets{{}: 0}} }
+
+func (f feed) next(p Partition, attributes, epoch int16) batch.Header {
 	f.ends[p]++
-	return f.Add(p, batch.Header{BaseOffset: f.ends[p] - 1, Count: 1, Attrs: attributes, Epoch: epoch}, commits)
+	return batch.Header{BaseOffset: f.ends[p] - 1, Count: 1, Attrs: attributes, Epoch: epoch}
+}
+
+func (f feed) add(p Partition, attributes, epoch int16) (uncovered bool) {
+	return f.Add(p, f.next(p, attributes, epoch))
+}
+
+var offsets0 = Partition{OffsetsTopic, 0}
+
+// commit writes an offset of the zero key: a plain one if the producer is 0.
+func (f feed) commit(producer, offset int64) {
+	h := f.next(offsets0, 0, 0)
+	if producer > 0 {
+		h.PID = producer
+		h.Attrs = transactionalBit
+	}
+	f.addOffsets(offsets0, h, []Commit{{Offset: offset}}, false)
+}
+
+func (f feed) end(producer int64, epoch int16, committed bool) {
+	h := f.next(offsets0, transactionalBit|controlBit, epoch)
+	h.PID = producer
+	f.addOffsets(offsets0, h, nil, committed)
+}
+
+// observe says that the source has what was added, and no open transaction.
+func (f feed) observe() {
+	o := f.Begin()
+	o.Stable = maps.Clone(f.ends)
+	o.High = maps.Clone(f.ends)
+	f.Observe(o)
 }
 
 // The output of such a transaction may be unread, so its group would skip work.
 func TestCutter_TakesNoNewOffsetOfVersion1(t *testing.T) {
 	t.Parallel()
-	f, p := feed{New(), make(Offsets)}, Partition{OffsetsTopic, 0}
-	f.Observe(Observation{Stable: Offsets{p: 2}, High: Offsets{p: 2}})
+	f, output := newFeed(), Partition{"out", 0}
+	f.Observe(Observation{Stable: Offsets{offsets0: 2}, High: Offsets{offsets0: 2}})
 	for _, offset := range []int64{10, 20} {
-		f.add(p, transactionalBit, 0, Commit{Offset: offset})
-		if !f.add(p, transactionalBit|controlBit, 0) {
+		f.commit(1, offset)
+		f.end(1, 0, true)
+		f.add(output, transactionalBit, 0)
+		if !f.add(output, transactionalBit|controlBit, 0) {
 			t.Error("the producer counts as covered")
 		}
 	}
@@ -35,7 +70,7 @@ func TestCutter_TakesNoNewOffsetOfVersion1(t *testing.T) {
 
 func TestCutter_BoundsTheRangesOfACut(t *testing.T) {
 	t.Parallel()
-	f, p := feed{New(), make(Offsets)}, Partition{"mixed", 0}
+	f, p := newFeed(), Partition{"mixed", 0}
 	f.Observe(f.Begin())
 	for range 50_000 {
 		f.add(p, transactionalBit, 0)
@@ -52,17 +87,100 @@ func TestCutter_BoundsTheRangesOfACut(t *testing.T) {
 
 func TestCutter_SeededTakesNoPlainCommit(t *testing.T) {
 	t.Parallel()
-	f, p := feed{New(), make(Offsets)}, Partition{OffsetsTopic, 0}
+	f := newFeed()
 	f.Seed([]Commit{{Offset: 5}})
-	f.Observe(Observation{Stable: Offsets{p: 100}})
+	f.Observe(Observation{Stable: Offsets{offsets0: 100}})
 	for _, step := range []struct {
-		attributes int16
-		offset     int64
-		want       Commit
-	}{{0, 7, Commit{Offset: 5, AtLeast: true}}, {transactionalBit, 9, Commit{Offset: 9}}, {0, 12, Commit{Offset: 9, AtLeast: true}}, {0, 2, Commit{}}} {
-		f.add(p, step.attributes, 0, Commit{Offset: step.offset})
+		producer int64
+		offset   int64
+		want     Commit
+	}{{0, 7, Commit{Offset: 5, AtLeast: true}}, {1, 9, Commit{Offset: 9}}, {0, 12, Commit{Offset: 9, AtLeast: true}}, {0, 2, Commit{}}} {
+		f.commit(step.producer, step.offset)
+		f.end(1, 1, true)
 		if c, ok := f.Cut(f.ends); !ok || c.Commits[Key{}] != step.want {
 			t.Errorf("after offset %d: %t, %+v", step.offset, ok, c.Commits)
 		}
+	}
+}
+
+func TestCutter_TheOrderOfTheRecordsDecides(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		meanwhile func(f feed)
+		committed bool
+		want      int64
+	}{
+		"committed":                  {func(feed) {}, true, 20},
+		"aborted":                    {func(feed) {}, false, 10},
+		"a later plain commit":       {func(f feed) { f.commit(0, 15) }, true, 15},
+		"a later transaction":        {func(f feed) { f.commit(2, 15); f.end(2, 1, true) }, true, 15},
+		"a later aborted one":        {func(f feed) { f.commit(2, 15); f.end(2, 1, false) }, true, 20},
+		"its own after a plain one":  {func(f feed) { f.commit(0, 15); f.commit(1, 30) }, true, 30},
+		"an earlier one ends sooner": {func(f feed) { f.end(3, 1, true) }, true, 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFeed()
+			f.observe()
+			f.commit(4, 10)
+			f.end(4, 1, true)
+			f.commit(3, 5)
+			f.commit(1, 20)
+			c.meanwhile(f)
+			f.end(1, 1, c.committed)
+			f.end(3, 1, false)
+			f.observe()
+			if got, ok := f.Cut(f.ends); !ok || got.Commits[Key{}].Offset != c.want {
+				t.Errorf("%t, %+v, want offset %d", ok, got.Commits, c.want)
+			}
+		})
+	}
+}
+
+func TestCutter_OutlastsAMarkerThatCompactionRemoved(t *testing.T) {
+	t.Parallel()
+	f := newFeed()
+	f.commit(1, 20)
+	f.Observe(Observation{High: maps.Clone(f.ends)})
+	if _, ok := f.Cut(f.ends); ok || !maps.Equal(f.Undecided(f.ends), Offsets{offsets0: 0}) {
+		t.Errorf("while the transaction is open, there is a cut: %t; it waits for %v", ok, f.Undecided(f.ends))
+	}
+	f.ends[offsets0] = 50
+	f.observe()
+	if c, ok := f.Cut(f.ends); !ok || len(c.Commits) > 0 {
+		t.Errorf("%t, %+v", ok, c)
+	}
+}
+
+// A fetched offset does not say whether a transaction committed it.
+func TestCutter_PassesASeededOffsetOnlyAfterAPlainCommit(t *testing.T) {
+	t.Parallel()
+	f := newFeed()
+	f.Seed([]Commit{{Offset: 5}})
+	f.Observe(Observation{High: Offsets{{}: 8}})
+	f.Pass(Partition{}, 8)
+	_, ok := f.Cut(f.ends)
+	if _, missing := f.MissingInput(f.ends); ok || !missing {
+		t.Errorf("there is a cut: %t; input is missing: %t", ok, missing)
+	}
+	f.commit(0, 5)
+	if _, ok := f.Cut(f.ends); !ok {
+		t.Error("there is no cut")
+	}
+}
+
+func TestCutter_AwaitsTheOffsetsOfAForgottenTransaction(t *testing.T) {
+	t.Parallel()
+	f := newFeed()
+	f.commit(1, 20)
+	f.Restart("its output was read")
+	f.Observe(Observation{High: maps.Clone(f.ends)})
+	f.end(1, 1, true)
+	if c, ok := f.Cut(f.ends); ok && c.Commits[Key{}].Offset != 20 {
+		t.Errorf("the cut has %+v", c.Commits)
+	}
+	f.observe()
+	if c, ok := f.Cut(f.ends); !ok || c.Commits[Key{}].Offset != 20 {
+		t.Errorf("%t, %+v", ok, c.Commits)
 	}
 }

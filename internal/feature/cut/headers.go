@@ -40,6 +40,7 @@ type entry struct {
 	Range
 	of         *transaction // nil if it is plain
 	commits    []Commit
+	writtenAt  int64 // the offset of a transaction's commits; Range is that of their marker
 	marker     bool
 	afterPlain bool // plain records are between it and the entry before
 }
@@ -50,7 +51,7 @@ func (e *entry) transactional() bool { return e.of != nil && !e.of.version1 }
 
 // About the memory that each takes.
 const (
-	entryBytes       = 80
+	entryBytes       = 88
 	transactionBytes = 80
 	commitBytes      = 100
 )
@@ -63,10 +64,15 @@ func (e *entry) bytes() int {
 	return n
 }
 
-// Add takes a partition's next marker, or its next batch that is not aborted. commits are those of a batch of [OffsetsTopic].
-// uncovered says that the marker's producer uses transaction version 1, so that cuts may split its transactions.
-func (c *Cutter) Add(p Partition, h batch.Header, commits []Commit) (uncovered bool) {
-	e := entry{Range: Range{h.BaseOffset, h.Next(), int64(h.Count)}, commits: commits}
+// Add takes a partition's next marker, or its next batch that is not aborted. It is not for [OffsetsTopic]. uncovered says that the
+// marker's producer uses transaction version 1, so that cuts may split its transactions.
+func (c *Cutter) Add(p Partition, h batch.Header) (uncovered bool) {
+	return c.add(p, h, entry{Range: rangeOf(h)})
+}
+
+func rangeOf(h batch.Header) Range { return Range{h.BaseOffset, h.Next(), int64(h.Count)} }
+
+func (c *Cutter) add(p Partition, h batch.Header, e entry) (uncovered bool) {
 	switch l := c.logs[p]; {
 	case h.Control():
 		uncovered = c.addMarker(p, h, e)
@@ -74,7 +80,7 @@ func (c *Cutter) Add(p Partition, h batch.Header, commits []Commit) (uncovered b
 		c.addRecords(p, h, e)
 	case l == nil:
 		c.store(p, &e)
-	case len(commits) > 0:
+	case len(e.commits) > 0:
 		c.append(p, e)
 	default:
 		l.plainLast = true

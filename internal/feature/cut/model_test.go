@@ -12,32 +12,42 @@ type variant struct {
 	withoutRule    int // counted from 1
 	ignoresLosses  bool
 	withoutWaiting bool // for the high watermarks after a restart
+	coversNoGroup  bool
 }
+
+// stoppable has only plain records, and its lane may stop.
+var stoppable = Partition{"in", 0}
 
 // history reads a model source in random steps, and judges each cut by what the source knows.
 type history struct {
 	*modelSource
 	variant
-	cutter *Cutter
-	ends   Offsets
+	cutter  *Cutter
+	ends    Offsets
+	stopped bool
+	probed  int64
+
+	ignoresNext bool // the offsets of that group
 
 	observation              Observation
 	stableToList, highToList []Partition
 
-	included       map[*modelTransaction]bool // in the last cut
-	cuts, noPrefix int
-	fault          string
+	included                map[*modelTransaction]bool // in the last cut
+	cuts, noPrefix, passing int
+	fault                   string
 }
 
 func runHistory(seed uint64, v variant) *history {
-	h := &history{modelSource: newModelSource(rand.New(rand.NewPCG(seed, 0))), variant: v, cutter: New(), ends: make(Offsets)}
+	h := &history{modelSource: newModelSource(rand.New(rand.NewPCG(seed, 0))), variant: v, ends: make(Offsets)}
+	h.ignoresNext = h.IntN(3) == 0
+	h.cutter = New(func(group string) bool { return !v.coversNoGroup && h.covers(group) })
 	if v.withoutRule > 0 {
 		h.cutter.rules = slices.Delete(h.cutter.rules, v.withoutRule-1, v.withoutRule)
 	}
 	if h.IntN(4) == 0 {
 		h.cutter.maxBytes = 10_000
 	}
-	slowness, removes := 1+h.IntN(6), h.IntN(2) == 0
+	slowness, removes, hangs, stops := 1+h.IntN(6), h.IntN(2) == 0, h.IntN(2) == 0, h.IntN(3) == 0
 	for step := 0; step < 1500 && h.fault == ""; step++ {
 		switch n := h.IntN(100); {
 		case n < 5:
@@ -50,6 +60,10 @@ func runHistory(seed uint64, v variant) *history {
 			h.cut()
 		case n < 85 && removes:
 			h.remove()
+		case n == 85 && hangs && h.IntN(4) == 0:
+			h.hang()
+		case n == 86 && stops && h.IntN(3) == 0:
+			h.stopped = !h.stopped
 		case h.IntN(slowness) == 0:
 			for range 1 + h.IntN(4) {
 				h.list()
@@ -59,15 +73,29 @@ func runHistory(seed uint64, v variant) *history {
 	return h
 }
 
+func (h *history) covers(group string) bool {
+	return group != uncoveredGroup && (group != "next" || !h.ignoresNext)
+}
+
 func (h *history) fetch(p Partition, offsets int64) {
+	if p == stoppable && h.stopped {
+		h.probed = min(h.high(p), max(h.probed, h.ends[p])+offsets)
+		h.cutter.Pass(p, h.probed)
+		return
+	}
 	end := min(h.stable(p), h.ends[p]+offsets)
+	if p.Topic == OffsetsTopic {
+		end = min(h.high(p), h.ends[p]+offsets)
+	}
 	for _, r := range h.logs[p][h.ends[p]:end] {
 		r.missed = r.removed
 		switch {
+		case p.Topic == OffsetsTopic:
+			h.cutter.addOffsets(p, r.Header, r.commits, r.commitMarker)
 		case r.missed && !h.ignoresLosses:
 			h.cutter.Restart("a loss")
 		case r.missed || r.of != nil && !r.of.committed:
-		case h.cutter.Add(p, r.Header, r.commits) && r.PID != 4:
+		case h.cutter.Add(p, r.Header) && r.PID != 4:
 			h.fault = "a producer of version 2 is not covered"
 		}
 	}
@@ -107,6 +135,9 @@ func (h *history) cut() (Cut, bool) {
 		return c, false
 	}
 	h.cuts++
+	if c.Reached[stoppable] > c.Limits[stoppable] {
+		h.passing++
+	}
 	if slices.ContainsFunc(h.partitions, func(p Partition) bool { return len(c.LeftOut[p]) > 1 }) {
 		h.noPrefix++
 	}
@@ -116,7 +147,17 @@ func (h *history) cut() (Cut, bool) {
 	return c, true
 }
 
+// has takes a transaction's offsets to be where their marker is. Those of a group that is not covered count as its output does.
 func (h *history) has(c Cut, r *modelRecord) bool {
+	switch {
+	case r.in.Topic != OffsetsTopic || r.of == nil:
+	case !h.covers(r.of.task.key.Group):
+		r = r.of.records[0]
+	case r.of.offsetsMarker == nil:
+		return false
+	default:
+		r = r.of.offsetsMarker
+	}
 	return r.BaseOffset < h.ends[r.in] && !slices.ContainsFunc(c.LeftOut[r.in], func(out Range) bool { return out.From <= r.BaseOffset && r.BaseOffset < out.To })
 }
 
@@ -136,13 +177,16 @@ func (h *history) judge(c Cut) (fault string) {
 		if slices.ContainsFunc(t.needs, func(needed *modelTransaction) bool { return !included[needed] }) {
 			return "a transaction lacks one that it depends on"
 		}
+		if t.task != nil && t.consumedTo > h.ends[t.task.key.Partition] {
+			return "a transaction lacks its input"
+		}
 		if t.task != nil {
 			offsets[t.task.key] = t.consumedTo
 		}
 	}
 	h.included = included
 	for _, task := range h.tasks {
-		if got := c.Commits[task.key].Offset; got != offsets[task.key] || got > c.Limits[task.key.Partition] {
+		if got := c.Commits[task.key].Offset; h.covers(task.key.Group) && (got != offsets[task.key] || got > c.Limits[task.key.Partition]) {
 			return "a committed offset does not match the transactions"
 		}
 	}
@@ -168,8 +212,9 @@ func (h *history) judgeRecords(c Cut, t *modelTransaction) (fault string) {
 	return ""
 }
 
-// drain ends all transactions, reads everything, and finishes two observations.
+// drain ends all transactions that do not hang, reads everything, and finishes three observations.
 func (h *history) drain() {
+	h.stopped = false
 	for len(h.producers) > 0 {
 		h.step()
 		h.producers = slices.DeleteFunc(h.producers, func(p *modelProducer) bool { return p.open == nil })
@@ -177,7 +222,7 @@ func (h *history) drain() {
 	for _, p := range h.partitions {
 		h.fetch(p, h.high(p))
 	}
-	for range 4 * len(h.partitions) {
+	for range 6 * len(h.partitions) {
 		h.list()
 	}
 }
@@ -186,7 +231,7 @@ const histories = 2000
 
 func TestModel_EveryCutIsWhole(t *testing.T) {
 	t.Parallel()
-	cuts, noPrefix, overflows := 0, 0, 0
+	cuts, noPrefix, passing, overflows := 0, 0, 0, 0
 	for seed := range uint64(histories) {
 		h := runHistory(seed, variant{})
 		h.drain()
@@ -199,10 +244,11 @@ func TestModel_EveryCutIsWhole(t *testing.T) {
 		}
 		cuts += h.cuts
 		noPrefix += h.noPrefix
+		passing += h.passing
 		overflows += int(h.overflows)
 	}
-	t.Logf("%d cuts, %d of them no prefix; %d overflows of an epoch", cuts, noPrefix, overflows)
-	if min(cuts/5, noPrefix, overflows) < histories {
+	t.Logf("%d cuts, %d of them no prefix, %d past a stopped lane; %d overflows of an epoch", cuts, noPrefix, passing, overflows)
+	if min(cuts/5, noPrefix, passing*2, overflows) < histories {
 		t.Error("the histories are too simple")
 	}
 }
@@ -210,11 +256,13 @@ func TestModel_EveryCutIsWhole(t *testing.T) {
 func TestModel_FailsWithoutEachRule(t *testing.T) {
 	t.Parallel()
 	for name, v := range map[string]variant{
-		"input":                    {withoutRule: 1},
-		"epochs":                   {withoutRule: 2},
-		"markers":                  {withoutRule: 3},
-		"the restart after a loss": {ignoresLosses: true},
-		"the wait after a restart": {withoutWaiting: true},
+		"input":                          {withoutRule: 1},
+		"epochs":                         {withoutRule: 2},
+		"markers":                        {withoutRule: 3},
+		"undecided offsets":              {withoutRule: 4},
+		"the wait for forgotten offsets": {coversNoGroup: true},
+		"the restart after a loss":       {ignoresLosses: true},
+		"the wait after a restart":       {withoutWaiting: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

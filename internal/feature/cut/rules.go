@@ -3,13 +3,16 @@ package cut
 import "slices"
 
 // rule calls exclude for the transactions that depend on one that is left out.
-type rule func(c *Cutter, exclude func(*transaction))
+type rule func(c *Cutter, ends Offsets, exclude func(*transaction))
 
-// markKnown marks the transactions with a record below a last stable offset. They had ended before the observation's high
-// watermarks were listed, and those have been read.
-func (c *Cutter) markKnown(stable Offsets) {
+// markKnown marks the transactions that had ended before an observation's high watermarks were listed, which have been read. They have
+// a record below a last stable offset, or a marker in [OffsetsTopic] below an earlier high watermark.
+func (c *Cutter) markKnown(o Observation) {
 	for p, l := range c.logs {
-		end := stable[p]
+		end := o.Stable[p]
+		if p.Topic == OffsetsTopic {
+			end = max(end, o.earlier[p])
+		}
 		for _, e := range l.entries {
 			if e.of != nil && e.From < end {
 				e.of.known = true
@@ -19,7 +22,7 @@ func (c *Cutter) markKnown(stable Offsets) {
 }
 
 // leaveOut marks the transactions that may have unread records, and all that depend on them.
-func (c *Cutter) leaveOut() {
+func (c *Cutter) leaveOut(ends Offsets) {
 	for _, t := range c.transactions {
 		t.leftOut = !t.known && !t.version1
 	}
@@ -33,7 +36,7 @@ func (c *Cutter) leaveOut() {
 	for changed {
 		changed = false
 		for _, apply := range c.rules {
-			apply(c, exclude)
+			apply(c, ends, exclude)
 		}
 	}
 }
@@ -49,13 +52,13 @@ func (c *Cutter) firstLeftOut() Offsets {
 	return first
 }
 
-// followInput excludes a transaction that commits an offset beyond a left-out record: it has consumed that record.
-func (c *Cutter) followInput(exclude func(*transaction)) {
+// followInput excludes a transaction that commits an offset beyond a left-out or passed record: it has consumed that record.
+func (c *Cutter) followInput(ends Offsets, exclude func(*transaction)) {
 	first := c.firstLeftOut()
 	for _, l := range c.logs {
 		for _, e := range l.entries {
 			for _, commit := range e.commits {
-				if limit, ok := first[commit.Partition]; ok && commit.Offset > limit {
+				if limit, ok := first[commit.Partition]; ok && commit.Offset > limit || c.consumesPassed(commit, ends) {
 					exclude(e.of)
 				}
 			}
@@ -64,7 +67,7 @@ func (c *Cutter) followInput(exclude func(*transaction)) {
 }
 
 // followEpochs excludes the later transactions of a producer.
-func (c *Cutter) followEpochs(exclude func(*transaction)) {
+func (c *Cutter) followEpochs(_ Offsets, exclude func(*transaction)) {
 	first := make(map[int64]int16)
 	for _, t := range c.transactions {
 		if epoch, ok := first[t.producer]; t.leftOut && (!ok || t.epoch < epoch) {
@@ -80,7 +83,7 @@ func (c *Cutter) followEpochs(exclude func(*transaction)) {
 
 // followMarkers excludes a transaction with a record after the marker of a left-out one. Its producer may have taken over the
 // other's task, with its state and its committed offsets.
-func (c *Cutter) followMarkers(exclude func(*transaction)) {
+func (c *Cutter) followMarkers(_ Offsets, exclude func(*transaction)) {
 	for _, l := range c.logs {
 		after := false
 		for _, e := range l.entries {
@@ -89,6 +92,15 @@ func (c *Cutter) followMarkers(exclude func(*transaction)) {
 			} else if after {
 				exclude(e.of)
 			}
+		}
+	}
+}
+
+// followUndecided excludes a transaction whose marker in [OffsetsTopic] has not been read. Its offsets do not count until then.
+func (c *Cutter) followUndecided(_ Offsets, exclude func(*transaction)) {
+	for _, open := range c.undecided {
+		for _, u := range open {
+			exclude(c.transactions[identity{u.PID, u.Epoch}])
 		}
 	}
 }

@@ -16,11 +16,14 @@ const (
 	controlBit       = 0x20
 )
 
+const uncoveredGroup = "other"
+
 type modelRecord struct {
 	batch.Header
-	in      Partition
-	of      *modelTransaction // nil if it is plain
-	commits []Commit
+	in           Partition
+	of           *modelTransaction // nil if it is plain
+	commits      []Commit
+	commitMarker bool
 
 	removed, missed bool         // by the source, and so by the reader
 	successor       *modelRecord // for which compaction removed it
@@ -33,6 +36,7 @@ type modelTransaction struct {
 	writesLeft       int
 	records          []*modelRecord
 	unmarked         []Partition
+	offsetsMarker    *modelRecord
 	needs            []*modelTransaction
 	task             *modelTask
 	consumedTo       int64
@@ -61,6 +65,7 @@ type modelSource struct {
 	producers  []*modelProducer
 	committed  []*modelTransaction
 	overflows  int64
+	hanging    Offsets // the first offsets of transactions that never end
 }
 
 func both(topic string) []Partition { return []Partition{{topic, 0}, {topic, 1}} }
@@ -73,7 +78,7 @@ func pick[T Partition | *modelTask | *modelProducer](r *rand.Rand, from []T) T {
 func newModelSource(r *rand.Rand) *modelSource {
 	in, mid, state, out, offsets := both("in"), both("repartition"), both("changelog"), both("out"), both(OffsetsTopic)
 	end := []Partition{{"end", 0}}
-	s := &modelSource{Rand: r, logs: make(map[Partition][]*modelRecord), partitions: slices.Concat(in, mid, state, out, end, offsets)}
+	s := &modelSource{Rand: r, logs: make(map[Partition][]*modelRecord), hanging: make(Offsets), partitions: slices.Concat(in, mid, state, out, end, offsets)}
 	for i := range 2 {
 		s.tasks = append(s.tasks,
 			&modelTask{key: Key{"count", in[i]}, offsets: offsets[0], outputs: mid},
@@ -90,6 +95,9 @@ func (s *modelSource) high(p Partition) int64 { return int64(len(s.logs[p])) }
 
 func (s *modelSource) stable(p Partition) int64 {
 	stable := s.high(p)
+	if start, ok := s.hanging[p]; ok {
+		stable = start
+	}
 	for _, producer := range s.producers {
 		if t := producer.open; t != nil && slices.Contains(t.unmarked, p) {
 			first := slices.IndexFunc(t.records, func(r *modelRecord) bool { return r.in == p })
@@ -107,6 +115,16 @@ func (s *modelSource) append(p Partition, id identity, attributes int16) *modelR
 
 func (s *modelSource) writePlain() {
 	s.append(pick(s.Rand, []Partition{{"in", 0}, {"in", 1}, {"out", 0}}), identity{-1, -1}, 0)
+}
+
+// hang lets an application die whose group is not covered, or whose input is not copied.
+func (s *modelSource) hang() {
+	p := pick(s.Rand, both(OffsetsTopic))
+	r := s.append(p, identity{1000 + s.Int64N(1000), 0}, transactionalBit)
+	r.commits = []Commit{{Key: Key{uncoveredGroup, Partition{"in", 0}}}, {Key: Key{"count", Partition{"elsewhere", 0}}}}
+	if _, ok := s.hanging[p]; !ok {
+		s.hanging[p] = r.BaseOffset
+	}
 }
 
 func (s *modelSource) write(t *modelTransaction, p Partition, commits ...Commit) {
@@ -169,10 +187,12 @@ func (s *modelSource) writeMarker(t *modelTransaction) {
 	if !t.version1 {
 		id.epoch++
 	}
-	s.append(p, id, transactionalBit|controlBit)
+	marker := s.append(p, id, transactionalBit|controlBit)
+	marker.commitMarker = t.committed
 	if p.Topic != OffsetsTopic {
 		return
 	}
+	t.offsetsMarker = marker
 	t.task.busy = false
 	if t.committed {
 		t.task.last = t

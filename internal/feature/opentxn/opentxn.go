@@ -15,6 +15,7 @@ import (
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/cut"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -56,11 +57,15 @@ func Describe(ctx context.Context, c *kafka.Cluster, stable map[kafka.Part]int64
 			open = append(open, transaction{kafka.OpenTransaction{Part: p, Start: stable[p], PID: -1}, !undescribed[p]})
 		}
 	}
-	server := "HOST:PORT"
-	if meta, err := c.Metadata(ctx, parts[0].Topic); err == nil && len(meta.Brokers) > 0 {
-		server = slices.Min(slices.Collect(maps.Values(meta.Brokers)))
+	return report(c.Name(), serverOf(ctx, c, parts[0].Topic), open)
+}
+
+// serverOf returns a broker's address for a command.
+func serverOf(ctx context.Context, c *kafka.Cluster, topic string) string {
+	if meta, err := c.Metadata(ctx, topic); err == nil && len(meta.Brokers) > 0 {
+		return slices.Min(slices.Collect(maps.Values(meta.Brokers)))
 	}
-	return report(c.Name(), server, open)
+	return "HOST:PORT"
 }
 
 func report(cluster, server string, open []transaction) Report {
@@ -103,12 +108,19 @@ func describe(t transaction) string {
 // abortAdvice saves the records first: a coordinator can skip the marker of a commit too, and Kafka has no tool that writes that one.
 func abortAdvice(server string, t transaction) model.Advice {
 	server = phrase.ShellWord(server)
-	partition := fmt.Sprintf("--topic %s --partition %d", phrase.ShellWord(t.Part.Topic), t.Part.Partition)
+	partition := partitionFlags(t.Part)
 	save := model.Command{Line: fmt.Sprintf("kafka-console-consumer.sh --bootstrap-server %s %s --offset %d --isolation-level read_uncommitted --timeout-ms 10000", server, partition, t.Start)}
 	abort := model.Command{Line: fmt.Sprintf("kafka-transactions.sh --bootstrap-server %s abort %s --start-offset %d", server, partition, t.Start)}
+	if t.Part.Topic == cut.OffsetsTopic {
+		return abort.In("abort it; if its producer had committed it, its group processes that input again: ", "")
+	}
 	first := "its producer may have committed it, so save the records of " + t.Part.String() + ": "
 	if !t.Hangs {
 		first = "if it outlasts the producer's transaction.timeout.ms, it hangs: then save the records of " + t.Part.String() + ": "
 	}
 	return save.In(first, "").And(abort.In("then abort it: ", ""))
+}
+
+func partitionFlags(p kafka.Part) string {
+	return fmt.Sprintf("--topic %s --partition %d", phrase.ShellWord(p.Topic), p.Partition)
 }

@@ -16,8 +16,6 @@ const (
 	// A cut names up to uncoveredPerTopic producers of transaction version 1, for uncoveredFor after their last transaction.
 	uncoveredPerTopic = 10
 	uncoveredFor      = time.Minute
-	// explainAfter is how long a cut may take before the progress says why.
-	explainAfter = 4 * time.Second
 )
 
 // describe returns a cut as it is stored.
@@ -44,6 +42,9 @@ func (s *search) describe(found cut.Cut, ends cut.Offsets) *Cut {
 	c.Ignored = slices.Compact(c.Ignored)
 	for topic, named := range s.uncovered {
 		s.uncovered[topic] = xslices.Filter(named, func(p model.UncoveredProducer) bool { return c.At.Sub(p.SeenAt) <= uncoveredFor })
+		for i, p := range s.uncovered[topic] {
+			s.uncovered[topic][i].TransactionalID = cmp.Or(s.names.ids[p.ID], p.TransactionalID)
+		}
 	}
 	maps.DeleteFunc(s.uncovered, func(_ string, named []model.UncoveredProducer) bool { return len(named) == 0 })
 	c.Uncovered = maps.Clone(s.uncovered)
@@ -91,36 +92,10 @@ func (s *search) progressAfter(c *Cut, ends cut.Offsets) Progress {
 	for topic, n := range s.inherited.LeftOut {
 		out.LeftOut[topic] = max(out.LeftOut[topic], n)
 	}
+	s.waits = wait{}
 	if time.Since(s.movedAt) > explainAfter {
-		out.HeldBy = s.heldBy(ends)
+		s.waits = s.waitsFor(ends)
+		s.names.explain(s.waits, &out)
 	}
 	return out
-}
-
-// heldBy says what the oldest observation waits for.
-func (s *search) heldBy(ends cut.Offsets) string {
-	if s.surveyErr != nil {
-		return s.surveyErr.Error()
-	}
-	awaited := s.cutter.Awaited()
-	why := "the newest transactions are not read yet"
-	if cause := s.cutter.Cause(); cause != "" {
-		why += "; the search last started over when " + cause
-	}
-	for _, part := range s.parts {
-		switch p, r := nameOf(part), s.readers[nameOf(part)]; {
-		case ends[p] >= awaited[p]:
-		case s.scope.Paused[""]:
-			return "the link is paused"
-		case s.scope.Paused[p.Topic]:
-			return "topic " + p.Topic + " is paused"
-		case r != nil && r.err != nil:
-			return r.err.Error()
-		case len(s.surveys) > 0 && s.surveys[len(s.surveys)-1].Stable[p] < awaited[p]:
-			return openText(p, s.surveys[len(s.surveys)-1].Stable[p])
-		case r == nil:
-			why = behindText(p)
-		}
-	}
-	return why
 }

@@ -26,10 +26,11 @@ import (
 // Scope is what a link copies at one time.
 type Scope struct {
 	Link          config.Link
-	Cluster       string          // the id that the source must have, or ""
-	Moved         map[string]bool // the topics of completed waves
-	Paused        map[string]bool // by topic; "" is the whole link
-	Transactional map[string]bool // the topics in which lanes have seen transactions
+	Cluster       string                 // the id that the source must have, or ""
+	Moved         map[string]bool        // the topics of completed waves
+	Paused        map[string]bool        // by topic; "" is the whole link
+	Transactional map[string]bool        // the topics in which lanes have seen transactions
+	Stopped       map[cut.Partition]bool // the lanes that wait for an operator
 	Syncs         func(group string) bool
 	// Patience, unless 0, is how long lanes may wait for a cut, because a command waits for them.
 	Patience time.Duration
@@ -59,6 +60,7 @@ type Keeper struct {
 	MaxBytes       int64 // replaces the bound of the pending records, unless it is 0
 
 	searching atomic.Bool
+	passed    atomic.Pointer[passedLanes]
 }
 
 // HoldsGroups reports whether committed offsets that were read before the call may be beyond a cut, now or later. Otherwise the
@@ -97,8 +99,8 @@ type leader struct {
 	progress  Progress
 	nextStore time.Time
 
-	// blockedBy are the high watermarks for which a search waited in vain. The next one would too, until their transactions end.
-	blockedBy cut.Offsets
+	names     names
+	blockedBy wait        // for which a search waited in vain, as the next one would
 	deleted   []Partition // whose lanes still hold batches
 
 	written       Span // empty, at the end of the pending topic
@@ -173,7 +175,7 @@ func (l *leader) catchUp(ctx context.Context, why string, notBefore time.Time) e
 		cancel()
 		if errors.Is(err, errNewPartitions) {
 			l.parts = v.parts
-			l.blockedBy = nil
+			l.blockedBy = wait{}
 			continue
 		}
 		c := l.limitsOf(v, why)
@@ -182,15 +184,18 @@ func (l *leader) catchUp(ctx context.Context, why string, notBefore time.Time) e
 			goalAt = v.at
 		}
 		var progress Progress
-		if err := cmp.Or(err, l.stillOpen(v.Stable), goal.uncopied(StoredPositions(l.View))); err != nil {
+		if err != nil {
 			progress.HeldBy = err.Error()
+		} else {
+			w := l.stillWaitsFor(ctx, v, goal)
+			l.names.explain(w, &progress)
 		}
 		if err := l.store(ctx, c, progress); err != nil {
 			return err
 		}
 		l.searching.Store(false)
 		if progress.HeldBy == "" && !time.Now().Before(notBefore) {
-			l.blockedBy = nil
+			l.blockedBy = wait{}
 			return nil
 		}
 		if !pause.For(ctx, max(v.pace-time.Since(v.at), time.Until(l.nextStore))) {
@@ -225,33 +230,6 @@ func (l *leader) limitsOf(v survey, why string) *Cut {
 		}
 	}
 	return c
-}
-
-// uncopied names a partition whose lane has not reached its limit.
-func (c *Cut) uncopied(lanes Positions) error {
-	for _, p := range c.Partitions {
-		if at, _ := lanes.of(p.name(), p.ID); at.Cursor < p.Limit {
-			return errors.New(behindText(p.name()))
-		}
-	}
-	return nil
-}
-
-func (l *leader) stillOpen(stable cut.Offsets) error {
-	for _, part := range l.parts {
-		if p := nameOf(part); stable[p] < l.blockedBy[p] {
-			return errors.New(openText(p, stable[p]))
-		}
-	}
-	return nil
-}
-
-func openText(p cut.Partition, offset int64) string {
-	return fmt.Sprintf("a transaction is open in %s at offset %d", p, offset)
-}
-
-func behindText(p cut.Partition) string {
-	return "the lane of " + p.String() + " is behind, paused or stopped"
 }
 
 // store writes what has changed. c is nil if there is no new cut.

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 )
 
@@ -22,7 +23,8 @@ const (
 
 // Progress is what the leader knows beyond the newest cut.
 type Progress struct {
-	HeldBy string `json:"held_by,omitempty"` // why there is no newer cut, once that takes long
+	HeldBy string       `json:"held_by,omitempty"` // why there is no newer cut, once that takes long
+	Remedy model.Advice `json:"remedy,omitempty"`  // for HeldBy
 	// LeftOut counts by topic the transactional records that are pending and not in the cut. The last was read at ReadAt.
 	LeftOut map[string]int64 `json:"left_out,omitempty"`
 	ReadAt  time.Time        `json:"read_at,omitzero"`

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,11 +28,12 @@ const (
 // reader is how far a search has read one partition.
 type reader struct {
 	part     kafka.Part
+	probes   bool  // see probe.go
 	from     int64 // see [Partition]
 	next     int64
 	epoch    int32 // the leader epoch before next; -1 if it is not known
-	stable   int64 // the highest known last stable offset
-	unread   int64 // about the bytes between next and stable
+	readable int64 // the highest known last stable offset; in __consumer_offsets, high watermark
+	backlog  int64 // about the bytes between next and readable
 	activeAt time.Time
 	err      error // of the last fetch
 	retryAt  time.Time
@@ -44,11 +46,32 @@ func newReader(part kafka.Part, from int64) *reader {
 	return &reader{part: part, from: from, next: from, epoch: -1, activeAt: time.Now()}
 }
 
+// reaches takes a last stable offset and a high watermark.
+func (r *reader) reaches(stable, high int64) {
+	r.readable = max(r.readable, stable)
+	if isOffsets(r.part) {
+		r.readable = max(r.readable, high)
+	}
+}
+
+// allReaders yields the probes too.
+func (s *search) allReaders() iter.Seq2[cut.Partition, *reader] {
+	return func(yield func(cut.Partition, *reader) bool) {
+		for _, readers := range []map[cut.Partition]*reader{s.readers, s.probes} {
+			for p, r := range readers {
+				if !yield(p, r) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // read fetches once, and writes the batches to the pending topic. behind says that there is more to fetch at once.
 func (s *search) read(ctx context.Context) (behind bool, _ error) {
 	reads := make(map[kafka.Part]kafka.Read)
-	for p, r := range s.readers {
-		due := r.next < r.stable || r.err != nil || time.Since(r.activeAt) < activeFor
+	for p, r := range s.allReaders() {
+		due := r.next < r.readable || r.err != nil || time.Since(r.activeAt) < activeFor
 		if due && !s.scope.paused(p.Topic) && !time.Now().Before(r.retryAt) {
 			reads[r.part] = kafka.Read{Offset: r.next, MaxBytes: fetchBytes}
 		}
@@ -57,19 +80,27 @@ func (s *search) read(ctx context.Context) (behind bool, _ error) {
 		return false, nil
 	}
 	var fetched []extent
-	for part, f := range s.Source.ReadMany(kafka.SkipSilent(ctx), reads, true) {
-		r := s.readers[nameOf(part)]
+	for part, f := range s.Source.ReadCommittedExcept(kafka.SkipSilent(ctx), reads, cut.OffsetsTopic) {
+		r := s.readerOf(nameOf(part))
 		e := extent{Topic: part.Topic, ID: part.ID, Number: part.Partition, From: r.next}
 		r.err = s.take(kafka.SkipSilent(ctx), r, f, &e)
-		if _, gaveUp := errors.AsType[giveUpError](r.err); gaveUp || r.err != nil && !s.stored.Promised() {
+		if _, gaveUp := errors.AsType[giveUpError](r.err); gaveUp && !r.probes || r.err != nil && !s.stored.Promised() {
+			s.blockedBy.stopped = r.probes
 			return false, giveUpError{r.err}
 		}
 		if r.err != nil {
 			r.retryAt = time.Now().Add(retryAfter)
 		}
+		if errors.Is(r.err, errNotPlain) {
+			r.retryAt = time.Now().Add(time.Hour)
+		}
 		e.To = r.next
-		behind = behind || e.To > e.From && r.next < r.stable
-		if e.To > e.From && !isOffsets(part) {
+		more := e.To > e.From && r.next < r.readable
+		behind = behind || more
+		if more && isOffsets(part) {
+			s.skimmedAt = time.Now()
+		}
+		if e.To > e.From && !isOffsets(part) && !r.probes {
 			fetched = append(fetched, e)
 		}
 	}
@@ -82,7 +113,7 @@ func (s *search) writePending(ctx context.Context, fetched []extent) error {
 	}
 	var unread int64
 	for _, r := range s.readers {
-		unread += r.unread
+		unread += r.backlog
 	}
 	if unread > maxUnread {
 		return giveUp("the link fell more than %d MiB behind in topics with transactions", maxUnread>>20)
@@ -135,8 +166,7 @@ func truncated(p kafka.Part) error { return giveUp("the source has lost records 
 
 // takeBatches passes the committed batches and the markers to the cutter. The extent reuses the response's memory.
 func (s *search) takeBatches(ctx context.Context, r *reader, f kmsg.FetchResponseTopicPartition, e *extent) (fault error) {
-	r.stable = max(r.stable, f.LastStableOffset)
-	r.unread = 0
+	r.reaches(f.LastStableOffset, f.HighWatermark)
 	if len(f.RecordBatches) == 0 && f.LastStableOffset > r.next { // ReadMany has proved that it is compacted
 		r.next = f.LastStableOffset
 		s.restartForCompaction(r)
@@ -155,8 +185,9 @@ func (s *search) takeBatches(ctx context.Context, r *reader, f kmsg.FetchRespons
 			e.batches = append(e.batches, raw...)
 		}
 	}
+	r.backlog = 0
 	if r.next > e.From && !isOffsets(r.part) {
-		r.unread = int64(float64(max(0, r.stable-r.next)) * float64(len(e.batches)) / float64(r.next-e.From))
+		r.backlog = int64(float64(max(0, r.readable-r.next)) * float64(len(e.batches)) / float64(r.next-e.From))
 	}
 	return fault
 }
@@ -165,15 +196,16 @@ func (s *search) takeBatch(ctx context.Context, r *reader, h batch.Header, raw [
 	if err := cmp.Or(batch.VerifyCRC(h, raw), s.checkEpoch(ctx, r, h.LeaderEpoch)); err != nil {
 		return err
 	}
-	var commits []cut.Commit
-	if keep && isOffsets(r.part) {
-		commits, err = cut.ReadCommits(s.codecs, h, raw)
-		if err != nil {
-			return err
-		}
-	}
-	if (keep || h.Control()) && s.cutter.Add(nameOf(r.part), h, commits) && !isOffsets(r.part) {
+	switch {
+	case isOffsets(r.part):
+		err = s.cutter.AddOffsets(s.codecs, nameOf(r.part), h, raw)
+	case r.probes:
+		err = r.checkPlain(h, keep)
+	case (keep || h.Control()) && s.cutter.Add(nameOf(r.part), h):
 		s.addUncovered(r.part.Topic, h.PID)
+	}
+	if err != nil {
+		return err
 	}
 	if h.BaseOffset > r.next || !h.Dense() {
 		s.restartForCompaction(r)

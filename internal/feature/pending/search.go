@@ -49,6 +49,7 @@ type search struct {
 	lanes     Positions
 	atStart   Positions
 	readers   map[cut.Partition]*reader // of the transactional topics, and of __consumer_offsets once the groups are read
+	probes    map[cut.Partition]*reader
 	hasGroups bool
 	uncovered map[string][]model.UncoveredProducer
 
@@ -57,6 +58,8 @@ type search struct {
 	listedAt  time.Time // of the last one that got the offsets of all the link's partitions, so that the source was not failing
 	reachedAt time.Time // of the newest survey that a cut has reached
 	movedAt   time.Time // when that happened, or the search began
+	skimmedAt time.Time // when a reader of __consumer_offsets last had a backlog
+	waits     wait      // once that takes long
 
 	// A position is awaited until the lanes have passed it. It is settled once a survey from after that is reached.
 	awaited, passed, settled *position
@@ -79,9 +82,10 @@ func (l *leader) search(ctx context.Context) error {
 	}
 	defer w.client.Close()
 	l.written = Span{ID: w.part.ID, From: w.end, To: w.end}
-	s := &search{leader: l, cutter: cut.New(), writer: w, codecs: codecs, scope: scope, selection: scope.selection(), pace: shortestPace,
+	s := &search{leader: l, probes: make(map[cut.Partition]*reader), writer: w, codecs: codecs, scope: scope, selection: scope.selection(), pace: shortestPace,
 		atStart: StoredPositions(l.View), readers: make(map[cut.Partition]*reader), uncovered: make(map[string][]model.UncoveredProducer),
 		movedAt: time.Now(), settled: &position{offset: w.end}, inherited: l.progress, readAt: l.progress.ReadAt, unreadable: l.progress.Unreadable}
+	s.cutter = cut.New(func(group string) bool { return s.scope.Syncs(group) })
 	if l.stored.Promised() {
 		s.selection = l.stored.Selection
 	}
@@ -132,18 +136,23 @@ func (s *search) run(ctx context.Context) error {
 }
 
 func (s *search) beginSurvey() *survey {
-	return &survey{Observation: s.cutter.Begin(), at: time.Now(), scope: s.scope, pace: retryAfter, passed: s.passed,
-		wantsGroups: !s.hasGroups}
+	v := &survey{Observation: s.cutter.Begin(), at: time.Now(), scope: s.scope, pace: retryAfter, passed: s.passed,
+		wantsGroups: !s.hasGroups, names: s.names, open: s.waits.open}
+	for _, named := range s.uncovered {
+		v.uncovered = append(v.uncovered, xslices.Map(named, func(p model.UncoveredProducer) int64 { return p.ID })...)
+	}
+	return v
 }
 
 func (s *search) finishSurvey(v *survey) error {
 	s.pace = v.pace
 	s.surveyErr = v.err
+	s.names = v.names
 	if v.parts != nil && !slices.ContainsFunc(v.parts, func(p kafka.Part) bool { _, listed := v.Stable[nameOf(p)]; return !listed && !isOffsets(p) }) {
 		s.listedAt = v.at
 	}
-	for p, r := range s.readers {
-		r.stable = max(r.stable, v.Stable[p])
+	for p, r := range s.allReaders() {
+		r.reaches(v.Stable[p], v.High[p])
 	}
 	_, gaveUp := errors.AsType[giveUpError](v.err)
 	switch {
@@ -181,6 +190,7 @@ func (s *search) changePartitions(parts []kafka.Part) error {
 		return giveUp("topic %s was deleted while its lanes waited for a cut", s.deleted[0].Topic)
 	}
 	maps.DeleteFunc(s.readers, func(_ cut.Partition, r *reader) bool { return !current[r.part] || isOffsets(r.part) && !s.hasGroups })
+	maps.DeleteFunc(s.probes, func(_ cut.Partition, r *reader) bool { return !current[r.part] })
 	s.cutter.Restart(errNewPartitions.Error())
 	s.surveys = nil
 	s.awaited = nil
@@ -200,7 +210,8 @@ func (s *search) step(ctx context.Context) error {
 	if !ok {
 		return s.store(ctx, nil, s.progressAfter(s.stored, ends))
 	}
-	s.reach(found.Limits)
+	s.reach(found.Reached)
+	s.publishPassed(found)
 	c := s.describe(found, ends)
 	if fault := c.Fault(s.lanes); fault != "" {
 		return giveUp("%s", fault)
@@ -224,7 +235,7 @@ func (s *search) checkPromise() error {
 		}
 	}
 	patience := s.scope.Patience
-	if !s.stored.Promised() {
+	if !s.stored.Promised() && time.Since(s.skimmedAt) > firstCutPatience { // the next search would read the same backlog again
 		patience = cmp.Or(patience, firstCutPatience)
 	}
 	switch {
@@ -233,7 +244,7 @@ func (s *search) checkPromise() error {
 	case s.pendingBytes() > cmp.Or(s.MaxBytes, maxBytes):
 		return giveUp("topic %s became full", s.writer.part.Topic)
 	case patience > 0 && s.listedAt.Sub(s.movedAt) > patience+4*s.pace:
-		s.blockedBy = s.cutter.Awaited()
+		s.blockedBy = s.waitsFor(s.followLanes())
 		return giveUp("no cut was found within %s", patience)
 	}
 	return nil
@@ -284,6 +295,9 @@ func (s *search) followLanes() cut.Offsets {
 		ends[p] = at.Cursor
 		if r := s.readers[p]; r != nil {
 			ends[p] = r.next
+			delete(s.probes, p)
+		} else {
+			s.probe(part, at.Cursor)
 		}
 		if s.readers[p] != nil && !isOffsets(part) {
 			cursors[p] = at.Cursor

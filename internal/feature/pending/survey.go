@@ -39,6 +39,10 @@ type survey struct {
 	wantsGroups bool
 	groups      []cut.Commit // all committed offsets
 
+	names     names
+	open      map[kafka.Part]int64 // to name
+	uncovered []int64              // to name
+
 	passed *position // what the lanes had passed when it began; may be nil
 }
 
@@ -58,6 +62,9 @@ func (v *survey) take(ctx context.Context, src *kafka.Cluster, known []kafka.Par
 	}
 	if v.err == nil {
 		v.High, v.err = list(ctx, src, known, kafka.AtEnd, false)
+	}
+	if v.err == nil {
+		v.names = v.names.renewed(ctx, src, v.open, v.uncovered)
 	}
 }
 

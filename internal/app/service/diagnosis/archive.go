@@ -38,6 +38,9 @@ func Archive(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 		c.Since = a.Transactions.At
 		c.Cost = "a restore of the newest records may have partial transactions"
 		c.Next[0].Text = "wait if a transaction is open; otherwise check the source and its ACLs"
+		if len(a.Transactions.Next) > 0 {
+			c.Next = a.Transactions.Next
+		}
 	}
 	if stale {
 		kind.Level = finding.ArchiveStale.Level
