@@ -78,8 +78,9 @@ func noteSourceOffset(r *checkpoint.Row) {
 	} else if r.Committer == checkpoint.Member {
 		b.Past = b.Past.WithMembers(b.Next, r.Target)
 	}
+	b.Past.Rewound = b.Past.Rewound && r.Translated == b.Next // a repair still caps the translation
 	b.Source, b.Next = r.Source, r.Translated
-	b.Home, b.Past.Rewound, b.Ahead = false, false, r.Kind == offsetsync.Ahead
+	b.Home, b.Ahead = false, r.Kind == offsetsync.Ahead
 	r.Save = true
 }
 
