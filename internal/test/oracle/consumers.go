@@ -10,6 +10,7 @@ import (
 type consumer struct {
 	got     map[int]bool
 	tested  map[int]bool // read on the standby under its name, by a test
+	visited map[int]bool // read on the standby before it moved to the source, which looks like a test
 	excused map[int]bool // skipped by its own doing, reported as skipped, or the subject of a violation already
 	// announced are the excused records that a repair can still give it: those since the last failback or acceptance.
 	announced map[int]bool
@@ -23,8 +24,8 @@ type consumer struct {
 
 func (o *Oracle) consumer(name string) *consumer {
 	if o.consumers[name] == nil {
-		o.consumers[name] = &consumer{got: map[int]bool{}, tested: map[int]bool{}, excused: map[int]bool{}, announced: map[int]bool{},
-			started: map[Lane]bool{}, left: [2]Offsets{{}, {}}}
+		o.consumers[name] = &consumer{got: map[int]bool{}, tested: map[int]bool{}, visited: map[int]bool{}, excused: map[int]bool{},
+			announced: map[int]bool{}, started: map[Lane]bool{}, left: [2]Offsets{{}, {}}}
 	}
 	return o.consumers[name]
 }
@@ -68,9 +69,17 @@ func (o *Oracle) Replaced(name string, c Cluster) {
 // Returned notes that a group which had moved early runs on the source again.
 func (o *Oracle) Returned(name string) { o.consumer(name).untraced = true }
 
+// LeftStandby notes that a group has moved to the source after it has read some records on the standby. Both clusters then hold the same
+// commits as after a test with its name, so Lockstep may warn that it skips those records.
+func (o *Oracle) LeftStandby(name string, ids ...int) {
+	for _, id := range ids {
+		o.consumer(name).visited[id] = true
+	}
+}
+
 // seemsUnread reports whether Lockstep may take a record for one that a consumer has not read. It holds a pipeline before its commits.
 func (c *consumer) seemsUnread(r *record) bool {
-	return !c.got[r.id] || r.Origin != Ordinary && (c.untraced || c.pipeline)
+	return !c.got[r.id] || r.Origin != Ordinary && (c.untraced || c.pipeline || c.visited[r.id])
 }
 
 // StartsAtEnd notes that a group has no offset in a lane, and starts after the records of the latest moment. Unless it has just

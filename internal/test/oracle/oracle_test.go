@@ -93,6 +93,15 @@ func (s *scene) passTwo() {
 	s.observe()
 }
 
+// leaveStandby warns g of both those records, which it has read: some while b was the standby, and the others before.
+func (s *scene) leaveStandby(ids ...int) {
+	s.passTwo()
+	s.Got("g", 5, false)
+	s.Got("g", 6, false)
+	s.LeftStandby("g", ids...)
+	s.foretell(counts("group_misses", "only_on_target", 2))
+}
+
 // keepTail lets a failback leave record 4 on a.
 func (s *scene) keepTail() {
 	s.Exported(4)
@@ -196,6 +205,8 @@ func TestOracle(t *testing.T) {
 			s.failOver(counts("group_misses", "only_on_target", 2), oneLost)
 			s.repairTo(4)
 		}, "rule 2: after a repair, a group still skips records that were written to the standby"},
+		{"a warning of records that were read as by a test", func(s *scene) { s.leaveStandby(5, 6) }, ""},
+		{"a warning of more records than that", func(s *scene) { s.leaveStandby(6) }, "rule 4: a group has too high a count in group_misses only_on_target"},
 		{"a counted repeat", func(s *scene) { s.offsets[B] = 1; s.failOver(counts("group_repeats", "", 1), oneLost) }, ""},
 		{"a repeat beyond its count", func(s *scene) { s.offsets[B] = 0; s.failOver(counts("group_repeats", "", 1), oneLost) },
 			"rule 2: a group repeats records after a planned failover"},

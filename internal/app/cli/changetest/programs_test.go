@@ -66,6 +66,7 @@ type program struct {
 	partitions int32
 	rounds     int
 	late       bool          // it has read on the old source since a failover
+	onStandby  []int         // the records that it has read on the standby since it last moved
 	open       []*kgo.Record // of its transaction
 }
 
@@ -126,6 +127,12 @@ func (s *simulation) start(p *program, c oracle.Cluster) {
 	if returns := moved && p.earlyFrom != nil && *p.earlyFrom == c && c == p.app.home; returns && p.reads != "" {
 		s.oracle.Returned(p.name)
 		moved = false // Lockstep has no part in that move
+	}
+	if p.at != c {
+		if c == s.source && p.isGroup() {
+			s.oracle.LeftStandby(p.name, p.onStandby...)
+		}
+		p.onStandby = nil
 	}
 	p.earlyFrom = nil
 	if c != p.app.home {
@@ -283,6 +290,9 @@ func (s *simulation) consume(p *program) {
 		}
 		s.oracle.Got(p.name, id, p.writes != "")
 		p.late = p.at != p.app.home
+		if s.originOf(p.app, p.at) == oracle.OnStandby {
+			p.onStandby = append(p.onStandby, id)
+		}
 		if p.stored != nil {
 			p.stored[oracle.Lane{Topic: r.Topic, Partition: r.Partition}] = r.Offset + 1
 		}
