@@ -98,8 +98,8 @@ func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Acc
 	if state.Rests() {
 		return Account{}, r, nil
 	}
-	p := Picture{At: time.Now(), scope: s.newScope(nil), account: s.Differences.Account()}
-	parts, meta, err := s.mirrorPartitions(ctx, p.scope)
+	p := Picture{At: time.Now(), scope: s.newScope(nil), state: state, account: s.Differences.Account()}
+	parts, meta, err := s.partitionsOf(ctx, s.withFailedOver(s.mirrorNames(p.scope), state))
 	if err != nil {
 		return Account{}, r, err
 	}
@@ -107,7 +107,7 @@ func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Acc
 	led := xslices.Map(xslices.Filter(p.Lanes, func(l Lane) bool { return l.Led }), func(l Lane) kafka.Part { return l.Part })
 	dstEnds := s.Dst.ListOffsets(ctx, led, kafka.AtEnd, false) // before the cursors, so that no copy lies between them and these ends
 	s.advanceOpenLanes(ctx, p.Lanes)
-	s.readTargetStarts(ctx, p.Lanes)
+	setTargetStarts(p.Lanes, s.Dst.ListOffsets(ctx, led, kafka.AtStart, false)) // also where nothing was copied
 	srcErr := s.readSourceLogs(ctx, &p)
 	a := Account{Source: p.Source, Unread: cmp.Or(p.unreadMirror(dstEnds), srcErr), lanes: make([]difference.Listed, len(p.Lanes))}
 	frozen := s.Journal.FrozenIn(s.Link.Name, state)
@@ -143,6 +143,18 @@ func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Acc
 		}
 	}
 	return a, r, ctx.Err()
+}
+
+// withFailedOver adds the topics that failovers have moved without a mirror. Applications may have created them on the target since.
+func (s *Standby) withFailedOver(mirrors map[string]string, state linkstate.State) map[string]string {
+	for _, f := range state.Failovers {
+		for _, r := range f.Run.Plan.RPO {
+			if mirrors[r.Topic] == "" && state.IsFailedOver(r.Topic) {
+				mirrors[r.Topic] = s.Link.TargetTopic(r.Topic)
+			}
+		}
+	}
+	return mirrors
 }
 
 // unreadMirror returns why the first mirror partition could not be read; nil if all were.

@@ -30,7 +30,8 @@ func (p *Picture) outdated(l *Lane) bool {
 // accounted returns what the account of differences needs of a lane.
 func (p *Picture) accounted(l *Lane) difference.Lane {
 	d := p.account.Lane(l.Lane, l.State)
-	d.Mirror, d.Ended, d.Expires = l.Part.Topic, replicator.Ended(l.State), l.Expires
+	d.Mirror, d.Expires = l.Part.Topic, l.Expires
+	d.Ended = replicator.Ended(l.State) || !l.Found && p.state.IsFailedOver(l.Topic) // a failover stores no end for a lane without a mirror
 	d.SrcStart, d.DstStart = l.Seen.Start, l.TargetStart
 	d.SrcGone = l.deleted() || l.Seen.Reason == model.ReasonRecreated || l.Seen.Reason == model.ReasonSourceReplaced && p.Source != nil
 	d.DstGone = l.Seen.Reason == model.ReasonTargetLost || l.Part.Topic == ""

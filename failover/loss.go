@@ -66,7 +66,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if err := s.View.Barrier(ctx); err != nil { // read the state topic to its end
 		return Aftermath{}, err
 	}
-	p := Picture{At: run.Stopped(), waves: s.waveLosses(), scope: linkstate.ScopeOf(run.Plan)} // lag is measured up to the stop, not up to now
+	p := Picture{At: run.Stopped(), waves: s.waveLosses(), scope: linkstate.ScopeOf(run.Plan), state: s.State()} // lag is measured up to the stop, not up to now
 	parts, meta, err := s.mirrorPartitions(ctx, p.scope)
 	if err != nil {
 		return Aftermath{}, err

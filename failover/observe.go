@@ -68,6 +68,7 @@ type Picture struct {
 	Problems []model.Finding
 
 	scope      linkstate.Scope
+	state      linkstate.State // zero unless what failovers have left is listed
 	account    difference.Account
 	counted    map[model.Lane]difference.List // see countUnread
 	undeleted  map[model.Lane]bool            // see findUndeleted
@@ -323,7 +324,10 @@ func (s *Standby) listTargetStarts(ctx context.Context, lanes []Lane) map[kafka.
 
 // readTargetStarts sets the lanes' TargetStart, or Err where it cannot.
 func (s *Standby) readTargetStarts(ctx context.Context, lanes []Lane) {
-	starts := s.listTargetStarts(ctx, lanes)
+	setTargetStarts(lanes, s.listTargetStarts(ctx, lanes))
+}
+
+func setTargetStarts(lanes []Lane, starts map[kafka.Part]kafka.Offset) {
 	for i := range lanes {
 		l := &lanes[i]
 		if start, ok := starts[l.Part]; ok && start.Err == nil {

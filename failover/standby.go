@@ -117,7 +117,11 @@ func (s *Standby) mirrorNames(scope linkstate.Scope) map[string]string {
 
 // mirrorPartitions returns the partitions of a scope's mirrors by lane, and the target's metadata for those mirrors.
 func (s *Standby) mirrorPartitions(ctx context.Context, scope linkstate.Scope) (map[model.Lane]kafka.Part, kafka.Meta, error) {
-	mirrors := s.mirrorNames(scope)
+	return s.partitionsOf(ctx, s.mirrorNames(scope))
+}
+
+// partitionsOf does the same for the target's topics, which are given by their names on the source.
+func (s *Standby) partitionsOf(ctx context.Context, mirrors map[string]string) (map[model.Lane]kafka.Part, kafka.Meta, error) {
 	out := make(map[model.Lane]kafka.Part)
 	if len(mirrors) == 0 {
 		return out, kafka.Meta{}, nil // a metadata request without names would return all topics

@@ -244,9 +244,9 @@ func (l Lane) ends() List {
 	}
 	cursor := l.State.Cursor
 	switch {
-	case l.State.Map == nil:
+	case l.State.Map == nil && !l.Ended:
 		return List{l.between(model.SideTarget, model.DiffersBeforeStart, 0, l.DstEnd)}
-	case l.DstGone && l.SrcGone:
+	case l.State.Map == nil, l.DstGone && l.SrcGone:
 		return List{l.between(model.SideTarget, later, 0, l.DstEnd)}
 	case l.DstGone:
 		return List{l.between(model.SideSource, model.DiffersByDeletion, 0, cursor.Src), l.between(model.SideTarget, later, 0, l.DstEnd)}

@@ -172,6 +172,12 @@ func (s State) Topic(name string) TopicState {
 // Excludes reports whether a topic is [Excluded].
 func (s State) Excludes(topic string) bool { return s.Topic(topic) == Excluded }
 
+// IsFailedOver reports whether a topic is [Moving] or [Moved], whether or not it has lanes.
+func (s State) IsFailedOver(topic string) bool {
+	state := s.Topic(topic)
+	return state == Moving || state == Moved
+}
+
 // Promoted returns those of some topics that have failed over; none means all, here and in the result. It reports false if there is
 // no such topic, or if the state rules out [AddAccess].
 func (s State) Promoted(topics []string) ([]string, bool) {

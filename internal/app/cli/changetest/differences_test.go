@@ -179,6 +179,29 @@ func TestDiscard_ExportsWhatWasWrittenBeforeTheFailover(t *testing.T) {
 	}, orders)
 }
 
+func TestDifferences_OfATopicThatFailsOverWithoutAMirror(t *testing.T) {
+	simulate(t, func(w *world) {
+		const late = "t.late"
+		w.synced()
+		w.node.Stop()
+		w.src.create(late, 1)
+		kafkatest.Produce(w.t, w.src.Target, late, 0, []*kgo.Record{kgo.StringRecord("tail")})
+		w.must("failover", "run", w.link, "--yes", "--force")
+		w.wantDifferences("dr on a: 1 tail, exact")
+
+		w.dst.create(late, 1)
+		kafkatest.Produce(w.t, w.dst.Target, late, 0, []*kgo.Record{kgo.StringRecord("expired")})
+		kafkatest.Produce(w.t, w.dst.Target, late, 0, []*kgo.Record{kgo.StringRecord("new")})
+		w.dst.deleteRecords(late, 1)
+		if last := w.wantDifferences("dr on a: 1 tail, exact", "dr on b: 1 since_failover, exact"); last.From != 1 {
+			w.t.Errorf("the target's difference starts at offset %d, want its log start", last.From)
+		}
+		file := filepath.Join(w.t.TempDir(), "export")
+		w.must("gaps", w.link, "--export", file)
+		w.wantInFiles(file, "tail", "new")
+	}, orders)
+}
+
 func TestDifferences_AForwardedTailIsNone(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
