@@ -261,6 +261,12 @@ func TestOracle(t *testing.T) {
 		{"a standby", func(s *scene) { s.Report(s.NoStandby(decode[Link](s, yes), Plan{Safe: "yes"}, 4)...) }, ""},
 		{"a standby that copies nothing", func(s *scene) { s.Report(s.NoStandby(decode[Link](s, yes), Plan{Safe: "yes"}, 3)...) },
 			"rule 6: the remedies do not lead to a standby: it lacks new records that were written to the source"},
+		{"an unnoticed record that a discard has left", func(s *scene) {
+			s.write(Write{Cluster: B, Origin: Ordinary})
+			s.observe()
+			s.Discarded([]string{orders.Topic})
+			s.Report(s.NoStandby(decode[Link](s, yes), Plan{Safe: "yes"}, 5)...)
+		}, "rule 1: nothing reports that the active cluster lacks records that were written to the standby"},
 		{"an unnoticed record on the standby", func(s *scene) {
 			s.write(Write{Cluster: B, Origin: OnStandby})
 			s.observe()

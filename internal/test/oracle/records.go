@@ -20,12 +20,16 @@ func (o *Oracle) Expired(c Cluster, lane Lane, below int64) {
 // Exported notes that a file of a command has a record.
 func (o *Oracle) Exported(id int) { o.records[id-1].exported = true }
 
-// Discarded notes that a failover of some topics was undone, so that the link copies what it had left on the source.
+// Discarded notes that a failover of some topics was undone, so that the link copies what it had left on the source. What clients
+// wrote to the target is on a standby now, and has to be reported like any such record.
 func (o *Oracle) Discarded(topics []string) {
 	for _, r := range o.records {
 		if r.Cluster == o.now.Source && r.Origin == InTail && !r.exported && slices.Contains(topics, r.lane.Topic) {
 			r.Origin = Ordinary
 			r.reported = false
+		}
+		if r.Cluster != o.now.Source && r.Origin == Ordinary && r.offset[o.now.Source] < 0 && !r.exported && slices.Contains(topics, r.lane.Topic) {
+			r.Origin = OnStandby
 		}
 	}
 }
