@@ -145,8 +145,8 @@ func (c *Cutter) Awaited() Offsets {
 	return c.pending[0].High
 }
 
-// Cut returns the cut of what was added. There is none for a while after a restart, and the previous one then stays valid with
-// its own ends.
+// Cut returns the cut of what was added, given the ends of all partitions. There is none for a while after a restart, and the previous
+// one then stays valid with its own ends.
 func (c *Cutter) Cut(ends Offsets) (_ Cut, ok bool) {
 	if c.floor == nil {
 		return Cut{}, false

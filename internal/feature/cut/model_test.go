@@ -39,6 +39,9 @@ type history struct {
 
 func runHistory(seed uint64, v variant) *history {
 	h := &history{modelSource: newModelSource(rand.New(rand.NewPCG(seed, 0))), variant: v, ends: make(Offsets)}
+	for _, p := range h.partitions {
+		h.ends[p] = 0
+	}
 	h.ignoresNext = h.IntN(3) == 0
 	h.cutter = New(func(group string) bool { return !v.coversNoGroup && h.covers(group) })
 	if v.withoutRule > 0 {

@@ -158,6 +158,7 @@ func (s *modelSource) step() {
 		}
 	case len(t.unmarked) == 0:
 		s.finish(p)
+	case len(t.unmarked) == 1 && t.unmarked[0].Topic == OffsetsTopic && s.IntN(3) > 0: // that marker is often late
 	case s.IntN(2) == 0:
 		s.writeMarker(t)
 	}
