@@ -2,7 +2,9 @@ package archive
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -253,4 +255,31 @@ func TestCut_HasTheOffsetsThatAStableReadWithholds(t *testing.T) {
 		r.wantFresh(s)
 		r.wantOffset(s, "in", offset)
 	}
+}
+
+func TestCut_WaitsOnlyForTheOpenTransactionsOfItsGroups(t *testing.T) {
+	t.Parallel()
+	r := newCutRig(t)
+	r.open(offsetRecord("elsewhere", 1))
+	r.write(valueIn("in", "a"))
+	r.write(valueIn("in", "b"))
+	r.process("in", 1, valueIn("out", "A"))
+	r.wantFresh(r.cutStep())
+
+	commit := r.open(offsetRecord("in", 2))
+	s := r.cutStep()
+	r.wantFresh(s)
+	r.wantOffset(s, "in", 1)
+
+	r.w.source.cuts = nil // as after a restart: the transaction's output may be archived
+	s = r.cutStep()
+	r.wantHeld(s, "a transaction is open in __consumer_offsets/0 at offset 3, of producer id")
+	if next := fmt.Sprint(s.Cut().Next); !strings.Contains(next, "Kafka aborts it at") {
+		t.Errorf("the next steps are %s", next)
+	}
+	commit()
+	s = r.cutStep()
+	r.wantFresh(s)
+	r.wantValues(s, "out", "A")
+	r.wantOffset(s, "in", 2)
 }

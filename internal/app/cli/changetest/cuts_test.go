@@ -149,10 +149,10 @@ func TestCuts_AnOldCutNeedsAChoice(t *testing.T) {
 		w.open(in(debits, "late"))()
 		w.awaitSummary("1 pending record")
 		w.restart()
-		w.awaitSummary("1 pending record")
-		w.lockstep().Line(3, "failover run dr --yes", "end what holds the cut back", "--transactions all")
+		w.awaitSummary("1 pending record of t.debits; the next cut waits: a transaction is open in t.slow/0 at offset 2, of")
+		w.lockstep().Line(3, "failover run dr --yes", "Kafka aborts it at", "--transactions all")
 		w.source.Close()
-		if out, _ := w.run("failover", "plan", "dr"); strings.Contains(out, "end what holds") || !strings.Contains(out, "--transactions") {
+		if out, _ := w.run("failover", "plan", "dr"); strings.Contains(out, "end what holds") || strings.Contains(out, "Kafka aborts it") || !strings.Contains(out, "--transactions") {
 			w.t.Errorf("without the source, the plan says: %s", out)
 		}
 		w.prints("failover run dr --yes --transactions whole", "transactions are whole")
@@ -162,7 +162,8 @@ func TestCuts_AnOldCutNeedsAChoice(t *testing.T) {
 
 func TestCuts_PlannedFailoverOutwaitsNoOtherApplication(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
-		w.open(consumed("elsewhere", 1))
+		w.open(consumed(slow, 1))
+		w.restart()
 		w.awaitSummary("a transaction is open in __consumer_offsets/0")
 		w.open(in(debits, "1"), in(credits, "1"))()
 		w.failOver()
@@ -340,10 +341,11 @@ func TestCuts_TheInputOfALeftOutTransactionIsNotTrimmed(t *testing.T) {
 
 func TestCuts_AHangingTransactionDelaysALinkWithoutACutOnce(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
-		release := w.open(consumed("elsewhere", 1))
+		w.open(consumed("elsewhere", 1))
+		release := w.open(consumed(slow, 1))
 		w.node.Reload(strings.ReplaceAll(w.links, "include: [", "include: [more, "))
 		w.awaitSummary("not whole: the link selects other topics")
-		w.awaitSummary("no cut was found within 1m0s; the next cut waits: a transaction is open in __consumer_offsets/0")
+		w.awaitSummary("no cut was found within 1m0s; the next cut waits: a transaction is open in __consumer_offsets/0 at offset 1, of producer id")
 		for began := time.Now(); time.Since(began) < 10*time.Second; {
 			sent := time.Now()
 			w.open(in(debits, "1"))()
@@ -387,8 +389,9 @@ func TestCuts_Version1IsNamed(t *testing.T) {
 		w.links = linksWith(wholeKey)
 		w.start()
 		w.awaitCut()
-		w.open(in(steady, "1"))()
-		w.awaitSummary("not whole: cuts do not cover transaction version 1")
+		w.src.check(w.begin("legacy", in(steady, "1")).EndTransaction(t.Context(), kgo.TryCommit))
+		w.awaitSummary(`not whole: cuts do not cover transaction version 1, used by transactional id "legacy" (t.steady)`)
+		w.says(fmt.Sprint(w.awaitCause("not_whole").Next), "a client with transaction version 2")
 		w.await(w.copied)
 		w.awaitCut()
 	})

@@ -64,10 +64,16 @@ func consumed(topic string, offset int64) *kgo.Record {
 // open writes records in the transaction of a new producer.
 func (w *cutWorld) open(records ...*kgo.Record) (commit func()) {
 	w.t.Helper()
-	cl := kafkatest.NewClient(w.t, w.src.Target, kgo.TransactionalID(kafkatest.Nonce(8)), kgo.TransactionTimeout(15*time.Minute),
+	cl := w.begin(kafkatest.Nonce(8), records...)
+	return func() { w.src.check(cl.EndTransaction(w.t.Context(), kgo.TryCommit)) }
+}
+
+func (w *cutWorld) begin(transactionalID string, records ...*kgo.Record) *kgo.Client {
+	w.t.Helper()
+	cl := kafkatest.NewClient(w.t, w.src.Target, kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(15*time.Minute),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	w.src.check(cl.BeginTransaction(), cl.ProduceSync(w.t.Context(), records...).FirstErr())
-	return func() { w.src.check(cl.EndTransaction(w.t.Context(), kgo.TryCommit)) }
+	return cl
 }
 
 func (w *cutWorld) awaitCutThat(ok func(*model.LinkCut) bool) {
