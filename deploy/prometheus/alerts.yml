@@ -213,6 +213,17 @@ groups:
           summary: "{{ $labels.link }}: there is no recent cut of whole transactions"
           description: An unplanned failover would end at an old cut, or leave partial transactions. lockstep status says what the next cut waits for.
           runbook_url: https://lockstep.example/docs/whole-transactions.md#old-cuts
+      - alert: LockstepNotWhole # the range joins the minutes in which a producer is named; it is shorter than "for", so one spell is not enough
+        expr: |
+          min by (link) (min_over_time(lockstep_cut_whole[15m])) == 0 unless on (link) lockstep_link_failed_over == 1
+            unless on (link) (ALERTS{alertname=~"LockstepCutStale|LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
+              unless on (link) ALERTS{alertname="LockstepNotWhole", alertstate="firing"})
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.link }}: a failover may leave partial transactions"
+          description: "The link has transactions: whole, but was not whole within the last 15 minutes. lockstep status prints the reason while it applies."
+          runbook_url: https://lockstep.example/docs/runbooks/not-whole.md#a-link
       - alert: LockstepThrottled
         expr: sum by (link, side) (rate(lockstep_throttle_seconds_total[10m])) > 0.5
         for: 10m
@@ -409,6 +420,18 @@ groups:
           summary: "Archive {{ $labels.archive }} has no recent cut of whole transactions"
           description: A restore would end at an old cut, or have partial transactions. lockstep status says what the next cut waits for.
           runbook_url: https://lockstep.example/docs/runbooks/archive-stale.md#an-old-cut
+      - alert: LockstepArchiveNotWhole # like LockstepNotWhole; not while commits are stale, for which there is a page
+        expr: |
+          min by (archive) (min_over_time(lockstep_archive_cut_whole[15m])) == 0
+            unless on (archive) ((ALERTS{alertname="LockstepArchiveCutStale", alertstate="firing"}
+                or min by (archive) (lockstep_archive_age_seconds) > 2 * max by (archive) (lockstep_archive_interval_seconds) + 60)
+              unless on (archive) ALERTS{alertname="LockstepArchiveNotWhole", alertstate="firing"})
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A restore of archive {{ $labels.archive }} may have partial transactions"
+          description: "The archive has transactions: whole, but was not whole within the last 15 minutes. lockstep status prints the reason while it applies."
+          runbook_url: https://lockstep.example/docs/runbooks/not-whole.md#an-archive
       - alert: LockstepArchiveGap # the count is stored in the archive, so it outlasts restarts and leader changes
         expr: |
           max by (archive) (lockstep_archive_gaps) > 0

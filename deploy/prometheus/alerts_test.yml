@@ -374,6 +374,7 @@ tests:
       - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="vault"}', values: 10x70}
       - {series: 'lockstep_archive_age_seconds{instance="n1", archive="new"}', values: +Inf+0x70}
       - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="new"}', values: 10x70}
+      - {series: 'lockstep_archive_cut_whole{instance="n1", archive="new"}', values: 0x70}
       - {series: 'lockstep_archive_gaps{instance="n1", archive="new"}', values: 0x70}
       - {series: 'lockstep_archive_gaps{instance="n1", archive="vault"}', values: 0x10 stale _x40 1x18}
     promql_expr_test:
@@ -400,6 +401,9 @@ tests:
       - {series: 'lockstep_cut_age_seconds{instance="n1", link="fine"}', values: 2x70}
       - {series: 'lockstep_cut_age_seconds{instance="n1", link="held"}', values: 0+60x70}
       - {series: 'lockstep_cut_age_seconds{instance="n1", link="none"}', values: +Inf+0x70}
+      - {series: 'lockstep_cut_whole{instance="n1", link="held"}', values: 1x70}
+      - {series: 'lockstep_cut_whole{instance="n1", link="none"}', values: 0x70}
+      - {series: 'lockstep_archive_cut_whole{instance="n1", archive="none"}', values: 0x70}
     promql_expr_test:
       - eval_time: 65m
         expr: *fired
@@ -408,6 +412,47 @@ tests:
           - {value: 1, labels: '{alertname="LockstepArchiveCutStale", archive="none"}'}
           - {value: 1, labels: '{alertname="LockstepCutStale", link="held"}'}
           - {value: 1, labels: '{alertname="LockstepCutStale", link="none"}'}
+
+  - name: not whole for good, for a minute in every twelve under two leaders, and only at the start
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_cut_whole{instance="n1", link="gap"}', values: 0x70}
+      - {series: 'lockstep_cut_whole{instance="n1", link="rare"}', values: 0 1x10 0 1x10 stale}
+      - {series: 'lockstep_cut_whole{instance="n2", link="rare"}', values: _x24 0 1x10 0 1x10 0 1x10 0 1x9}
+      - {series: 'lockstep_cut_whole{instance="n1", link="start"}', values: 0x8 1x61}
+      - {series: 'lockstep_cut_age_seconds{instance="n1", link="start"}', values: +Inf+0x8 2x61}
+      - {series: 'lockstep_cut_whole{instance="n1", link="slow"}', values: 0x40 1x29}
+      - {series: 'lockstep_cut_age_seconds{instance="n1", link="slow"}', values: +Inf+0x40 2x29}
+      - {series: 'lockstep_cut_whole{instance="n1", link="over"}', values: 0x20 stale}
+      - {series: 'lockstep_link_failed_over{instance="n1", link="over"}', values: 0x20 1x49}
+      - {series: 'lockstep_archive_cut_whole{instance="n1", archive="gap"}', values: 0x70}
+      - {series: 'lockstep_archive_cut_whole{instance="n1", archive="rare"}', values: 0 1x10 0 1x10 0 1x10 0 1x10 0 1x10 0 1x9}
+      - {series: 'lockstep_archive_cut_whole{instance="n1", archive="start"}', values: 0x8 1x61}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: *fired
+        exp_samples:
+          - {value: 1, labels: '{alertname="LockstepNotWhole", link="gap"}'}
+          - {value: 1, labels: '{alertname="LockstepNotWhole", link="rare"}'}
+          - {value: 1, labels: '{alertname="LockstepCutStale", link="slow"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveNotWhole", archive="gap"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveNotWhole", archive="rare"}'}
+
+  - name: links without a cut while a cluster is down
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="one", side="source"}', values: 0x40 1x29}
+      - {series: 'lockstep_cut_whole{instance="n1", link="one"}', values: 0x42 1x27}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="two", side="target"}', values: 0x70}
+      - {series: 'lockstep_cut_whole{instance="n1", link="two"}', values: 0x70}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: *fired
+        exp_samples:
+          - {value: 1, labels: '{alertname="LockstepSourceDown", link="one"}'}
+          - {value: 1, labels: '{alertname="LockstepTargetDown", link="two"}'}
 
   # TestAlerts_AnOutageIsOnePage runs the rules on all series of one node. These cases add other nodes, archives and other faults.
   - name: three nodes lose the source from minute 5 to 30

@@ -34,6 +34,7 @@ func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 		add("lockstep_archive_gaps", "Gaps recorded in the archive.", gauge, float64(s.Gaps))
 		add("lockstep_archive_stored_bytes", "Size of the archive.", gauge, float64(s.Bytes))
 		if s.Transactions != nil {
+			add("lockstep_archive_cut_whole", "1 while a restore of the newest commit would have whole transactions, else 0.", gauge, xslices.OneIf(s.Transactions.Whole))
 			add("lockstep_archive_cut_age_seconds", "Age of the newest cut of whole transactions; +Inf if there is none.", gauge, archiveAge(s.Transactions.At))
 		}
 		add("lockstep_archive_expiry_failing", "1 while expiry waits for a complete commit, or old commits cannot be read again or deleted.", gauge, xslices.OneIf(s.ExpiryError != ""))

@@ -38,6 +38,8 @@ var (
 	descOffsetsShift = prometheus.NewDesc("lockstep_offsets_shift",
 		"Target offset minus source offset in the worst partition of a shifted topic.", []string{"link", "topic", "cause"}, nil)
 
+	descCutWhole = prometheus.NewDesc("lockstep_cut_whole",
+		"1 while an unplanned failover of a link with transactions: whole would leave whole transactions, else 0.", []string{"link"}, nil)
 	descCutAge = prometheus.NewDesc("lockstep_cut_age_seconds",
 		"Age of the newest cut of a link with transactions: whole; +Inf if there is none.", []string{"link"}, nil)
 	descCutLeftOut = prometheus.NewDesc("lockstep_cut_left_out_records",
@@ -52,7 +54,7 @@ type linkCollector struct{ links *links }
 // Describe implements prometheus.Collector.
 func (linkCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descFailedOver, descWaveTopics, descSplitBrain, descFailoverSafe, descStaging, descClusterUp, descClusterInfo,
-		descSkipped, descRepeated, descGroupSkipped, descGroupRepeated, descOffsetsTopics, descOffsetsShift, descCutAge, descCutLeftOut, descCutPending} {
+		descSkipped, descRepeated, descGroupSkipped, descGroupRepeated, descOffsetsTopics, descOffsetsShift, descCutWhole, descCutAge, descCutLeftOut, descCutPending} {
 		ch <- d
 	}
 }
@@ -98,6 +100,9 @@ func (r *running) collectFailover(gauge linkGauge) {
 		judged := r.judge(r.status())
 		if safe, known := map[string]float64{"yes": 1, "no": 0}[judged.safety.Answer]; known {
 			gauge(descFailoverSafe, safe)
+		}
+		if cut := judged.safety.Transactions; cut != nil {
+			gauge(descCutWhole, xslices.OneIf(cut.Whole))
 		}
 		if judged.hasGroups {
 			collectOutcomes(gauge, judged.groups)

@@ -302,7 +302,7 @@ var (
 	ConnectUnchecked = Failover.add(Kind{Name: "connect_unchecked", Level: note,
 		Meaning: "Not all mirrors were searched for Connect's offsets and sinks: there are more than the 100 likeliest compacted ones, or a read failed.",
 		Action:  "If you run Connect, act as for `connect_offsets_ahead` and `sink_offsets_outside`."})
-	NotWhole = Failover.add(Kind{Name: "not_whole", Level: warning,
+	NotWhole = Failover.add(Kind{Name: "not_whole", Level: warning, Runbook: "not-whole",
 		Meaning: "The link has `transactions: whole`, but a failover [may leave one in part](whole-transactions.md#is-it-whole). Unsafe with `--transactions whole`.",
 		Action:  "Let the link catch up, or use `--planned` if the source is up."})
 	CutStale = Failover.add(Kind{Name: "cut_stale", Level: warning,
