@@ -67,7 +67,7 @@ func (s *Standby) waveFindings(o model.FailoverOptions) []model.Finding {
 		return nil
 	}
 	found := []model.Finding{finding.PartialFailover.New(phrase.Count(len(o.Topics), "topic")+" ("+phrase.List(o.Topics)+") will have no standby",
-		model.WaveAdvice(s.Link.Name), o.Topics...)}
+		s.State().Tail().Advise(model.WaveAdvice(s.Link.Name), s.Link.Name), o.Topics...)}
 	if o.Fence == FenceQuota {
 		found = append(found, finding.FenceTooWide.New("--fence quota also throttles the producers of all other topics of "+s.Src.Name()+", until a failback",
 			model.Say("use --fence acl, or stop the producers yourself")))

@@ -47,7 +47,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.link }}: there has been no standby since the failover"
-          description: New records exist on one cluster only. Once the old source responds, lockstep failback run makes it the standby. If it is retired, remove the link.
+          description: New records exist on one cluster only. Once the old source responds, make it the standby with the failback that lockstep status prints. If it is retired, remove the link.
           runbook_url: https://lockstep.example/docs/runbooks/source-down.md#fail-back
       - alert: LockstepTopicsWithoutStandby
         expr: max by (link) (lockstep_topics_failed_over) > 0

@@ -50,8 +50,8 @@ func (j *job) checkTailFits(ctx context.Context) error {
 			}
 			if rec, limit := produce.RecordOf(r), limits[l.newPart.Topic]; !produce.Fits(rec, limit) {
 				return &tooLargeError{fmt.Sprintf("--tail forward cannot append offset %d of %s: it needs about %d bytes, and topic %s on cluster %s accepts %d; "+
-					"raise max.message.bytes, segment.bytes or socket.request.max.bytes there, or use --tail keep",
-					r.Offset, l.oldPart, produce.BatchBytes(rec), l.newPart.Topic, j.Forth.Dst.Name(), limit)}
+					"raise max.message.bytes, segment.bytes or socket.request.max.bytes there, or use --tail %s",
+					r.Offset, l.oldPart, produce.BatchBytes(rec), l.newPart.Topic, j.Forth.Dst.Name(), limit, j.insteadOfForward())}
 			}
 		}
 	}

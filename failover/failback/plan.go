@@ -167,7 +167,7 @@ func (j *job) checkState(ctx context.Context, f *checks) {
 		return
 	case returned:
 		f.Put(blocker(finding.LinkState).New(fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s", oldSource, run, j.Back.Name),
-			model.CmdFailback.With(j.Back.Name).In("", " makes cluster "+newSource+" its standby")))
+			linkstate.Tail{Option: j.Back.KeepsTransactions()}.Advise(model.CmdFailback.With(j.Back.Name).In("", " makes cluster "+newSource+" its standby"), j.Back.Name)))
 		return
 	case j.reverseIsCopying() && j.state.Phase == linkstate.Reversed && j.state.Open == nil:
 		f.Put(blocker(finding.LinkState).New(fmt.Sprintf("the failback of link %s is done already: link %s is still copying from %s to %s", link, j.Back.Name, newSource, oldSource), nil))
@@ -190,6 +190,7 @@ func (j *job) checkState(ctx context.Context, f *checks) {
 	f.Count(blocker("never_failed_back"), "topic", finding.Topics(j.neverFailedBack()),
 		"link "+j.Back.Name+" would write to {count} again ({names}), which were never failed back: exclude them from that link", nil)
 	j.checkTail(ctx, f)
+	j.checkDoubled(f)
 }
 
 func (l *lane) subject() model.Subject { return model.OfPartition(l.Topic, l.Partition) }

@@ -8,8 +8,10 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
 )
@@ -42,9 +44,8 @@ func (j *job) lanesToForward() (lanes []*lane, topics []string) {
 	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.newPart.Topic }))
 }
 
-// noteKeptTail notes what differs between the clusters if the tail is not deleted: the values of keys in compacted topics, and
-// transactions that a cut left out and applications have computed again. For the keys it advises no rebuild: the export of a
-// compacted topic can be incomplete if the old source was restored from a backup.
+// noteKeptTail notes what differs between the clusters if the tail is not deleted: the values of keys in compacted topics.
+// It advises no rebuild: the export of a compacted topic can be incomplete if the old source was restored from a backup.
 func (j *job) noteKeptTail(ctx context.Context, f *checks) {
 	if _, topics := j.lanesToForward(); j.choices.Tail == TailKeep && len(topics) > 0 {
 		ctx, done := waiting.Optional(ctx, noteTimeout)
@@ -53,12 +54,49 @@ func (j *job) noteKeptTail(ctx context.Context, f *checks) {
 		f.Count(remark("compacted"), "compacted topic", finding.Topics(xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })),
 			"in {count} ({names}), the keys of uncopied records may have other values on "+j.Forth.Src.Name()+" than on "+j.Forth.Dst.Name()+" until they are written again", nil)
 	}
-	if run := j.failover().Run; run.Step(failover.StepComplete) != nil && j.choices.Tail != TailRebuild {
-		transactional := j.Forth.Seen.TransactionalTopics()
-		f.Count(remark("inexact"), "topic", finding.Topics(xslices.Filter(j.tailTopics(), func(topic string) bool { return transactional[topic] })),
-			"exactly-once applications stay exact on "+j.Forth.Src.Name()+" only with --tail rebuild: --tail "+j.choices.Tail+
-				" leaves transactions in {names} that they have computed again since the failover", nil)
+}
+
+// knownTail returns the tail as this job has counted it.
+func (j *job) knownTail() linkstate.Tail {
+	t := j.state.Tail()
+	t.Transactional = j.Forth.Seen.TransactionalTopics()
+	t.Risks = j.risks()
+	t.Counted = true
+	return t
+}
+
+// checkDoubled warns of the transactions that applications have computed again, unless the run deletes them. A rebuild may have
+// been advised before they could be counted, so it also says if there are none.
+func (j *job) checkDoubled(f *checks) {
+	old := j.Forth.Src.Name()
+	switch t := j.knownTail(); {
+	case j.choices.Tail != TailRebuild:
+		doubled := t.Doubled()
+		f.Count(blocker(finding.Inexact).At(model.LevelWarning), "topic", xslices.Map(doubled, func(r model.TopicRisk) model.Subject { return model.OfTopic(r.Topic) }),
+			"--tail "+j.choices.Tail+" doubles "+phrase.Records(model.SumRisks(doubled))+" in {names}, if applications have computed those transactions again: "+
+				"exactly-once applications stay exact on "+old+" only with --tail rebuild", nil)
+	case t.Promised() && !t.NeedsRebuild():
+		f.Put(remark("exact").New(old+" has no uncopied records in topics with known transactions, so those need no rebuild", nil))
 	}
+}
+
+// insteadOfForward returns the --tail to advise if the tail cannot be forwarded.
+func (j *job) insteadOfForward() string {
+	if j.knownTail().NeedsRebuild() {
+		return TailRebuild
+	}
+	return TailKeep
+}
+
+// cannotEmpty returns the reason against a rebuild. A topic that the operator deletes is missing from the run's export.
+func (j *job) cannotEmpty(err error) model.Finding {
+	link, old := j.Forth.Link.Name, j.Forth.Src.Name()
+	text := "--tail rebuild cannot empty the topics: " + err.Error()
+	if !j.knownTail().NeedsRebuild() {
+		return blocker("cannot_empty").New(text+"; delete them on cluster "+old+", or use --tail keep", nil)
+	}
+	return blocker("cannot_empty").New(text, model.CmdExportGaps.With(link).In("any other --tail doubles transactions, so allow that on cluster "+old+"; or save the uncopied records with ", "").
+		And(model.CmdFailbackRebuild.With(link).In("then delete such topics on "+old+", and run ", "")))
 }
 
 // keptTransactions returns the topics with transactions whose exported records stay only on the old source.
@@ -75,7 +113,7 @@ func (j *job) keptTransactions(run *model.FailoverRun) map[string]bool {
 func (j *job) checkTail(ctx context.Context, f *checks) {
 	if j.choices.Tail == TailRebuild {
 		if err := j.emptier().Check(ctx); err != nil {
-			f.Fail(blocker("cannot_empty"), fmt.Errorf("--tail rebuild cannot empty the topics: %w; delete them on cluster %s, or use --tail keep", err, j.Forth.Src.Name()))
+			f.Put(j.cannotEmpty(err))
 		}
 	}
 	if j.choices.Tail != TailForward {
@@ -90,7 +128,7 @@ func (j *job) checkTail(ctx context.Context, f *checks) {
 		}
 	}
 	f.Count(blocker("compacted"), "topic", finding.Topics(xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })),
-		"--tail forward would put old values over newer ones in {count} ({names}): they are compacted; with --tail keep, write by hand what is needed of the export", nil)
+		"--tail forward would put old values over newer ones in {count} ({names}): they are compacted; with --tail "+j.insteadOfForward()+", write by hand what is needed of the export", nil)
 	// A tail that cannot be read yet, as after an open transaction, is checked by the export step, before anything changes.
 	if tooLarge, ok := errors.AsType[*tooLargeError](j.checkTailFits(ctx)); ok {
 		f.Fail(blocker("too_large"), tooLarge)

@@ -1,5 +1,8 @@
 package finding
 
+// Inexact is the reason of a failback's finding that its --tail doubles transactions.
+const Inexact = "inexact"
+
 // The findings of a failback's plan.
 var (
 	OfFailback = Failback.add(Kind{Name: "failback", Level: unsafe, Runbook: "failback",

@@ -148,6 +148,9 @@ func (s State) Check(c Command, topics ...string) *Refusal {
 	if s.Open != nil && row.waitsFor(*s.Open, refusal != nil) {
 		return Unfinished(*s.Open)
 	}
+	if refusal != nil {
+		refusal.Next = s.Tail().Advise(refusal.Next, s.Link.Name)
+	}
 	return refusal
 }
 

@@ -223,7 +223,7 @@ func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error
 					return err
 				}
 			}
-			a.writeRunResult(a.resultWriter(), run, a.clustersOf(cmd, link))
+			a.writeRunResult(a.resultWriter(), run, a.clustersOf(cmd, link), tailAfter(ctx, d, run))
 			return failoverVerdict(ctx, run, err, fmt.Sprintf("lockstep %s resume %s resumes it", run.Plan.Kind.Command(), link))
 		})
 	})

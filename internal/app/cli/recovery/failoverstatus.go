@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/latecommit"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
 
@@ -68,13 +69,14 @@ func (a *app) withForwardLink(cmd *cobra.Command, err error) error {
 // aftermath is a failover with what it turned out to have lost.
 type aftermath struct {
 	api.FailoverRunAnswer
-	table []model.TopicRisk // the newest counts by topic; only in the text
+	table   []model.TopicRisk // the newest counts by topic; only in the text
+	rebuild bool              // the failback that is due must rebuild the old source
 }
 
 func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, answer api.FailoverRunAnswer, runs []model.FailoverRun) error {
 	run := answer.Run
 	answer.FollowedBy = follower(run, runs)
-	after := aftermath{answer, run.Plan.RPO}
+	after := aftermath{FailoverRunAnswer: answer, table: run.Plan.RPO}
 	switch own, here := d.(*standby.Runner); {
 	case after.FollowedBy != nil && a.Output != "json":
 		writeFollowed(a.Stdout, run, *after.FollowedBy)
@@ -85,7 +87,9 @@ func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, answer api
 			return err
 		}
 	default:
-		after.takeCounted(a.clustersOf(cmd, run.Plan.Link).Losses)
+		link := a.clustersOf(cmd, run.Plan.Link)
+		after.takeCounted(link.Losses)
+		after.rebuild = advisesRebuild(link)
 	}
 	if after.FollowedBy != nil {
 		after.Loss = nil // a failback changes the old source's logs
@@ -110,6 +114,12 @@ func (a *aftermath) readClusters(ctx context.Context, o *standby.Offline) error 
 	if err != nil {
 		return err
 	}
+	tail := standby.Tail(s, found.Intruder != nil)
+	if found.Known && len(a.Run.Plan.Options.Topics) == 0 { // no service may have stored the count
+		tail.Risks = found.Risks
+		tail.Counted = true
+	}
+	a.rebuild = tail.NeedsRebuild() && s.State().Phase == linkstate.FailedOver && s.State().Open == nil
 	a.Lost = found.Lost
 	a.Loss = new(standby.Loss(a.Run.ID, found))
 	if found.Source == nil || found.Known {
@@ -153,6 +163,9 @@ func (a *app) writeAftermath(after aftermath) {
 		fmt.Fprintln(a.Stdout)
 		writeGroups(a.Stdout, after.LaterCommits)
 		a.writeCarry(a.Stdout, after.Run.Plan.Link)
+	}
+	if after.rebuild {
+		ui.WriteNext(a.Stdout, "when the old source is up, make it the standby without doubling transactions", a.failbackLine(after.Run.Plan.Link, true))
 	}
 }
 

@@ -26,7 +26,7 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 		return a.Print(api.FailoverPlan{Schema: api.Schema, Plan: p}, nil)
 	}
 	p = a.addressed(p)
-	flags := command.GivenFlags(cmd.LocalFlags(), "dry-run", "yes", "force", "timeout", "verbose")
+	flags := nextFlags(cmd, p)
 	if a.Short() {
 		shortPlan{p, a.clustersOf(cmd, p.Link)}.write(a.Stdout, func(w io.Writer) {
 			outage, _ := sourceOutage(p)
@@ -48,6 +48,15 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	ui.WriteResult(a.Stdout, planSummary(p))
 	a.writePlanNext(a.Stdout, p, flags)
 	return nil
+}
+
+// nextFlags returns the flags of the run that a plan advises: its own, but no --tail that doubles records.
+func nextFlags(cmd *cobra.Command, p model.FailoverPlan) []string {
+	omitted := []string{"dry-run", "yes", "force", "timeout", "verbose"}
+	if doubles(p) == "" {
+		return command.GivenFlags(cmd.LocalFlags(), omitted...)
+	}
+	return append([]string{"--tail", failback.TailRebuild}, command.GivenFlags(cmd.LocalFlags(), append(omitted, "tail")...)...)
 }
 
 // writeRisks prints the records that each topic would lose, and only counts the complete topics.

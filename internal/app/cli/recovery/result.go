@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/feature/handover"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
 
@@ -119,6 +120,8 @@ func (a *app) writePlanNext(w io.Writer, p model.FailoverPlan, flags []string) {
 		ui.WriteNext(w, text, run("--planned"))
 	case p.Safe == "yes" && withoutSource(p):
 		ui.WriteNext(w, "only if the source is down for its applications too", run())
+	case p.Safe == "yes" && doubles(p) != "":
+		ui.WriteNext(w, "to double no transaction", run())
 	case p.Safe == "yes":
 		ui.WriteNext(w, "", run())
 	case hasFinding(p, finding.FailedOver):
@@ -131,7 +134,7 @@ func (a *app) writePlanNext(w io.Writer, p model.FailoverPlan, flags []string) {
 }
 
 // writeRunResult ends a run. Of l it uses the clusters' names and the target's brokers. An unfinished run's error says how to resume it.
-func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
+func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link, tail linkstate.Tail) {
 	p := run.Plan
 	ui.WriteResult(w, runSummary(run))
 	switch {
@@ -142,7 +145,7 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 			p.At = run.Began // producers may have written since the plan, so its end offsets give only a minimum
 		}
 		writeStoredOffsets(w, run)
-		a.writeFailedOver(w, p, l)
+		a.writeFailedOver(w, p, l, tail)
 	case run.State != model.RunDone && run.State != model.RunPartly:
 	case p.Kind == model.KindDiscard:
 		ui.Printf(w, "  %s is the standby of %s again for the topics of failover %s\n", l.Target, l.Source, p.Options.Discards)
@@ -176,7 +179,7 @@ func writeStoredOffsets(w io.Writer, run model.FailoverRun) {
 	}
 }
 
-func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
+func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link, tail linkstate.Tail) {
 	what, clients := "", "all clients"
 	if n := len(p.Options.Topics); n > 0 {
 		what, clients = " "+phrase.GroupedCount(n, "topic"), "their clients"
@@ -211,7 +214,7 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 		ui.WriteNext(w, "after the last topics, or to go back, fail over the rest of the link", a.Line("failover run", p.Link, "--planned"))
 		when = "then make " + l.Source + " the standby"
 	}
-	ui.WriteNext(w, when, a.Line("failback run", p.Link))
+	ui.WriteNext(w, when, a.failbackLine(p.Link, tail.NeedsRebuild()))
 }
 
 // writeRepair names the command for the groups that have a remedy. It must precede their start, since it cannot move a group with members.

@@ -50,7 +50,7 @@ func (v *runView) writeDecision(w io.Writer) {
 	if v.short && p.Kind == model.KindFailover && !p.Options.Planned {
 		ui.Printf(w, "stop the clients before they can reach %s, and restart them there afterwards\n", v.link.Target)
 	}
-	if records, _ := missing(p); records > 0 && p.Options.Tail == failback.TailKeep {
+	if records, _ := missing(p); records > 0 && p.Options.Tail == failback.TailKeep && doubles(p) == "" {
 		ui.WriteHanging(w, instead, "--tail forward appends them to the target, and --tail rebuild empties the old topics and copies them again")
 	}
 	if why := notWhole(p); why != "" {
@@ -66,6 +66,9 @@ func (v *runView) writeDecision(w io.Writer) {
 		ui.Printf(w, "it cannot be undone once it reaches step %d of %d\n", i+1, len(p.Steps))
 	case i >= 0:
 		ui.WriteHanging(w, "", "it cannot be undone once it reaches step "+p.Steps[i].Name+", which "+p.Steps[i].Does)
+	}
+	if text := doubles(p); text != "" {
+		ui.WriteHanging(w, "warning: ", text)
 	}
 }
 

@@ -248,13 +248,13 @@ func (s *switchover) preview(w io.Writer, m move, view *runView) error {
 
 // refuse names the command with which an operator can decide what a switchover does not.
 func (s *switchover) refuse(m move, why string) error {
-	line := s.Line("failback run", m.link.Name)
+	line := s.failbackLine(m.link.Name, doubles(m.plan) != "")
 	switch {
 	case m.plan.Safe != "yes":
 		return ui.Refused(fmt.Errorf("%s; fix that, and repeat this command", why))
 	case m.kind == model.KindFailover:
 		line = s.Line("failover run", m.link.Name, "--planned")
-	case m.hasTail():
+	case m.hasTail() && doubles(m.plan) == "":
 		line = s.Line("failback run", m.link.Name, "--tail", failback.TailForward)
 	}
 	return ui.Refused(fmt.Errorf("%s\nnext: to accept that, run this command, and then repeat the switchover:\n%s", why, ui.CommandIndent+line))

@@ -154,6 +154,10 @@ func (m move) obstacle() string {
 	if m.plan.Safe != "yes" {
 		return fmt.Sprintf("a %s of link %s is not safe, for the reasons above", m.kind, m.link.Name)
 	}
+	if doubles(m.plan) != "" {
+		return fmt.Sprintf("%s lacks transactions of %s, which this failback would double. If a producer still writes there, stop it. "+
+			"With --tail rebuild a failback exports them, empties the topics of %[2]s and copies them again", m.link.Target, m.link.Source)
+	}
 	if m.hasTail() {
 		return fmt.Sprintf("%s lacks records of %s, which this failback would only export. If a producer still writes there, stop it. "+
 			"With --tail forward a failback also appends them to %[1]s, out of order, and groups may then read some records twice when they move", m.link.Target, m.link.Source)

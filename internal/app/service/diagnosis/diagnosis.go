@@ -8,6 +8,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
 
@@ -24,6 +25,8 @@ type Facts struct {
 	Err error
 	// Run is a failover or failback that is not over.
 	Run *model.FailoverRun
+	// Tail is what failovers have left on the old source.
+	Tail linkstate.Tail
 	// Renames says that mirrors have other names than their topics, as they must between two active clusters.
 	Renames bool
 	// ActiveActive says that another link is known to copy in the opposite direction.

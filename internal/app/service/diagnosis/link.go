@@ -73,11 +73,19 @@ func (d *diagnosis) discardStep() model.NextStep {
 		Command: model.CmdDiscard.With(d.Link.Name).Line}
 }
 
+// failback returns the command that makes the old source the standby.
+func (d *diagnosis) failback() model.Command {
+	if d.Tail.NeedsRebuild() {
+		return model.CmdFailbackRebuild.With(d.Link.Name)
+	}
+	return model.CmdFailback.With(d.Link.Name)
+}
+
 func (d *diagnosis) noStandby() {
 	l := &d.Link
 	c := d.add(finding.NoStandby, model.Cause{Summary: "failed over to " + l.Target + ", which has no standby", Since: l.Since,
 		Cost: "new records exist only on " + l.Target,
-		Next: model.CmdFailback.With(l.Name).In("make "+l.Source+" the standby", "").Steps()})
+		Next: d.failback().In("make "+l.Source+" the standby", "").Steps()})
 	if len(l.TargetBrokers) > 0 {
 		c.Detail = "bootstrap address: " + strings.Join(l.TargetBrokers, ",")
 	}

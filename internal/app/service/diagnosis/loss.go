@@ -21,11 +21,17 @@ func (d *diagnosis) losses() {
 			c := d.add(finding.RecordsLost, model.Cause{Summary: "failover " + loss.Run + " lost " + lostText(loss),
 				Cost: "they are not on " + l.Target + "; a failback exports them while " + l.Source + " has them"})
 			if l.State == api.LinkStateFailedOver && d.Run == nil { // a wave cannot fail back alone
-				c.Next = model.CmdFailbackPlan.With(l.Name).In("--tail keep leaves them there, --tail forward appends them to "+l.Target+
-					"; the plan names the export file", "").Steps()
+				c.Next = model.CmdFailbackPlan.With(l.Name).In(d.tailChoices()+"; the plan names the export file", "").Steps()
 			}
 		}
 	}
+}
+
+func (d *diagnosis) tailChoices() string {
+	if d.Tail.NeedsRebuild() {
+		return "applications compute lost transactions again, so only --tail rebuild doubles none"
+	}
+	return "--tail keep leaves them there, --tail forward appends them to " + d.Link.Target
 }
 
 // lostText names a known loss.

@@ -24,7 +24,7 @@ func (d *diagnosis) waves() {
 	}
 	c.Summary = summary("topic", c.Items, " failed over to "+l.Target+", with no standby")
 	if d.Run == nil && d.Source == nil { // else the run or the outage has the command that works now
-		c.Next = model.WaveAdvice(l.Name).Steps()
+		c.Next = d.Tail.Advise(model.WaveAdvice(l.Name), l.Name).Steps()
 	}
 	added := d.add(finding.TopicsFailedOver, c)
 	for i := range d.Lanes {

@@ -29,6 +29,7 @@ func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 		if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == finding.FailedOver.Name }) {
 			markFailedOver(ctx, &f.Link, s, job.Picture.Source == nil)
 		}
+		f.Tail = Tail(s, f.Link.Reason == api.SplitBrain)
 		plan.Causes = diagnosis.OfFailover(f, job.Picture)
 	}
 	return plan

@@ -4,7 +4,7 @@ import { denied, linkPath, messageOf, post } from '../api.js';
 import { h, onSubmit, patch } from '../dom.js';
 import { live } from '../live.js';
 import { choice, failure, field, input, muted } from '../widgets.js';
-import { failbackOptions, failoverOptions } from './failoveroptions.js';
+import { doubles, failbackOptions, failoverOptions } from './failoveroptions.js';
 import { planView } from './failoverview.js';
 
 const PLAN_OLD_AFTER_MS = 60_000;
@@ -50,7 +50,7 @@ export function failoverForm(page, link, kind, start) {
     const outdated = live.stale() ? 'Lockstep is not responding.' : Date.now() - plannedAt > PLAN_OLD_AFTER_MS ? 'It was safe then; plan again for current figures.' : '';
     patch(planCard, plan && h('section', { id: 'plan', class: 'card padded' }, h('h2', {}, 'Plan'), planView(plan, plan.safe === 'yes' ? outdated : '', makePlan)));
     patch(scope, back
-      ? `${link.source} becomes the standby of ${link.target}.`
+      ? `${link.source} becomes the standby of ${link.target}. ${doubles(plan) ?? ''}`.trim()
       : `${link.target} takes over from ${link.source} for ${plan?.options?.topics?.join(', ') ?? 'every topic of this link'}.`);
     forceChoice.hidden = back || plan?.safe === 'yes';
     reason.disabled = typed.disabled = force.disabled = denied('admin') !== '';

@@ -58,11 +58,23 @@ export function failbackOptions(link) {
     ['rebuild', `Rebuild: empty the topics of ${link.source} and copy them again`],
   ]);
   const fence = select('fence', FENCES);
+  let chosen = false; // by the user
+  tail.addEventListener('input', () => {
+    chosen = true;
+  });
   return {
     form: h('form', { class: 'card padded' },
       muted('A failback makes ', name(link.source), ' the standby of ', name(link.target), '. The applications stay where they are.'),
       h('div', { class: 'form-row' }, field('Records that were never copied', tail), field(`Fence for producers on ${link.source}`, fence),
         h('button', {}, 'Plan again'))),
     read: () => ({ tail: tail.value, fence: fence.value }),
+    adjust(plan) {
+      if (chosen || !doubles(plan)) return false;
+      tail.value = 'rebuild';
+      return true;
+    },
   };
 }
+
+/** Says which records a failback's choice doubles, if any. @param {Plan | undefined} plan */
+export const doubles = (plan) => plan?.findings?.find((f) => f.reason === 'inexact')?.detail;
