@@ -26,18 +26,17 @@ func TestCutMetrics_AreTheAnswerOfStatus(t *testing.T) {
 	})
 }
 
+// It runs in real time, since all archives of a process share an encoder, which cannot belong to one simulation.
 func TestCutMetrics_ShowVersion1InAnArchive(t *testing.T) {
 	t.Parallel()
-	kafkatest.Simulate(t, func(t *testing.T) {
-		a, b := kafkatest.FakePair(t, kfake.NumBrokers(1), kfake.SeedTopics(1, cut.OffsetsTopic))
-		w := &cutWorld{world: worldBetween(t, a, b)}
-		w.links += fmt.Sprintf("\narchives: [{name: vault, source: a, url: %q, encryption: none, every: 2s, %s topics: {include: [%s]}}]\n", t.TempDir(), wholeKey, steady)
-		w.start()
-		w.await(w.statusHas("vault: whole;"))
-		w.says(w.scrape(), `lockstep_archive_cut_whole{archive="vault"} 1 `)
-		w.omits(w.scrape(), "lockstep_cut_whole") // the links lack the option
-		w.open(in(steady, "1"))()
-		w.await(w.statusHas("vault: not covered, because of transaction version 1"))
-		w.says(w.scrape(), `lockstep_archive_cut_whole{archive="vault"} 0 `)
-	})
+	a, b := kafkatest.FakePair(t, kfake.NumBrokers(1), kfake.SeedTopics(1, cut.OffsetsTopic))
+	w := &cutWorld{world: worldBetween(t, a, b)}
+	w.links += fmt.Sprintf("\narchives: [{name: vault, source: a, url: %q, encryption: none, every: 200ms, %s topics: {include: [%s]}}]\n", t.TempDir(), wholeKey, steady)
+	w.start()
+	w.await(w.statusHas("vault: whole;"))
+	w.says(w.scrape(), `lockstep_archive_cut_whole{archive="vault"} 1 `)
+	w.omits(w.scrape(), "lockstep_cut_whole") // the links lack the option
+	w.open(in(steady, "1"))()
+	w.await(w.statusHas("vault: not covered, because of transaction version 1"))
+	w.says(w.scrape(), `lockstep_archive_cut_whole{archive="vault"} 0 `)
 }
