@@ -47,7 +47,7 @@ func reasons(t *testing.T) (out []model.Reason) {
 var samples = map[string]string{
 	"LINK": "dr", "LANE": "dr:orders/3", "LINK:TOPIC": "dr:orders", "TOPIC": "orders", "TOPIC:PARTITION": "orders:3", "TOPICS_FLAG": "--topics a,b",
 	"GROUP": "--group=-x", "GROUP_FLAG": "--group=g", "STATE": "stopped", "KIND": "acls", "N": "4", "OFFSET": "7", "TEXT": "why", "ID": "20260101-000000",
-	"OPTIONS": "--topics a --topics b --planned --fence=acl", "RUN": "failback",
+	"OPTIONS": "--topics a --topics b --planned --fence=acl", "RUN": "failback", "FILE": "tail.jsonl",
 }
 
 func TestFindings_HaveRunbooksAndCommandsThatParse(t *testing.T) {
