@@ -194,11 +194,7 @@ func TestCuts_LibrdkafkaIsNamed(t *testing.T) {
 		return len(ids) == 2, fmt.Sprint("producers: ", ids)
 	})
 	point := a.awaitCommit()
-	listed, err := c.Kadm().ListTransactions(t.Context(), nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	named := fmt.Sprintf("version 1: producer %d (credits, debits)", listed["python-debits-10000"].ProducerID)
+	const named = `version 1: transactional id "python-debits-10000" (credits, debits)`
 	for _, r := range []result{w.command("status"), a.command("archive", "list"), a.restore(c, point, renamedTo("r.")...)} {
 		r.want(t, 0).says(t, "whole only for covered producers", named)
 	}

@@ -49,6 +49,7 @@ func newCounting(t *testing.T) *counting {
 // disaster is how one round goes.
 type disaster struct {
 	whole, threeNodes, nodesDie bool
+	otherDies                   bool // an application outside the link, inside a transaction
 	needsAppends                bool // the moment is one at which the lanes have not sent all of the cut
 }
 
@@ -69,6 +70,9 @@ func (c *counting) round(t *testing.T, d disaster) (exact, noPrefix bool) {
 	kafkatest.Eventually(t, 2*time.Minute, func() (bool, string) {
 		return committed(t, c.dst, prefix+"count")[prefix+"count-counts-repartition"][0].At > 100, "the application has no offset on the target"
 	})
+	if d.otherDies {
+		dieInEveryOffsetsPartition(t, c.src)
+	}
 	if d.whole {
 		nodes[0].awaitCut()
 	}
@@ -133,7 +137,7 @@ func TestExact_KafkaStreamsInTenFailovers(t *testing.T) {
 	kafkatest.Long(t)
 	c := newCounting(t)
 	for i := range 10 {
-		d := disaster{whole: true, nodesDie: i%2 == 0, threeNodes: i%5 == 2}
+		d := disaster{whole: true, nodesDie: i%2 == 0, otherDies: i%3 != 0, threeNodes: i%5 == 2}
 		exact, noPrefix := c.round(t, d)
 		t.Logf("round %d, %+v: exact %t, no prefix %t", i, d, exact, noPrefix)
 		if !exact {

@@ -89,6 +89,16 @@ func (x *offsetTxn) commits(topic string, next int64) {
 		}
 		return got.ErrorCode, nil
 	})
+	x.try("commit offsets in the transaction", func() (int16, error) {
+		got, err := x.commitRequest(topic, next).RequestWith(x.t.Context(), x.c.Admin())
+		if err != nil {
+			return 0, err
+		}
+		return got.Topics[0].Partitions[0].ErrorCode, nil
+	})
+}
+
+func (x *offsetTxn) commitRequest(topic string, next int64) *kmsg.TxnOffsetCommitRequest {
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	req.TransactionalID, req.Group, req.ProducerID, req.ProducerEpoch = x.id, x.group, x.pid, x.epoch
 	rt := kmsg.NewTxnOffsetCommitRequestTopic()
@@ -97,12 +107,19 @@ func (x *offsetTxn) commits(topic string, next int64) {
 	rp.Offset = next
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
-	x.try("commit offsets in the transaction", func() (int16, error) {
-		got, err := req.RequestWith(x.t.Context(), x.c.Admin())
+	return req
+}
+
+// hangs commits an offset of which the transaction's coordinator knows nothing. The only broker must not verify that.
+func (x *offsetTxn) hangs(topic string) {
+	x.t.Helper()
+	const before = 4 // later versions announce it themselves
+	x.try("commit offsets unannounced", func() (int16, error) {
+		got, err := kafkatest.Broker(x.c, 1).Request(x.t.Context(), older{x.commitRequest(topic, 0), before})
 		if err != nil {
 			return 0, err
 		}
-		return got.Topics[0].Partitions[0].ErrorCode, nil
+		return got.(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode, nil
 	})
 }
 

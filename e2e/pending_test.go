@@ -24,9 +24,11 @@ type accounts struct {
 	prefix   string // of the mirrors
 }
 
-func newAccounts(t *testing.T) *accounts {
+func newAccounts(t *testing.T) *accounts { return newAccountsOn(t, kafkatest.Options{}) }
+
+func newAccountsOn(t *testing.T, source kafkatest.Options) *accounts {
 	t.Helper()
-	cs := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
+	cs := kafkatest.StartAll(t, source, kafkatest.Options{})
 	for _, name := range []string{"debits", "credits", "slow"} {
 		kafkatest.Topic(t, cs[0], kafkatest.TopicOptions{Name: name, Partitions: 3})
 	}

@@ -54,8 +54,25 @@ func (j *Java) StartTransfers(t testing.TB, c Target, count int, first, second s
 // value. Every second it deletes what it has processed from <application>-counts-repartition.
 func NewJavaExactCounter(t testing.TB) *Java {
 	t.Helper()
+	return NewJava(t, ownSource(t, "Count.java", exactCount()...))
+}
+
+func exactCount() (oldnew []string) {
 	const line = `p.put("state.dir", args[4]);`
-	return NewJava(t, ownSource(t, "Count.java", "groupByKey()", "groupBy((key, value) -> value)", line,
-		line+` p.put("processing.guarantee", "exactly_once_v2"); p.put("num.stream.threads", "4"); p.put("repartition.purge.interval.ms", "1000");`+
-			` p.put("producer.linger.ms", "0");`)) // by default a transaction is one batch, and the threads' records seldom interleave
+	return []string{"groupByKey()", "groupBy((key, value) -> value)", line,
+		line + ` p.put("processing.guarantee", "exactly_once_v2"); p.put("num.stream.threads", "4"); p.put("repartition.purge.interval.ms", "1000");` +
+			` p.put("producer.linger.ms", "0");`} // by default a transaction is one batch, and the threads' records seldom interleave
+}
+
+// NewJavaDyingCounter is NewJavaExactCounter for an application that dies between the offsets and the commit of its first transaction.
+func NewJavaDyingCounter(t testing.TB) *Java {
+	t.Helper()
+	const dying = `new KafkaStreams(builder.build(), p, new org.apache.kafka.streams.processor.internals.DefaultKafkaClientSupplier() {
+		public org.apache.kafka.clients.producer.Producer<byte[], byte[]> getProducer(Map<String, Object> config) {
+			return new org.apache.kafka.clients.producer.KafkaProducer<>(config, Serdes.ByteArray().serializer(), Serdes.ByteArray().serializer()) {
+				public void commitTransaction() { Runtime.getRuntime().halt(137); }
+			};
+		}
+	})`
+	return NewJava(t, ownSource(t, "Count.java", append(exactCount(), "new KafkaStreams(builder.build(), p)", dying)...))
 }
