@@ -17,13 +17,6 @@ type pipelineFilter interface {
 	Pipeline(group string) bool
 }
 
-// cutFilter is implemented by a Filter that makes all groups pipelines, so that none passes a cut of whole transactions.
-type cutFilter interface {
-	OnlyForCuts(group string) bool
-	// PassedByCuts reports whether the uncopied records of a partition have no transaction that had ended by some time.
-	PassedByCuts(k Key, by time.Time) bool
-}
-
 // isPipeline reports whether a group's offsets are held until its output is copied.
 func isPipeline(f Filter, name string, g Group) bool {
 	named, ok := f.(pipelineFilter)
@@ -39,14 +32,11 @@ type pipeline struct {
 	// released says that release has marked offsets of the group as safe since this process started to sync. Until then, safe
 	// comes from the bases, and held rows show as pending.
 	released bool
-	// onlyForCuts says that the group is not known to have output outside transactions.
-	onlyForCuts bool
 }
 
 // observation is the offsets of all pipelines, and the high watermarks that were read after them.
 type observation struct {
 	at      time.Time
-	readBy  time.Time // the offsets had been read by then
 	offsets map[string]map[Key]Committed
 	marks   watermarks
 }
@@ -76,8 +66,6 @@ func (ps *pipelines) update(source Picture, f Filter, bases map[string]map[Key]B
 	for name, g := range source.Groups {
 		if isPipeline(f, name, g) {
 			ps.updateGroup(name, g, bases[name])
-			cuts, ok := f.(cutFilter)
-			ps.groups[name].onlyForCuts = ok && !g.Streams && cuts.OnlyForCuts(name)
 		}
 	}
 }
@@ -163,7 +151,7 @@ func (p *pipeline) holds(k Key) bool {
 
 // addObservation queues the latest offsets, with high watermarks that were read after them.
 func (ps *pipelines) addObservation(at time.Time, marks watermarks) {
-	o := observation{at: at, readBy: time.Now(), offsets: make(map[string]map[Key]Committed, len(ps.groups)), marks: marks}
+	o := observation{at: at, offsets: make(map[string]map[Key]Committed, len(ps.groups)), marks: marks}
 	for name, p := range ps.groups {
 		o.offsets[name] = p.latest
 	}
@@ -189,7 +177,7 @@ func (ps *pipelines) addObservation(at time.Time, marks watermarks) {
 // release finds the newest observation whose high watermarks the lanes have passed, and marks its offsets as safe.
 func (ps *pipelines) release(lanes map[Key]Lane) {
 	for i, o := range slices.Backward(ps.waiting) {
-		if !o.marks.copied(lanes, func(Key) bool { return false }) {
+		if !o.marks.copied(lanes) {
 			continue
 		}
 		for name, offsets := range o.offsets {
@@ -205,24 +193,6 @@ func (ps *pipelines) release(lanes map[Key]Lane) {
 	}
 	if len(ps.waiting) > 0 {
 		ps.waits = ps.waiting[0].marks.missing(lanes)
-	}
-}
-
-// releaseForCuts is release for the groups that need not wait for a stopped lane which cuts pass.
-func (ps *pipelines) releaseForCuts(lanes map[Key]Lane, cuts cutFilter) {
-	for i, o := range slices.Backward(ps.waiting) {
-		if !o.marks.copied(lanes, func(k Key) bool { return cuts.PassedByCuts(k, o.readBy) }) {
-			continue
-		}
-		for name, offsets := range o.offsets {
-			if p := ps.groups[name]; p.onlyForCuts {
-				maps.Copy(p.safe, offsets)
-				p.released = true
-				delete(ps.waiting[0].offsets, name)
-			}
-		}
-		ps.waiting = slices.Delete(ps.waiting, min(1, i), i) // or addObservation would drop the recent ones
-		return
 	}
 }
 

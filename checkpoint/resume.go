@@ -144,9 +144,6 @@ func (run *passRun) holdPipelines(ctx context.Context) error {
 		ps.addObservation(run.sourceReadAt, readWatermarks(ctx, run.syncer.opt.Sides, run.cache.topics.byName, run.selected(), run.lanes))
 	}
 	ps.release(run.lanes)
-	if cuts, ok := run.settings.Filter.(cutFilter); ok {
-		ps.releaseForCuts(run.lanes, cuts)
-	}
 	return nil
 }
 

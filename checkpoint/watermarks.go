@@ -81,11 +81,11 @@ func (t topicMarks) copied(partition int, l Lane) bool {
 	return end == 0 || end > 0 && l.Held == "" && !t.id.Differs(l.SrcID) && mapEnd(l) >= end
 }
 
-// copied reports whether everything below the high watermarks is on the target, except in the partitions that are excused.
-func (w watermarks) copied(lanes map[Key]Lane, excused func(Key) bool) bool {
+// copied reports whether everything below the high watermarks is on the target.
+func (w watermarks) copied(lanes map[Key]Lane) bool {
 	for _, t := range w {
 		for p := range t.ends {
-			if k := (Key{t.topic, int32(p)}); !t.copied(p, lanes[k]) && !excused(k) {
+			if !t.copied(p, lanes[Key{t.topic, int32(p)}]) {
 				return false
 			}
 		}

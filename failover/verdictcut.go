@@ -40,7 +40,11 @@ func (f *cutFacts) report(now time.Time) *model.LinkCut {
 		c.Uncovered = f.cut.Uncovered
 		c.Summary += fmt.Sprintf("; the cut is of %s (%s old), and leaves out %s", timeText(c.At), time.Duration(c.AgeSeconds)*time.Second, leftOutText(c.LeftOut))
 	}
-	if f.fault != "" && f.cut.Promised() && f.progress.ReadAt.After(f.cut.At) {
+	switch {
+	case f.fault == "" || !f.cut.Promised():
+	case f.cut.Passes:
+		c.Summary += "; groups repeat their work since a lane stopped"
+	case f.progress.ReadAt.After(f.cut.At):
 		c.Summary += "; groups repeat their work since about " + timeText(f.cut.At)
 	}
 	if c.HeldBy != "" {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
@@ -111,12 +110,4 @@ type cutFilter struct {
 // Pipeline is asked after a group's offsets were read.
 func (f cutFilter) Pipeline(group string) bool {
 	return f.GroupFilter.Pipeline(group) || f.cuts != nil && f.cuts.HoldsGroups()
-}
-
-// OnlyForCuts reports whether a group is a pipeline only because of them.
-func (f cutFilter) OnlyForCuts(group string) bool { return !f.GroupFilter.Pipeline(group) }
-
-// PassedByCuts reports whether the uncopied records of a partition have no transaction that had ended by some time.
-func (f cutFilter) PassedByCuts(k checkpoint.Key, by time.Time) bool {
-	return f.cuts != nil && f.cuts.Passed(cut.Partition{Topic: k.Topic, Number: k.Partition}, by)
 }

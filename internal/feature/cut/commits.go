@@ -19,10 +19,20 @@ type Commit struct {
 // storedCommit is a key's newest commit below the limits, and the place of its newest transactional one in OffsetsTopic.
 type storedCommit struct {
 	Commit
-	in    Partition
-	at    int64
-	plain bool // it was seeded, and its group has made a plain commit since
+	in   Partition
+	at   int64
+	seed seedState
 }
+
+// seedState says what is known of a fetched offset, which matters once records are passed.
+type seedState uint8
+
+const (
+	notSeeded  seedState = iota
+	seedSafe             // its group has no plain output that the target lacks
+	seedUnsure           // it may have
+	seedPlain            // its group has made a plain commit since
+)
 
 // store applies the commits of an entry.
 func (c *Cutter) store(p Partition, e *entry) {
@@ -37,7 +47,9 @@ func (c *Cutter) store(p Partition, e *entry) {
 			delete(c.commits, commit.Key)
 		case c.seeded:
 			stored.AtLeast = true
-			stored.plain = stored.in == Partition{}
+			if stored.seed != notSeeded {
+				stored.seed = seedPlain
+			}
 			c.commits[commit.Key] = stored
 		case e.of == nil: // a transaction of version 1 may have unread records
 			stored.Commit = commit
@@ -67,14 +79,19 @@ func (c *Cutter) includedCommits() map[Key]Commit {
 
 // Seed replaces the commits by offsets that were fetched before the first observation's high watermarks. It is for a caller that
 // learns of plain commits in another way, since their output may be beyond a cut. From then on a plain commit only marks an offset
-// as AtLeast, like these, or removes it by moving back.
-func (c *Cutter) Seed(fetched []Commit) {
+// as AtLeast, like these, or removes it by moving back. safe reports whether an offset depends on no plain output that is uncopied.
+func (c *Cutter) Seed(fetched []Commit, safe func(Commit) bool) {
 	c.seeded = true
+	c.seedCopied = false
 	clear(c.commits)
 	clear(c.undecided)
 	for _, commit := range fetched {
 		commit.AtLeast = true
-		c.commits[commit.Key] = storedCommit{Commit: commit}
+		stored := storedCommit{Commit: commit, seed: seedUnsure}
+		if safe(commit) {
+			stored.seed = seedSafe
+		}
+		c.commits[commit.Key] = stored
 	}
 }
 

@@ -80,6 +80,7 @@ type Cutter struct {
 	passed       Offsets
 	commits      map[Key]storedCommit
 	seeded       bool
+	seedCopied   bool // a cut has had all that the source had at the seed
 	bytes        int
 
 	restarts int
@@ -160,8 +161,12 @@ func (c *Cutter) Cut(ends Offsets) (_ Cut, ok bool) {
 	limits := maps.Clone(ends)
 	maps.Copy(limits, c.firstLeftOut())
 	out := Cut{Limits: limits, Reached: c.withPassed(limits), LeftOut: make(map[Partition][]Range)}
-	if _, lacksInput := c.includesPassedInput(ends); lacksInput || !out.Reached.Reach(c.floor.High) || c.lacksForgotten(ends) {
+	c.seedCopied = c.seedCopied || limits.Reach(c.floor.High)
+	if !out.Reached.Reach(c.floor.High) || c.lacksForgotten(ends) || len(c.needPassed(ends)) > 0 {
 		return Cut{}, false
+	}
+	if !c.seedCopied { // their output may be among the passed records
+		maps.DeleteFunc(c.commits, func(_ Key, stored storedCommit) bool { return stored.seed == seedPlain })
 	}
 	ranges := 0
 	for p, l := range c.logs {

@@ -88,7 +88,7 @@ func TestCutter_BoundsTheRangesOfACut(t *testing.T) {
 func TestCutter_SeededTakesNoPlainCommit(t *testing.T) {
 	t.Parallel()
 	f := newFeed()
-	f.Seed([]Commit{{Offset: 5}})
+	f.Seed([]Commit{{Offset: 5}}, func(Commit) bool { return false })
 	f.Observe(Observation{Stable: Offsets{offsets0: 100}})
 	for _, step := range []struct {
 		producer int64
@@ -153,19 +153,38 @@ func TestCutter_OutlastsAMarkerThatCompactionRemoved(t *testing.T) {
 }
 
 // A fetched offset does not say whether a transaction committed it.
-func TestCutter_PassesASeededOffsetOnlyAfterAPlainCommit(t *testing.T) {
+func TestCutter_PassesRecordsOnlyIfNoSeededOffsetMayNeedThem(t *testing.T) {
 	t.Parallel()
-	f := newFeed()
-	f.Seed([]Commit{{Offset: 5}})
-	f.Observe(Observation{High: Offsets{{}: 8}})
-	f.Pass(Partition{}, 8)
-	_, ok := f.Cut(f.ends)
-	if _, missing := f.MissingInput(f.ends); ok || !missing {
-		t.Errorf("there is a cut: %t; input is missing: %t", ok, missing)
-	}
-	f.commit(0, 5)
-	if _, ok := f.Cut(f.ends); !ok {
-		t.Error("there is no cut")
+	key, input, other := Key{Group: "g"}, Partition{}, Partition{Topic: "other"}
+	for name, c := range map[string]struct {
+		passed      Partition
+		safe        bool
+		later       int16 // the attributes of a later commit; -1 for none
+		cut, hasKey bool
+	}{
+		"its input":                     {input, true, -1, false, false},
+		"its input, in a plain group":   {input, true, 0, true, false},
+		"its input, in a transaction":   {input, true, transactionalBit, false, false},
+		"its output, perhaps":           {other, false, -1, false, false},
+		"its output, in a plain group":  {other, false, 0, true, false},
+		"no output of a transaction":    {other, false, transactionalBit, true, true},
+		"no output of a group, as said": {other, true, -1, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFeed()
+			f.Seed([]Commit{{Key: key, Offset: 5}}, func(Commit) bool { return c.safe })
+			f.Observe(Observation{Stable: Offsets{offsets0: 2}, High: Offsets{c.passed: 8}})
+			f.Pass(c.passed, 8)
+			if c.later >= 0 {
+				f.addOffsets(offsets0, f.next(offsets0, c.later, 0), []Commit{{Key: key, Offset: 6}}, false)
+				f.end(0, 1, true)
+			}
+			got, ok := f.Cut(f.ends)
+			if _, hasKey := got.Commits[key]; ok != c.cut || hasKey != c.hasKey || ok != (f.Dependent(f.ends) == "") {
+				t.Errorf("there is a cut: %t, with %v; it waits for group %q", ok, got.Commits, f.Dependent(f.ends))
+			}
+		})
 	}
 }
 

@@ -1,6 +1,9 @@
 package cut
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // Pass says that a partition has only plain records from its end up to an offset. Cuts then do not wait for those records, but
 // leave out the transactions that have consumed one. A restart forgets it.
@@ -21,31 +24,44 @@ func (c *Cutter) consumesPassed(commit Commit, ends Offsets) bool {
 	return end < c.passed[commit.Partition] && end < commit.Offset
 }
 
-// includesPassedInput returns the key of a commit that can no longer be left out, and may be that of a transaction which has
-// consumed a passed record.
-func (c *Cutter) includesPassedInput(ends Offsets) (_ Key, ok bool) {
-	if len(c.passed) == 0 {
-		return Key{}, false
+// needPassed returns the commits that can no longer be left out, and may depend on passed records: a transaction may have consumed
+// those, or a group have written them.
+func (c *Cutter) needPassed(ends Offsets) (keys []Key) {
+	if ends.Reach(c.passed) {
+		return nil
 	}
 	for k, stored := range c.commits {
-		if !stored.plain && c.consumesPassed(stored.Commit, ends) {
-			return k, true
+		if stored.seed == seedUnsure && !c.seedCopied || stored.seed != seedPlain && c.consumesPassed(stored.Commit, ends) {
+			keys = append(keys, k)
 		}
 	}
-	return Key{}, false
+	return keys
 }
 
-// MissingInput returns a passed partition that cuts wait for, because a transaction may have consumed its records.
-func (c *Cutter) MissingInput(ends Offsets) (_ Partition, ok bool) {
+// Dependent returns a group for which cuts wait until the ends have reached the passed records, or "".
+func (c *Cutter) Dependent(ends Offsets) (group string) {
+	for _, k := range c.needPassed(ends) {
+		group = max(group, k.Group) // the same one each time
+	}
 	for _, l := range c.logs {
 		for _, e := range l.entries {
 			for _, commit := range e.commits {
 				if e.transactional() && c.consumesPassed(commit, ends) {
-					return commit.Partition, true
+					group = max(group, commit.Group)
 				}
 			}
 		}
 	}
-	k, ok := c.includesPassedInput(ends)
-	return k.Partition, ok
+	return group
+}
+
+// Passed returns the partitions whose ends are below passed records, in order.
+func (c *Cutter) Passed(ends Offsets) (names []string) {
+	for p, to := range c.passed {
+		if ends[p] < to {
+			names = append(names, p.String())
+		}
+	}
+	slices.Sort(names)
+	return names
 }

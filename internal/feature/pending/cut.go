@@ -25,6 +25,7 @@ type Cut struct {
 	Partitions []Partition `json:"partitions"`
 	Ignored    []string    `json:"ignored,omitempty"` // topics with lanes that the link no longer copies
 	Offsets    []Offset    `json:"offsets,omitempty"` // those that group sync has not stored yet
+	Passes     bool        `json:"passes,omitempty"`  // it lacks plain records of a stopped lane, for which group sync waits
 	Pending    Span        `json:"pending"`
 
 	Uncovered map[string][]model.UncoveredProducer `json:"uncovered,omitempty"` // by topic

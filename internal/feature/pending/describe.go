@@ -22,7 +22,7 @@ const (
 func (s *search) describe(found cut.Cut, ends cut.Offsets) *Cut {
 	// With whole seconds, an idle link stores one cut a second.
 	c := &Cut{At: cmp.Or(s.reachedAt, s.stored.At).UTC().Truncate(time.Second), Selection: s.selection, Offsets: s.unsynced(found.Commits, ends),
-		Pending: Span{ID: s.writer.part.ID, Writer: s.writer.name, From: s.settled.offset, To: s.writer.end}}
+		Passes: !found.Limits.Reach(found.Reached), Pending: Span{ID: s.writer.part.ID, Writer: s.writer.name, From: s.settled.offset, To: s.writer.end}}
 	for _, part := range s.parts {
 		name := nameOf(part)
 		p := Partition{Topic: part.Topic, ID: part.ID, Number: part.Partition, From: ends[name], Limit: found.Limits[name], End: ends[name], LeftOut: found.LeftOut[name]}

@@ -60,7 +60,6 @@ type Keeper struct {
 	MaxBytes       int64 // replaces the bound of the pending records, unless it is 0
 
 	searching atomic.Bool
-	passed    atomic.Pointer[passedLanes]
 }
 
 // HoldsGroups reports whether committed offsets that were read before the call may be beyond a cut, now or later. Otherwise the

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"time"
 
+	"lockstep/checkpoint"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/kafka"
 	"lockstep/replicator/batch"
@@ -18,18 +18,6 @@ import (
 const maxProbed = 1 << 30
 
 var errNotPlain = errors.New("its lane is stopped, and cuts cannot pass it")
-
-// passedLanes is what a cut has passed, and when its survey began.
-type passedLanes struct {
-	partitions map[cut.Partition]bool
-	at         time.Time
-}
-
-// Passed reports whether a probe has found no transaction in all that a partition had at some time.
-func (k *Keeper) Passed(p cut.Partition, by time.Time) bool {
-	passed := k.passed.Load()
-	return passed != nil && passed.partitions[p] && passed.at.After(by)
-}
 
 func (s Scope) mayPass(p cut.Partition) bool { return s.Stopped[p] && !s.Transactional[p.Topic] }
 
@@ -62,11 +50,16 @@ func (r *reader) checkPlain(h batch.Header, committed bool) error {
 	return nil
 }
 
-// publishPassed tells group sync what a cut has passed.
-func (s *search) publishPassed(found cut.Cut) {
-	passed := &passedLanes{partitions: make(map[cut.Partition]bool), at: s.reachedAt}
-	for p := range s.probes {
-		passed.partitions[p] = found.Reached[p] > found.Limits[p]
+// safeSeeds returns a check that a fetched offset depends on no plain output that is uncopied. That holds for one that no cut has,
+// that group sync or the stored cut has already, or whose group commits in transactions.
+func (s *search) safeSeeds() func(cut.Commit) bool {
+	bases, stored, transactional := s.Bases.All(), make(map[cut.Commit]bool), make(map[string]bool)
+	for _, o := range s.stored.Offsets {
+		stored[cut.Commit{Key: cut.Key{Group: o.Group, Partition: cut.Partition{Topic: o.Topic, Number: o.Partition}}, Offset: o.Offset}] = true
+		transactional[o.Group] = transactional[o.Group] || !o.AtLeast
 	}
-	s.Keeper.passed.Store(passed)
+	return func(c cut.Commit) bool {
+		base, known := bases[c.Group][checkpoint.Key{Topic: c.Topic, Partition: c.Number}]
+		return !s.scope.copies(c.Topic) || c.Offset < 0 || known && base.Source >= c.Offset || transactional[c.Group] || stored[cut.Commit{Key: c.Key, Offset: c.Offset}]
+	}
 }

@@ -85,7 +85,7 @@ func (s *search) read(ctx context.Context) (behind bool, _ error) {
 		e := extent{Topic: part.Topic, ID: part.ID, Number: part.Partition, From: r.next}
 		r.err = s.take(kafka.SkipSilent(ctx), r, f, &e)
 		if _, gaveUp := errors.AsType[giveUpError](r.err); gaveUp && !r.probes || r.err != nil && !s.stored.Promised() {
-			s.blockedBy.stopped = r.probes
+			s.blockedBy.stopped = errors.Is(r.err, errNotPlain)
 			return false, giveUpError{r.err}
 		}
 		if r.err != nil {
@@ -95,9 +95,8 @@ func (s *search) read(ctx context.Context) (behind bool, _ error) {
 			r.retryAt = time.Now().Add(time.Hour)
 		}
 		e.To = r.next
-		more := e.To > e.From && r.next < r.readable
-		behind = behind || more
-		if more && isOffsets(part) {
+		behind = behind || e.To > e.From && r.next < r.readable
+		if isOffsets(part) && len(e.batches) > fetchBytes/2 {
 			s.skimmedAt = time.Now()
 		}
 		if e.To > e.From && !isOffsets(part) && !r.probes {

@@ -165,7 +165,7 @@ func (s *search) finishSurvey(v *survey) error {
 	}
 	if v.wantsGroups {
 		s.hasGroups = slices.ContainsFunc(s.parts, isOffsets) // without that topic, each survey has to find that there are none
-		s.cutter.Seed(v.groups)
+		s.cutter.Seed(v.groups, s.safeSeeds())
 		v.groups = nil
 		for _, p := range xslices.Filter(s.parts, isOffsets) {
 			s.readers[nameOf(p)] = newReader(p, v.Stable[nameOf(p)])
@@ -211,7 +211,6 @@ func (s *search) step(ctx context.Context) error {
 		return s.store(ctx, nil, s.progressAfter(s.stored, ends))
 	}
 	s.reach(found.Reached)
-	s.publishPassed(found)
 	c := s.describe(found, ends)
 	if fault := c.Fault(s.lanes); fault != "" {
 		return giveUp("%s", fault)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/cut"
 	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/kafka"
@@ -34,8 +35,9 @@ func (s *search) waitsFor(ends cut.Offsets) wait {
 	if cause := s.cutter.Cause(); cause != "" {
 		w.text += "; the search last started over when " + cause
 	}
-	if p, ok := s.cutter.MissingInput(ends); ok {
-		return wait{text: "the lane of " + p.String() + " is stopped or behind, and a transaction may have consumed records that it has not copied", stopped: true}
+	if group := s.cutter.Dependent(ends); group != "" {
+		lanes := phrase.List(s.cutter.Passed(ends))
+		return wait{text: "the lane of " + lanes + " is stopped or behind, and group " + group + " may have read or written its uncopied records", stopped: true}
 	}
 	for _, part := range s.parts {
 		p := nameOf(part)
@@ -49,11 +51,12 @@ func (s *search) waitsFor(ends cut.Offsets) wait {
 		case s.scope.Paused[p.Topic]:
 			return wait{text: "topic " + p.Topic + " is paused"}
 		case r != nil && r.err != nil:
-			return wait{text: r.err.Error(), stopped: r.probes}
+			return wait{text: r.err.Error()}
 		case !isOffsets(part) && len(s.surveys) > 0 && s.surveys[len(s.surveys)-1].Stable[p] < awaited[p]:
 			w.open[part] = s.surveys[len(s.surveys)-1].Stable[p]
-		case r == nil:
+		case r == nil || r.probes:
 			w.text = behindText(p)
+			w.stopped = w.stopped || r != nil
 		}
 	}
 	return w

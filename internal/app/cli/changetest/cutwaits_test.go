@@ -80,38 +80,58 @@ func withRecreatedTopic(t *testing.T, test func(w *cutWorld)) {
 
 func TestCuts_PassARecreatedPlainTopic(t *testing.T) {
 	withRecreatedTopic(t, func(w *cutWorld) {
-		for range 2 {
-			w.open(in(debits, "1"), in(credits, "1"))()
-			w.src.use(steady)
+		w.src.use(steady)
+		for _, offset := range []int64{4, 5} {
+			w.open(in(debits, "1"), in(credits, "1"), consumed(steady, offset))()
+			w.src.commit(steady, offset)
 			w.awaitCut()
-			w.await(func() error { return w.copiedTopic(debits) }, func() error { return w.copiedTopic(steady) })
+			w.await(func() error { return w.copiedTopic(debits) })
 			w.restart()
 		}
+		w.awaitCut()
+		w.prints("failover plan dr --transactions all", "groups repeat their work since a lane stopped")
 		w.node.Stop()
 		w.dst.remove(pendingTopic)
 		w.node.Run(w.links)
+		w.awaitSummary("may have read or written")
+		w.open(consumed(steady, 5))()
 		w.awaitCut()
 		w.prints("failover run dr --yes --force", "transactions are whole")
 		w.wantMirrors("0 1 1", "0 1 1")
+		w.wantUnread(1)
+	})
+}
+
+// The stopped lane may have the output of a group whose offset a restart has fetched.
+func TestCuts_PassAStoppedLaneWithoutAPlainGroupsOffsets(t *testing.T) {
+	withRecreatedTopic(t, func(w *cutWorld) {
+		held := w.dst.committed(steady)
+		w.src.use(steady)
+		w.restart()
+		w.awaitSummary("the lane of t.recreated/0 is stopped or behind, and group reads-t.steady may have read or written")
+		w.src.commit(steady, 5)
+		w.src.check(kafkatest.NewClient(w.t, w.source).ProduceSync(w.t.Context(), consumed(steady, 5)).FirstErr())
+		w.awaitCut()
+		w.prints("failover run dr --yes --force", "transactions are whole")
+		if got := w.dst.committed(steady); got != held {
+			w.t.Errorf("the group is at offset %d, want %d", got, held)
+		}
 	})
 }
 
 func TestCuts_WaitForAStoppedLaneThatATransactionUses(t *testing.T) {
-	for says, use := range map[string]*kgo.Record{"may have consumed": consumed(recreated, 2), "it has transactions": in(recreated, "c")} {
+	for says, use := range map[string]*kgo.Record{"may have read": consumed(recreated, 2), "it has transactions": in(recreated, "c")} {
 		t.Run(says, func(t *testing.T) {
 			withRecreatedTopic(t, func(w *cutWorld) {
-				w.src.use(steady)
+				w.open(in(debits, "1"), use, consumed(steady, 3))()
 				w.src.commit(steady, 3)
-				w.await(func() error { return w.copiedTopic(steady) })
-				w.open(in(debits, "1"), use, consumed(steady, 4))()
-				w.src.commit(steady, 4)
 				if use.Topic == cut.OffsetsTopic {
 					w.src.commit(recreated, 2)
 				}
 				wantHeld := func(age float64) {
 					w.awaitCutThat(func(c *model.LinkCut) bool { return strings.Contains(c.HeldBy, says) && c.AgeSeconds > age })
 					w.wantMirrors("0", "0")
-					w.wantUnread(3)
+					w.wantUnread(1)
 				}
 				wantHeld(10)
 				w.restart()
