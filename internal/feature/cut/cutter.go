@@ -162,11 +162,8 @@ func (c *Cutter) Cut(ends Offsets) (_ Cut, ok bool) {
 	maps.Copy(limits, c.firstLeftOut())
 	out := Cut{Limits: limits, Reached: c.withPassed(limits), LeftOut: make(map[Partition][]Range)}
 	c.seedCopied = c.seedCopied || limits.Reach(c.floor.High)
-	if !out.Reached.Reach(c.floor.High) || c.lacksForgotten(ends) || len(c.needPassed(ends)) > 0 {
+	if !out.Reached.Reach(c.floor.High) || c.lacksForgotten(ends) {
 		return Cut{}, false
-	}
-	if !c.seedCopied { // their output may be among the passed records
-		maps.DeleteFunc(c.commits, func(_ Key, stored storedCommit) bool { return stored.seed == seedPlain })
 	}
 	ranges := 0
 	for p, l := range c.logs {
@@ -181,6 +178,12 @@ func (c *Cutter) Cut(ends Offsets) (_ Cut, ok bool) {
 	if ranges > maxRanges {
 		c.Restart(causeTooMany)
 		return Cut{}, false
+	}
+	if len(c.needPassed(ends)) > 0 { // after the trimming, which applies the commits that replace seeded ones
+		return Cut{}, false
+	}
+	if !c.seedCopied { // their output may be among the passed records
+		maps.DeleteFunc(c.commits, func(_ Key, stored storedCommit) bool { return stored.seed == seedPlain })
 	}
 	out.Commits = c.includedCommits()
 	return out, true

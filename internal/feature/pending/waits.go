@@ -35,10 +35,6 @@ func (s *search) waitsFor(ends cut.Offsets) wait {
 	if cause := s.cutter.Cause(); cause != "" {
 		w.text += "; the search last started over when " + cause
 	}
-	if group := s.cutter.Dependent(ends); group != "" {
-		lanes := phrase.List(s.cutter.Passed(ends))
-		return wait{text: "the lane of " + lanes + " is stopped or behind, and group " + group + " may have read or written its uncopied records", stopped: true}
-	}
 	for _, part := range s.parts {
 		p := nameOf(part)
 		if start, ok := undecided[p]; ok {
@@ -58,6 +54,10 @@ func (s *search) waitsFor(ends cut.Offsets) wait {
 			w.text = behindText(p)
 			w.stopped = w.stopped || r != nil
 		}
+	}
+	if group := s.cutter.Dependent(ends); group != "" {
+		lanes := phrase.List(s.cutter.Passed(ends))
+		return wait{text: "the lane of " + lanes + " is stopped or behind, and group " + group + " may have read or written its uncopied records", stopped: true}
 	}
 	return w
 }
