@@ -85,10 +85,16 @@ func (s *Standby) doubtAbout(c *pending.Cut, p *Picture) string {
 			return "an unplanned wave has ended the copy of " + topic
 		}
 	}
+	covered := make(map[string]int32) // partitions by topic
+	for _, part := range c.Partitions {
+		covered[part.Topic]++
+	}
 	for i := range p.Lanes {
 		switch l := &p.Lanes[i]; {
 		case l.Moved || !selects(l.Topic):
-		case slices.Contains(c.Ignored, l.Topic) && (transactional[l.Topic] || !l.deleted()):
+		case slices.Contains(c.Ignored, l.Topic) && transactional[l.Topic] && covered[l.Topic] > 0 && l.Partition >= covered[l.Topic]:
+			return "the cut does not cover " + l.name() + ", which the recreated topic lacks"
+		case slices.Contains(c.Ignored, l.Topic) && covered[l.Topic] == 0 && (transactional[l.Topic] || !l.deleted()):
 			return "the cut does not cover " + l.Topic + ", which the source no longer shows; if that is right, exclude the topic or delete its mirror"
 		case !transactional[l.Topic]:
 		case l.Err != nil && !replicator.Ended(l.State) || l.Seen.Reason == model.ReasonDiverged:

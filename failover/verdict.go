@@ -79,18 +79,20 @@ func (v *verdict) forceAdvice(before string) model.Advice {
 }
 
 // command returns a failover command with the options that decide what it fails over, and how.
-func (v *verdict) command(u model.Usage) model.Command {
+func (v *verdict) command(u model.Usage) model.Command { return v.commandWith(u, v.options) }
+
+func (v *verdict) commandWith(u model.Usage, o model.FailoverOptions) model.Command {
 	var flags []string
-	for _, topic := range v.options.Topics {
+	for _, topic := range o.Topics {
 		flags = append(flags, "--topics", topic)
 	}
-	if v.options.Transactions != "" {
-		flags = append(flags, "--transactions", v.options.Transactions)
+	if o.Transactions != "" {
+		flags = append(flags, "--transactions", o.Transactions)
 	}
-	if v.options.Planned && v.Source == nil {
+	if o.Planned && v.Source == nil {
 		flags = append(flags, "--planned")
-		if v.options.Fence != "" {
-			flags = append(flags, "--fence="+v.options.Fence)
+		if o.Fence != "" {
+			flags = append(flags, "--fence="+o.Fence)
 		}
 	}
 	return u.With(v.link, strings.Join(flags, " "))

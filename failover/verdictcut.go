@@ -134,16 +134,21 @@ func (v *verdict) holderAdvice() model.Advice {
 // cutChoices returns the commands that are not refused because of the cut, and where each ends.
 func (v *verdict) cutChoices(c *model.LinkCut) model.Advice {
 	const atLast = "to end at the last pending record, which can split transactions and makes applications write those after the cut again: "
-	all := model.CmdFailover.With(v.link, "--transactions all").In("or, "+atLast, "")
+	with := func(u model.Usage, transactions string) model.Command {
+		o := v.options
+		o.Transactions = transactions
+		return v.commandWith(u, o)
+	}
+	all := with(model.CmdFailover, config.TransactionsAll).In("or, "+atLast, "")
 	switch {
 	case v.cut.fault != "":
 		return model.Say("omit --transactions whole to end at the last pending record, which can split transactions; the run then exits with 5")
 	case !v.costly(c):
 		return model.Say("omit --transactions whole to end at the cut all the same; the run then exits with 5")
 	case c.Whole:
-		return model.CmdFailover.With(v.link, "--transactions whole").In("to end at the cut, without those records: ", "").And(all)
+		return with(model.CmdFailover, config.TransactionsWhole).In("to end at the cut, without those records: ", "").And(all)
 	}
-	return model.CmdForce.With(v.link, "").In("to end at the cut, although it is old and not whole: ", "").And(all)
+	return with(model.CmdForce, "").In("to end at the cut, although it is old and not whole: ", "").And(all)
 }
 
 // costly reports whether the cut leaves out so much that a run needs a decision.
@@ -174,7 +179,7 @@ func (v *verdict) checkCutAge(c *model.LinkCut) {
 		if v.Source == nil {
 			e.Remedy = e.Remedy.Or(model.Say("end what holds the cut back"))
 		}
-		e.Remedy = e.Remedy.And(v.cutChoices(c).Prefixed("in a failover, "))
+		e.Remedy = e.Remedy.And(v.cutChoices(c).Prefixed("if you must fail over now, "))
 	}
 	v.Add(e)
 }

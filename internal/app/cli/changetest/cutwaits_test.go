@@ -206,3 +206,28 @@ func TestCuts_EachChoiceOfARefusalEndsWhereItSays(t *testing.T) {
 		})
 	}
 }
+
+func TestCuts_ATopicThatIsRecreatedWithFewerPartitions(t *testing.T) {
+	for name, want := range map[string]string{"plain": "", "transactional": "the cut does not cover t.recreated/1, which the recreated topic lacks"} {
+		t.Run(name, func(t *testing.T) {
+			withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+				w.src.create(recreated, 2)
+				w.src.use(recreated)
+				if want != "" {
+					w.open(in(recreated, "0"))()
+				}
+				w.await(w.copied)
+				w.src.remove(recreated)
+				w.src.create(recreated, 1)
+				w.awaitCause("recreated")
+				for _, accept := range []bool{false, true} {
+					if accept {
+						w.must("topics", "accept", "dr:"+recreated, "--yes")
+					}
+					w.awaitAnyCut()
+					w.awaitCutThat(func(c *model.LinkCut) bool { return c.Whole == (want == "") && (accept || strings.HasPrefix(c.NotWhole, want)) })
+				}
+			})
+		})
+	}
+}
