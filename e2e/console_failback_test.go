@@ -132,3 +132,21 @@ func (b *browser) completesRun() {
 		return strings.Contains(b.text("#run"), "It is complete."), b.text("main")
 	})
 }
+
+func TestConsole_ChoosesARebuildAfterACut(t *testing.T) {
+	kafkatest.Long(t)
+	a := newAccounts(t)
+	s := newService(t, a.link()).start()
+	release := a.interleave(s)
+	a.wantWhole(s, s.command("failover", "run", s.link(), "--yes"))
+	release()
+	b := newBrowser(t, "http://"+s.conf.listen, "")
+	act(b, chromedp.Navigate(b.origin+"/"))
+	b.shows(".cause", "no standby")
+	b.click("link", "Plan failback")
+	b.shows("#plan", "Is this failback safe? Yes")
+	b.fill("textbox", s.confirmLabel(), s.link())
+	b.click("button", "Fail back")
+	b.completesRun()
+	b.shows("#run", `Choice "rebuild"`)
+}
