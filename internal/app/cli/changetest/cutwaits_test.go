@@ -225,7 +225,9 @@ func TestCuts_ATopicThatIsRecreatedWithFewerPartitions(t *testing.T) {
 						w.must("topics", "accept", "dr:"+recreated, "--yes")
 					}
 					w.awaitAnyCut()
-					w.awaitCutThat(func(c *model.LinkCut) bool { return c.Whole == (want == "") && (accept || strings.HasPrefix(c.NotWhole, want)) })
+					w.awaitCutThat(func(c *model.LinkCut) bool {
+						return c.Whole == (want == "") && (accept || strings.HasPrefix(c.NotWhole, want))
+					})
 				}
 			})
 		})
