@@ -121,14 +121,14 @@ func TestCutAdvice_WhileTheSourceIsDown(t *testing.T) {
 	})
 }
 
-// lockConfigs has the source reject changes of a topic's configs.
+// lockConfigs has the source reject the requests that change only the configs of a topic.
 func (w *cutWorld) lockConfigs(topic string) {
 	w.source.ControlKey(int16(kmsg.IncrementalAlterConfigs), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		w.source.KeepControl()
 		req := r.(*kmsg.IncrementalAlterConfigsRequest)
 		resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 		resp.Resources = []kmsg.IncrementalAlterConfigsResponseResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ErrorCode: kerr.PolicyViolation.Code}}
-		return resp, nil, req.Resources[0].ResourceName == topic
+		return resp, nil, len(req.Resources) == 1 && req.Resources[0].ResourceName == topic
 	})
 }
 
