@@ -84,16 +84,27 @@ func clientCredentials(server *kafkatest.TokenServer) *config.SASL {
 type tokenBroker struct {
 	mu            sync.Mutex
 	last, revoked string
+	untaken       []string
 }
 
 func (b *tokenBroker) check(message []byte) ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.last = string(message)
+	b.untaken = append(b.untaken, b.last)
 	if b.last == b.revoked {
 		return nil, io.ErrNoProgress
 	}
 	return nil, nil
+}
+
+// takeMessages returns those since the last call. A closed client's login may arrive among those of the next one.
+func (b *tokenBroker) takeMessages() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	taken := strings.Join(b.untaken, "\n")
+	b.untaken = nil
+	return taken
 }
 
 func (b *tokenBroker) lastMessage() string {
@@ -148,8 +159,9 @@ func TestOAuth_TokenFileIsReadForEachLogin(t *testing.T) {
 	first, second := kafkatest.Token("a", "", time.Hour), kafkatest.Token("b", "", time.Hour)
 	for _, step := range []struct{ content, sent string }{{first + "\r\n", first}, {"", first}, {second, second}} {
 		write(t, dir, "token", []byte(step.content))
-		if err := logIn(t, c); err != nil || !strings.Contains(broker.lastMessage(), step.sent+"\x01") {
-			t.Errorf("with %q in the file: %v, and the broker got %q", step.content, err, broker.lastMessage())
+		err := logIn(t, c)
+		if got := broker.takeMessages(); err != nil || !strings.Contains(got, step.sent+"\x01") {
+			t.Errorf("with %q in the file: %v, and the broker got %q", step.content, err, got)
 		}
 	}
 }
