@@ -78,6 +78,8 @@ func (b *Bucket) attempt(ctx context.Context, progress func(), do func(ctx conte
 		return ctx.Err()
 	case errors.Is(err, context.Canceled):
 		return fmt.Errorf("%w: no response for %s", errUnreachable, b.timeout)
+	case full(err):
+		return fmt.Errorf("%w: %w", ErrFull, err)
 	}
 	return err
 }

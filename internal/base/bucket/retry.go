@@ -21,7 +21,7 @@ func (b *Bucket) retryFor(err error) time.Duration {
 	switch {
 	case response.throttled():
 		return b.timeout / 2
-	case !response.temporary() && !lostConnection(err):
+	case response.full(), !response.temporary() && !lostConnection(err):
 		return 0
 	case !b.responded.Load() && errors.Is(err, errUnreachable): // the URL may be wrong
 		return 0

@@ -43,6 +43,8 @@ func explainResponse(e statusError) error {
 		return errNoBucket
 	case e.code == "InvalidObjectState":
 		return errors.New("it is in cold storage (InvalidObjectState)")
+	case e.full(): // Ceph's has status 403
+		return e
 	case e.status == http.StatusPreconditionFailed:
 		return ErrExists
 	case e.status == http.StatusForbidden || e.status == http.StatusUnauthorized:
