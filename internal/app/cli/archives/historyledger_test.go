@@ -1,0 +1,184 @@
+package archives_test
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// ledger is the test's own record of the source and of each commit. It uses no product code.
+type ledger struct {
+	keepFor time.Duration
+	source  map[string]sourceTopic
+	commits []ledgerCommit // from number 1
+	// keptFrom is the earliest time that can be restored. The writer chooses it, within the limits of checkWindow.
+	keptFrom time.Time
+
+	lastTopic, lastRecord int
+}
+
+// sourceTopic is a topic at one moment. Its slices are never changed in place, so commits share them.
+type sourceTopic struct {
+	id         int // a recreated topic has another
+	partitions [2]sourcePartition
+	restored   bool
+	unfinished *drawnRestore // the interrupted restore that writes it
+}
+
+type sourcePartition struct {
+	start, end int64
+	records    []sourceRecord
+}
+
+// sourceRecord has a value that no other produced record has. A restore writes it again.
+type sourceRecord struct {
+	offset int64
+	value  string
+}
+
+// topicValues has the values of each partition, in their order.
+type topicValues [2][]string
+
+func (t sourceTopic) values() (values topicValues) {
+	for p, partition := range t.partitions {
+		for _, r := range partition.records {
+			values[p] = append(values[p], r.value)
+		}
+	}
+	return values
+}
+
+// selection has topics' names, or ".*".
+type selection struct{ include, exclude []string }
+
+func (s selection) selects(topic string) bool {
+	return (slices.Contains(s.include, ".*") || slices.Contains(s.include, topic)) && !slices.Contains(s.exclude, topic)
+}
+
+func (s selection) equal(other selection) bool {
+	return slices.Equal(s.include, other.include) && slices.Equal(s.exclude, other.exclude)
+}
+
+type ledgerCommit struct {
+	number    int
+	time      time.Time
+	selection selection
+	source    map[string]sourceTopic // also those that are not selected
+}
+
+// topics returns the topics that the commit holds, sorted.
+func (c ledgerCommit) topics() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.source)), func(name string) bool { return !c.selection.selects(name) })
+}
+
+func (c ledgerCommit) holds(topic string, id int) bool {
+	return c.selection.selects(topic) && c.source[topic].id == id
+}
+
+func (c ledgerCommit) at() string { return c.time.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+func (l *ledger) newest() ledgerCommit { return l.commits[len(l.commits)-1] }
+
+// kept returns the commits that have not expired.
+func (l *ledger) kept() []ledgerCommit {
+	return slices.DeleteFunc(slices.Clone(l.commits), func(c ledgerCommit) bool { return c.time.Before(l.keptFrom) })
+}
+
+// ledgerRow is a topic's stretch of commits.
+type ledgerRow struct {
+	topic            string
+	commits          []ledgerCommit
+	beganBy, endedBy string
+}
+
+func (r ledgerRow) first() ledgerCommit { return r.commits[0] }
+func (r ledgerRow) last() ledgerCommit  { return r.commits[len(r.commits)-1] }
+func (r ledgerRow) id() int             { return r.first().source[r.topic].id }
+
+// rows returns all that were ever written, by topic and then by time.
+func (l *ledger) rows() (rows []ledgerRow) {
+	for _, topic := range historyTopics {
+		for i := 0; i < len(l.commits); {
+			id, from := l.commits[i].source[topic].id, i
+			for i < len(l.commits) && id != 0 && l.commits[i].holds(topic, id) {
+				i++
+			}
+			if i == from {
+				i++
+				continue
+			}
+			rows = append(rows, ledgerRow{topic, l.commits[from:i], l.whyBegan(topic, from), l.whyEnded(topic, i)})
+		}
+	}
+	return rows
+}
+
+// whyBegan is given the index of a row's first commit.
+func (l *ledger) whyBegan(topic string, i int) string {
+	switch c := l.commits[i]; {
+	case c.source[topic].restored:
+		return "restored"
+	case i > 0 && l.commits[i-1].selection.equal(c.selection):
+		return "created"
+	}
+	return "selected"
+}
+
+// whyEnded is given the index of the commit after a row's last.
+func (l *ledger) whyEnded(topic string, i int) string {
+	switch {
+	case i == len(l.commits):
+		return ""
+	case l.commits[i].source[topic].id == l.commits[i-1].source[topic].id:
+		return "unselected"
+	}
+	return "deleted"
+}
+
+// keptRows returns the rows that have not expired.
+func (l *ledger) keptRows() []ledgerRow {
+	return slices.DeleteFunc(l.rows(), func(r ledgerRow) bool { return r.last().time.Before(l.keptFrom) })
+}
+
+// rowAt returns the row of a topic that a commit holds.
+func (l *ledger) rowAt(topic string, c ledgerCommit) ledgerRow {
+	rows := l.rows()
+	return rows[slices.IndexFunc(rows, func(r ledgerRow) bool {
+		return r.topic == topic && r.first().number <= c.number && c.number <= r.last().number
+	})]
+}
+
+// gaps reports whether the source deleted offsets of the row before they were archived, and whether that has not expired.
+func (l *ledger) gaps(r ledgerRow) (ever, kept bool) {
+	for i, c := range r.commits[1:] {
+		for p, now := range c.source[r.topic].partitions {
+			if now.start > r.commits[i].source[r.topic].partitions[p].end {
+				ever = true
+				kept = kept || !c.time.Before(l.keptFrom)
+			}
+		}
+	}
+	return ever, kept
+}
+
+// placedValue is a value in a topic's partition.
+type placedValue struct {
+	topic     string
+	partition int
+	value     string
+}
+
+// valuesOf returns what any of the commits holds.
+func valuesOf(commits []ledgerCommit) map[placedValue]bool {
+	values := make(map[placedValue]bool)
+	for _, c := range commits {
+		for _, topic := range c.topics() {
+			for p, partition := range c.source[topic].values() {
+				for _, value := range partition {
+					values[placedValue{topic, p, value}] = true
+				}
+			}
+		}
+	}
+	return values
+}
