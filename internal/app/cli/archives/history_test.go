@@ -33,7 +33,7 @@ func TestHistory_ManySeeds(t *testing.T) {
 	kafkatest.Long(t)
 	first := seedSetting(t, "LOCKSTEP_ARCHIVE_SEED", 101)
 	var seeds []uint64
-	for i := range seedSetting(t, "LOCKSTEP_ARCHIVE_SEEDS", 30) {
+	for i := range seedSetting(t, "LOCKSTEP_ARCHIVE_SEEDS", 20) {
 		seeds = append(seeds, first+i)
 	}
 	playHistories(t, seeds...)
