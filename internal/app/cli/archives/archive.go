@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
-	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
@@ -31,8 +30,10 @@ func Command(e *command.Env) *cobra.Command {
 		Use:   "archive",
 		Short: "List, check, repair, export and serve a backup in an object store",
 		Long: `List, check, repair, export and serve a backup in an object store. lockstep run writes the
-archives of its configuration. All commands but repair need only the URL and the key.`,
+archives of its configuration. ARCHIVE is the name of one of them, or a URL or directory with --key.
+Only repair needs a configuration.`,
 		Example: `  lockstep archive keygen vault.key
+  lockstep archive list vault
   lockstep archive list s3://bucket/kafka --key vault.key`,
 	}
 	cmd.AddCommand(a.keygenCommand(), a.listCommand(), a.checkCommand(), a.repairCommand(), a.exportCommand(), a.serveCommand())
@@ -72,55 +73,6 @@ func (a app) keygenCommand() *cobra.Command {
 			return nil
 		},
 	}
-}
-
-// reading gives cmd the argument URL and the flag --key, and runs it with that archive.
-func (a app) reading(cmd *cobra.Command, run func(cmd *cobra.Command, from *archive.Archive) error) *cobra.Command {
-	keyFile := cmd.Flags().String("key", "", "`file` with the archive's key; none for encryption: none")
-	cmd.Args = cobra.ExactArgs(1)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if args[0] == "" {
-			return ui.Usage(errors.New("the URL is empty"))
-		}
-		if err := config.CheckStore(args[0]); err != nil {
-			return ui.Usage(err)
-		}
-		if err := a.CheckPath("the location", input.StoreDirectory(args[0])); err != nil {
-			return err
-		}
-		key, err := input.Await(cmd.Context(), func() (archive.Key, error) { return readKey(*keyFile) })
-		if err != nil {
-			return ui.Usage(err)
-		}
-		from, err := archive.Open(cmd.Context(), args[0], key)
-		if err != nil {
-			return err
-		}
-		defer from.Close()
-		if err = run(cmd, from); errors.Is(err, archive.ErrKey) {
-			err = fmt.Errorf("%w; check --key", err)
-		}
-		return err
-	}
-	return cmd
-}
-
-func readKey(file string) (key archive.Key, err error) {
-	if file == "" {
-		return key, nil
-	}
-	if input.HasPrivateKey(file) {
-		return key, errors.New("--key takes the name of a file, not the key itself")
-	}
-	name := strings.TrimPrefix(file, "file:")
-	text, err := input.ReadFile(name, input.MaxSecret)
-	if err == nil {
-		key, err = archive.ParseKey(text)
-	}
-	if err != nil {
-		return key, fmt.Errorf("--key %s: %w", file, input.Explain(name, input.Cause(err)))
-	}
-	return key, nil
 }
 
 // rejectEmpty keeps an empty shell variable from selecting or unmasking everything.

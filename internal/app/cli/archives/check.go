@@ -19,12 +19,12 @@ import (
 
 func (a app) checkCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "check URL",
+		Use:   "check ARCHIVE",
 		Short: "Find missing, changed or swapped objects",
 		Long: `Follow the hashes of all commits, compare the sizes of the objects with them, and try to read each
 object. Only --read-data finds records that were changed without changing a size. The exit code is 1
 if an object is damaged, and 5 if the newest commit needs objects that the key does not open.`,
-		Example: `  lockstep archive check s3://bucket/kafka --key vault.key --read-data
+		Example: `  lockstep archive check vault --read-data
   lockstep archive check s3://bucket/kafka --key vault.key --read-data --share 3/7`,
 	}
 	readData := cmd.Flags().Bool("read-data", false, "also download, decrypt and check every batch")

@@ -29,13 +29,13 @@ type exportFlags struct {
 
 func (a app) exportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "export URL --into PLACE",
+		Use:   "export ARCHIVE --into PLACE",
 		Short: "Write records as Parquet or JSON Lines, by topic and day",
 		Long: `Write records to PLACE/topic=NAME/day=DATE/, unencrypted. Records that PLACE already has are not
 written again, so the same command resumes or extends an export. --from and --to each take a time,
 a relative time such as -6h, or a day: yesterday, today or 2026-01-31. --to includes its day.
 The exit code is 5 if the archive lacks records of the period.`,
-		Example: `  lockstep archive export s3://bucket/kafka --key vault.key --into lake
+		Example: `  lockstep archive export vault --into lake
   lockstep archive export /mnt/vault --key vault.key --into s3://lake/kafka --to yesterday`,
 	}
 	e := exportFlags{period: command.PeriodFlags{Start: "the oldest record", End: "the newest commit"}}

@@ -44,11 +44,12 @@ type listedTopic struct {
 
 func (a app) listCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "list URL",
+		Use:   "list ARCHIVE",
 		Short: "Show the topics, the times that can be restored, and gaps",
 		Long: `Show the topics, the times that can be restored, and gaps. A topic's row ends when it is deleted,
 excluded, recreated or truncated; it can still be restored to a time from FROM to UNTIL.`,
-		Example: `  lockstep archive list s3://bucket/kafka --key vault.key`,
+		Example: `  lockstep archive list vault
+  lockstep archive list s3://bucket/kafka --key vault.key`,
 	}
 	atFlag := cmd.Flags().String("at", "", "show the archive as it was at this `time`, such as -2h (default: the newest commit)")
 	return a.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {

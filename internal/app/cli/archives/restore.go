@@ -41,14 +41,15 @@ type restoreFlags struct {
 // RestoreCommand returns lockstep restore.
 func RestoreCommand(e *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "restore URL --to CLUSTER",
+		Use:   "restore ARCHIVE --to CLUSTER",
 		Short: "Restore topics and groups from an archive, as they were at a time",
 		Long: `Print the plan, prompt, import the schemas, copy the records, verify them, and put back committed
-offsets and topic configs. Neither the source nor a running service is needed, and the same command
-resumes an interrupted restore. Exit codes: 0 complete; 3 refused, as for a topic that has other
+offsets and topic configs. ARCHIVE is a name in the configuration, or a URL or directory with --key.
+Neither the source nor a running service is needed. The same command resumes an interrupted restore,
+and only checks one that has ended. Exit codes: 0 complete; 3 refused, as for a topic that has other
 records or a schema id that is taken; 5 incomplete.`,
 		Example: `  lockstep restore s3://bucket/kafka --key vault.key --to backup
-  lockstep restore /mnt/vault --key vault.key --to primary --at -2h --topics orders
+  lockstep restore vault --to primary --at -2h --topics orders
   lockstep restore /mnt/vault --key vault.key --to staging --rules staging`,
 	}
 	r := restoreFlags{consent: ui.Consent{Timeout: restoreTimeout}}
@@ -171,7 +172,7 @@ func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 			return ui.Usage(fmt.Errorf("--at: %w", err))
 		}
 	}
-	load := sync.OnceValues(func() (*config.Config, error) { return a.LoadClusters(cmd) }) // it may come from a pipe
+	load := func() (*config.Config, error) { return a.LoadPartly(cmd) }
 	o.Target, err = restoreTarget(f.to, load)
 	if err != nil {
 		return err
@@ -231,7 +232,7 @@ func restoreTarget(to string, load func() (*config.Config, error)) (config.Clust
 		return plainCluster("--to", to)
 	}
 	cfg, err := load()
-	if err != nil {
+	if err := onlyFaults(err, func(key string) bool { return concernsCluster(cfg, to, key) }); err != nil {
 		return config.Cluster{}, err
 	}
 	c, ok := cfg.Clusters[to]

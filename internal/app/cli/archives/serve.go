@@ -44,12 +44,12 @@ type served struct {
 
 func (a app) serveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "serve URL",
+		Use:   "serve ARCHIVE",
 		Short: "Let consumers on this machine read an archive as a Kafka cluster",
 		Long: `Serve the topics as they were at a time, as a read-only Kafka broker, until interrupted. Consumers
 must use assign(), and cannot commit offsets. There is no login: every user of this machine can read
 the records, and --listen takes only a loopback address.`,
-		Example: `  lockstep archive serve s3://bucket/kafka --key vault.key
+		Example: `  lockstep archive serve vault
   lockstep archive serve /mnt/vault --key vault.key --at -2h --topics orders`,
 	}
 	var s serveFlags

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -44,6 +45,7 @@ type Env struct {
 
 	loaded    *config.Config // a pipe given as -c can be read only once
 	loadedFor *cobra.Command
+	partly    *partlyLoaded
 	token     string // of TokenFile, which may be a pipe too
 }
 
@@ -66,6 +68,23 @@ func (e *Env) LoadAsService(cmd *cobra.Command) (*config.Config, error) {
 // LoadClusters is Load for a command that needs neither links nor archives.
 func (e *Env) LoadClusters(cmd *cobra.Command) (*config.Config, error) {
 	return e.load(cmd, func(s *config.Source) { s.Client, s.ClustersOnly = true, true })
+}
+
+// LoadPartly is LoadClusters for a command that needs only some keys. Beside an error it returns what could be read, never nil.
+// The configuration is read once, since it may come from a pipe.
+func (e *Env) LoadPartly(cmd *cobra.Command) (*config.Config, error) {
+	if e.partly == nil || e.partly.cmd != cmd {
+		cfg, err := e.load(cmd, func(s *config.Source) { s.Client, s.ClustersOnly, s.Partly = true, true, true })
+		e.partly = &partlyLoaded{cmd, cmp.Or(cfg, &config.Config{}), err}
+		e.loaded = nil // Load must not return one with faults
+	}
+	return e.partly.cfg, e.partly.err
+}
+
+type partlyLoaded struct {
+	cmd *cobra.Command
+	cfg *config.Config
+	err error
 }
 
 func (e *Env) load(cmd *cobra.Command, adjust func(*config.Source)) (*config.Config, error) {
