@@ -157,12 +157,19 @@ func (l *loader) checkArchives() {
 	}
 }
 
+// keepForIntervals is the shortest keep_for in intervals.
+const keepForIntervals = 360
+
+// MinKeepFor returns the shortest keep_for that the archive can have.
+func (a Archive) MinKeepFor() time.Duration {
+	return min(keepForIntervals*time.Duration(a.Every), 24*time.Hour)
+}
+
 // checkKeepFor rejects a time so short that it is probably a mistake, such as 6m for six months.
 func (l *loader) checkKeepFor(at path, a Archive) {
-	const intervals = 360
-	least := min(intervals*time.Duration(a.Every), 24*time.Hour)
+	least := a.MinKeepFor()
 	if key := at.add("keep_for"); l.ok(key) && l.ok(at.add("every")) && a.KeepFor > 0 && time.Duration(a.KeepFor) < least {
-		l.reject(key, "is too short (m is minutes, d is days)", fmt.Sprintf("0, or at least %s (the shorter of one day and %d times every)", least, intervals))
+		l.reject(key, "is too short (m is minutes, d is days)", fmt.Sprintf("0, or at least %s (the shorter of one day and %d times every)", least, keepForIntervals))
 	}
 }
 

@@ -80,7 +80,7 @@ func (w *Writer) expire(ctx context.Context) (more bool) {
 
 // planExpiry returns the window that keeps every time within keep_for restorable, and the state after half of keep_for if runs need
 // its commits. It counts from the newest complete commit, so an archive that falls behind keeps its complete times.
-func (a *Archive) planExpiry(ctx context.Context, s *State) (w Window, aging *State, _ error) {
+func (a *Archive) planExpiry(ctx context.Context, s *State) (_ Window, aging *State, _ error) {
 	if s.settledTime().IsZero() {
 		return s.Kept, nil, nil
 	}
@@ -88,14 +88,18 @@ func (a *Archive) planExpiry(ctx context.Context, s *State) (w Window, aging *St
 	if err != nil {
 		return s.Kept, nil, err
 	}
-	states = s.Kept.states(states)
+	return s.planAmong(ctx, s.Kept.states(states), a.storedState)
+}
+
+// planAmong is planExpiry for the states with which a window can begin, from that of the present one on.
+func (s *State) planAmong(ctx context.Context, states []int64, load stateLoader) (_ Window, aging *State, err error) {
 	// upTo returns the states before the first that meets a condition, and the last of them. That is nil for the window's oldest.
 	upTo := func(states []int64, ends func(*State) bool) ([]int64, *State, error) {
-		before, err := a.searchStates(ctx, states, func(earlier *State) bool { return earlier.Number >= s.Number || ends(earlier) })
+		before, err := searchStates(ctx, states, load, func(earlier *State) bool { return earlier.Number >= s.Number || ends(earlier) })
 		if err != nil || len(before) == 1 {
 			return states[:1], nil, err
 		}
-		last, err := a.storedState(ctx, before[len(before)-1])
+		last, err := load(ctx, before[len(before)-1])
 		if err != nil {
 			return states[:1], nil, err
 		}
@@ -129,10 +133,9 @@ func (a *Archive) deleteExpired(ctx context.Context, w Window, limit time.Durati
 	var began time.Time
 	remove := func() error {
 		began = cmp.Or(began, time.Now())
-		errs := make([]error, len(names))
-		parallel.For(len(names), blocksAtOnce, func(i int) { errs[i] = a.bucket.Delete(ctx, names[i]) })
+		err := a.deleteObjects(ctx, names)
 		names = names[:0]
-		return cmp.Or(errs...)
+		return err
 	}
 	for _, folder := range []string{commitFolder, patchFolder, packFolder, stateFolder} {
 		for o, err := range a.bucket.List(ctx, folder, "") {
@@ -155,6 +158,12 @@ func (a *Archive) deleteExpired(ctx context.Context, w Window, limit time.Durati
 		}
 	}
 	return true, nil
+}
+
+func (a *Archive) deleteObjects(ctx context.Context, names []string) error {
+	errs := make([]error, len(names))
+	parallel.For(len(names), blocksAtOnce, func(i int) { errs[i] = a.bucket.Delete(ctx, names[i]) })
+	return cmp.Or(errs...)
 }
 
 // expiryError says why expiry does not advance, or is empty.

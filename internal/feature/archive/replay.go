@@ -93,7 +93,7 @@ func (a *Archive) stateAt(ctx context.Context, t timeline, states []int64, at ti
 // stateIn returns the state of a time among the commits from first to last.
 func (a *Archive) stateIn(ctx context.Context, t timeline, states []int64, first, last int64, at time.Time) (_ *State, err error) {
 	if !at.IsZero() {
-		states, err = a.searchStates(ctx, states, func(s *State) bool {
+		states, err = searchStates(ctx, states, a.storedState, func(s *State) bool {
 			later := s.Number > last || s.Number >= first && s.Time.After(at)
 			if later { // the commit after it shows whether its time is in order
 				last = min(last, s.Number+1)

@@ -162,12 +162,15 @@ func (a *Archive) lastClosed(ctx context.Context, after, newest int64) (last int
 	return int64(first - 1), why, err
 }
 
+// stateLoader returns the state of a number.
+type stateLoader func(ctx context.Context, number int64) (*State, error)
+
 // searchStates returns the states before the first usable one that meets a condition. The last of them is usable, or is the first.
-func (a *Archive) searchStates(ctx context.Context, states []int64, meets func(*State) bool) ([]int64, error) {
+func searchStates(ctx context.Context, states []int64, load stateLoader, meets func(*State) bool) ([]int64, error) {
 	end := len(states) // the states from here on meet it, or are unusable
 	n, err := search(1, len(states), func(from int) (bool, error) {
 		for _, number := range states[from:end] {
-			s, err := a.storedState(ctx, number)
+			s, err := load(ctx, number)
 			if Unusable(err) {
 				continue
 			}

@@ -43,10 +43,12 @@ type Writer struct {
 	source   *source
 	registry registry
 
-	archive    *Archive  // nil until the store has passed its probe
+	archive    *Archive // nil until the store has passed its probe, or was too full for it
+	probed     bool
 	state      *State    // nil until it is read
 	otherWrote time.Time // when a commit of another writer was last seen
 	expiry     expiry
+	room       room
 	backlog    bool                 // the last step left work
 	again      map[RunID]copyReason // changes to Head.Again for the next commit
 	repairs    bool
@@ -105,6 +107,10 @@ func (w *Writer) Validate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return w.checkCluster(ctx, s)
+}
+
+func (w *Writer) checkCluster(ctx context.Context, s *State) error {
 	id, err := w.source.cluster.ID(ctx)
 	if err != nil {
 		return err
@@ -169,7 +175,8 @@ func (w *Writer) close() {
 	if w.archive != nil {
 		_ = w.archive.Close() // every write has returned
 	}
-	w.archive, w.state, w.expiry = nil, nil, expiry{}
+	w.archive, w.state, w.probed = nil, nil, false
+	w.expiry, w.room = expiry{}, room{}
 }
 
 func (w *Writer) standsBy() bool { return !w.otherWrote.IsZero() }
@@ -180,8 +187,8 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 		err = w.follow(ctx)
 	}
 	if err == nil && !w.standsBy() {
-		if backlog, err = w.write(ctx); errors.Is(err, bucket.ErrExists) {
-			w.otherWrote, w.expiry = time.Now(), expiry{}
+		if backlog, err = w.writeWithRoom(ctx); errors.Is(err, bucket.ErrExists) {
+			w.otherWrote, w.expiry, w.room = time.Now(), expiry{}, room{}
 			w.source.forget()
 			w.registry.watcher.Reset()
 			err = w.follow(ctx)
@@ -216,12 +223,9 @@ func (w *Writer) open(ctx context.Context) error {
 			err = w.mayBegin() // before the probe writes under a mount point
 		}
 		if err == nil {
-			err = b.Probe(ctx)
+			err = w.probe(ctx, b)
 		}
-		if errors.Is(err, bucket.ErrUnsafe) {
-			err = model.Refused(err)
-		}
-		if err != nil {
+		if err != nil && !errors.Is(err, bucket.ErrFull) {
 			return errors.Join(err, b.Close())
 		}
 		w.archive = a
@@ -231,6 +235,19 @@ func (w *Writer) open(ctx context.Context) error {
 		return nil
 	}
 	return w.load(ctx)
+}
+
+// probe tests the store's conditional writes, on which every commit relies, unless they have passed.
+func (w *Writer) probe(ctx context.Context, b *bucket.Bucket) error {
+	if w.probed {
+		return nil
+	}
+	err := b.Probe(ctx)
+	w.probed = err == nil
+	if errors.Is(err, bucket.ErrUnsafe) {
+		return model.Refused(err)
+	}
+	return err
 }
 
 func (w *Writer) load(ctx context.Context) error {
@@ -292,7 +309,12 @@ func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err
 	r.commit.Keys, r.commit.ByRepair = w.key.names, w.repairs
 	r.markCopies(w.again)
 	blocks, err := r.read(ctx, w.archive, withCopies, w.cutPatience(!withCopies))
+	w.room.need = r.neededBytes()
+	if err == nil {
+		err = w.probe(ctx, w.archive.bucket)
+	}
 	if err != nil {
+		w.dropPacks(ctx, r.commit, err)
 		return false, err
 	}
 	w.registry.read(ctx, r)
@@ -300,20 +322,11 @@ func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err
 	if loss := w.state.loss; loss != nil && (loss.unnamed || w.state.Time.IsZero()) {
 		c.Gaps = append(c.Gaps, Gap{Reason: GapUnnamed, Ranges: 1, At: c.Time})
 	}
-	if err := w.archive.create(ctx, c, blocks); err != nil {
+	if err := w.extend(ctx, c, blocks); err != nil {
 		return false, err
 	}
-	// A state spares later times from this commit, whose loss would hide whole topics, and lets new keys read the archive.
-	w.stateDue = w.stateDue || w.state.loss != nil || !slices.Equal(c.Keys, w.state.Keys) || c.Time.Before(w.state.Time) || len(c.Runs) > 0 && w.newRuns.Allow()
-	w.state.loss = nil
+	w.room.need = 0
 	clear(w.again)
-	if err := w.state.apply(c); err != nil {
-		w.state = nil
-		return false, err
-	}
-	if n := len(c.SetBack); n > 0 && c.SetBack[n-1].Commit == c.Number {
-		w.log.Warn("some commits have wrong times; check the clocks", "detail", c.SetBack[n-1].String())
-	}
 	if c.Number == 1 {
 		w.log.Warn("the store had no archive, so a new one begins", "url", w.cfg.URL, "store", w.archive.bucket.String())
 	}
@@ -329,6 +342,24 @@ func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err
 		w.stateDue = err != nil
 	}
 	return r.backlog, err
+}
+
+// extend stores the next commit, and applies it.
+func (w *Writer) extend(ctx context.Context, c *commit, blocks []byte) error {
+	if err := w.archive.create(ctx, c, blocks); err != nil {
+		return err
+	}
+	// A state spares later times from this commit, whose loss would hide whole topics, and lets new keys read the archive.
+	w.stateDue = w.stateDue || w.state.loss != nil || !slices.Equal(c.Keys, w.state.Keys) || c.Time.Before(w.state.Time) || len(c.Runs) > 0 && w.newRuns.Allow()
+	w.state.loss = nil
+	if err := w.state.apply(c); err != nil {
+		w.state = nil
+		return err
+	}
+	if n := len(c.SetBack); n > 0 && c.SetBack[n-1].Commit == c.Number {
+		w.log.Warn("some commits have wrong times; check the clocks", "detail", c.SetBack[n-1].String())
+	}
+	return nil
 }
 
 // checkLastCommit reads the archive again if the commit that the next one follows is gone or cut off. The next one could otherwise be
