@@ -11,12 +11,16 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"syscall"
 )
 
 // directory has one file per object.
 type directory struct {
 	root string      // absolute
 	mode fs.FileMode // of new directories; files get it without the right to execute
+
+	making *sync.Mutex // is held until a new directory has its owner, which its files inherit
 }
 
 // tempPrefix starts the names of files that are being written, or that a crash has left.
@@ -27,7 +31,7 @@ var errNotDurable = errors.New("flush to disk")
 
 func openDirectory(dir string, create bool, mode fs.FileMode) (directory, error) {
 	dir, err := filepath.Abs(dir)
-	d := directory{dir, mode}
+	d := directory{dir, mode, new(sync.Mutex)}
 	if err == nil && create {
 		err = d.makeDirectory(dir)
 	}
@@ -70,7 +74,10 @@ func (d directory) write(_ context.Context, u upload, _ func()) error {
 		}
 	}
 	dir := filepath.Dir(d.path(u.key))
-	if err := d.makeDirectory(dir); err != nil {
+	d.making.Lock()
+	err := d.makeDirectory(dir)
+	d.making.Unlock()
+	if err != nil {
 		return err
 	}
 	f, err := os.OpenFile(filepath.Join(dir, tempPrefix+rand.Text()), os.O_WRONLY|os.O_CREATE|os.O_EXCL, d.mode&^0o111)
@@ -78,6 +85,7 @@ func (d directory) write(_ context.Context, u upload, _ func()) error {
 		return err
 	}
 	defer os.Remove(f.Name()) //nolint:errcheck // a file that remains is never listed
+	giveTo(d.ownerIn(dir), f)
 	_, err = f.Write(u.data)
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
@@ -104,6 +112,10 @@ func (d directory) makeDirectory(dir string) error {
 	}
 	if err := os.MkdirAll(dir, d.mode); err != nil {
 		return err
+	}
+	if f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0); err == nil {
+		giveTo(d.ownerIn(parent), f)
+		_ = f.Close()
 	}
 	return flush(parent)
 }

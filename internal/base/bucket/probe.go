@@ -12,10 +12,12 @@ import (
 // probeWriters is the number of concurrent writes of a probe.
 const probeWriters = 8
 
+const probeFolder = "probe/"
+
 // Probe returns ErrUnsafe unless exactly one of several concurrent creates of a key succeeds and a later one changes
 // nothing. It leaves an object of one byte under probe/, so it needs no permission to delete.
 func (b *Bucket) Probe(ctx context.Context) error {
-	key := "probe/" + rand.Text()
+	key := probeFolder + rand.Text()
 	var errs [probeWriters]error
 	var wg sync.WaitGroup
 	for i := range errs {

@@ -130,9 +130,9 @@ func decode[D document](k Key, raw []byte) (*D, stored, error) {
 	case raw[atVersion] > Version:
 		err = fmt.Errorf("%w, in format version %d", errNewer, raw[atVersion])
 	case raw[atEncrypted] != 0 && !k.encrypts():
-		err = fmt.Errorf("%w: it is encrypted, and no key is given", ErrKey)
+		err = errEncrypted
 	case raw[atEncrypted] == 0 && k.encrypts():
-		err = fmt.Errorf("%w: it is not encrypted, and a key is given", ErrKey)
+		err = errNotEncrypted
 	}
 	if err != nil {
 		return nil, stored{}, err

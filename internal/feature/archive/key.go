@@ -27,6 +27,35 @@ func KeyName(publicKey string) string { return publicKey[max(len(publicKey)-10, 
 // ErrKey is wrapped by the errors about a key that does not open an object.
 var ErrKey = errors.New("wrong key")
 
+// These say that a whole archive has another setting of encryption than its reader or writer. They match ErrKey.
+const (
+	ErrEncrypted    = encryptionError("the archive is encrypted, and no key is given")
+	ErrNotEncrypted = encryptionError("the archive is not encrypted, and a key is given")
+)
+
+type encryptionError string
+
+func (e encryptionError) Error() string { return string(e) }
+
+func (encryptionError) Unwrap() error { return ErrKey }
+
+// The same, of one object.
+var (
+	errEncrypted    = fmt.Errorf("%w: it is encrypted, and no key is given", ErrKey)
+	errNotEncrypted = fmt.Errorf("%w: it is not encrypted, and a key is given", ErrKey)
+)
+
+// opensNothing returns the error for a key that opens no commit, from that of one.
+func opensNothing(err error) error {
+	switch {
+	case errors.Is(err, errEncrypted):
+		return ErrEncrypted
+	case errors.Is(err, errNotEncrypted):
+		return ErrNotEncrypted
+	}
+	return err
+}
+
 // GenerateKey returns the text of a new age identity file, and its public key.
 func GenerateKey() (fileText, recipient string, err error) {
 	id, err := age.GenerateHybridIdentity()

@@ -49,6 +49,9 @@ func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, err
 	if err := w.open(ctx); err != nil {
 		return result, err
 	}
+	if err := w.archive.bucket.CheckOwner(); err != nil {
+		w.log.Warn("the archive's writer may be unable to read what this repair adds; give it the new files with chown", "detail", err)
+	}
 	report, err := w.archive.Check(ctx, o.Share, func(done, commits int64) { o.Progress("checking", "commits", done, commits) })
 	if err == nil {
 		err = w.load(ctx)

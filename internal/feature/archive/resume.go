@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -21,14 +20,14 @@ func (w *Writer) Remember(dataDir string) {
 }
 
 // writeMarker only warns: an archive without the guard is better than none.
-func (w *Writer) writeMarker() {
+func (w *Writer) writeMarker(ctx context.Context) {
 	if w.marked || w.marker == "" || w.repairs { // a repair's data directory may be another than the service's
 		return
 	}
 	w.marked = true
-	err := os.MkdirAll(filepath.Dir(w.marker), 0o700)
+	markers, err := bucket.Open(ctx, filepath.Dir(w.marker), true) // for the owner that its files get
 	if err == nil && !input.Exists(w.marker) {
-		err = os.WriteFile(w.marker, []byte(bucket.Describe(w.cfg.URL)+"\n"), 0o600)
+		err = markers.Put(ctx, filepath.Base(w.marker), "text/plain", []byte(bucket.Describe(w.cfg.URL)+"\n"))
 	}
 	if err != nil {
 		w.log.Warn("cannot note that the archive exists, so a new one would begin if it were absent", "error", err)
@@ -72,7 +71,7 @@ func (w *Writer) newest(ctx context.Context, a *Archive) (*State, error) {
 		a.id.Store(nil)
 		return emptyState(), w.mayBegin()
 	} else if err != nil {
-		return nil, err
+		return nil, explainEncryption(err)
 	}
 	if t.head.Archive == w.lastArchive { // names are not used twice, since a versioned bucket may still have the objects
 		t.newest = max(t.newest, w.lastCommit)
@@ -94,6 +93,17 @@ func (w *Writer) newest(ctx context.Context, a *Archive) (*State, error) {
 		}
 	}
 	return s, nil
+}
+
+// explainEncryption adds what a writer can do about an archive that was begun with another setting of encryption.
+func explainEncryption(err error) error {
+	switch {
+	case errors.Is(err, ErrNotEncrypted):
+		return fmt.Errorf("%w: encryption cannot be turned on later; use a new url, or put encryption: none back in place of key", err)
+	case errors.Is(err, ErrEncrypted):
+		return fmt.Errorf("%w: encryption cannot be turned off later; use a new url, or put its key back in place of encryption: none", err)
+	}
+	return err
 }
 
 func (s *State) sameCluster(id string) error {

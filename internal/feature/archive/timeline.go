@@ -44,7 +44,7 @@ func (a *Archive) timeline(ctx context.Context) (t timeline, err error) {
 		t.after = err
 		t.newest, err = a.lastOpened(ctx, t.all, t.newest)
 		if err != nil || t.newest == 0 {
-			return t, cmp.Or(err, t.after)
+			return t, cmp.Or(err, opensNothing(t.after))
 		}
 		t.all = slices.DeleteFunc(t.all, func(n int64) bool { return n > t.newest })
 		t.head, err = a.newestHead(ctx, t.all[len(t.all)-1], t.newest)

@@ -200,7 +200,7 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 	w.backlog = backlog
 	if w.state != nil && w.state.Number > 0 {
 		w.lastArchive, w.lastCommit = w.state.Archive, w.state.Number
-		w.writeMarker()
+		w.writeMarker(context.WithoutCancel(ctx))
 	}
 	if ctx.Err() == nil {
 		w.report(err)

@@ -190,6 +190,25 @@ func TestWriter_RefusesAnotherKeyOrCluster(t *testing.T) {
 	refused("no key is given")
 }
 
+func TestWriter_SaysThatEncryptionCannotChange(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ was, now, want string }{
+		{config.EncryptionNone, "", "cannot be turned on later; use a new url"},
+		{"", config.EncryptionNone, "cannot be turned off later; use a new url"},
+	} {
+		r := newRig(t, kfake.SeedTopics(1, "orders"))
+		r.cfg.Encryption = c.was
+		r.must(r.writer().Once(t.Context()))
+		r.cfg.Encryption = c.now
+		_, repairErr := r.writer().Repair(t.Context(), RepairOptions{})
+		for _, err := range []error{r.writer().Validate(t.Context()), r.writer().Once(t.Context()), repairErr} {
+			if !errors.Is(err, ErrKey) || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "wrong key") {
+				t.Errorf("%v, want %q", err, c.want)
+			}
+		}
+	}
+}
+
 func TestWriter_EncryptsEverything(t *testing.T) {
 	t.Parallel()
 	offline, recipient, err := GenerateKey()

@@ -41,7 +41,16 @@ func (a app) reading(cmd *cobra.Command, run func(cmd *cobra.Command, from *arch
 			return err
 		}
 		defer from.Close()
-		if err = run(cmd, from); errors.Is(err, archive.ErrKey) {
+		err = run(cmd, from)
+		switch {
+		case errors.Is(err, archive.ErrEncrypted):
+			hint = "give its key with --key"
+		case errors.Is(err, archive.ErrNotEncrypted) && place.Name == "":
+			hint = "leave out --key"
+		case errors.Is(err, archive.ErrNotEncrypted):
+			hint = `read it without a key, with --key ""`
+		}
+		if errors.Is(err, archive.ErrKey) {
 			err = fmt.Errorf("%w; %s", err, hint)
 		}
 		return err

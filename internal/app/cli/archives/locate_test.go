@@ -36,6 +36,12 @@ func TestName_GivesTheURLAndTheKey(t *testing.T) {
 	v.must(os.Rename(other, v.key))
 	named(1, "archive", "list", "vault").Contains("wrong key", "check the key of archive vault in the configuration")
 
+	plain, _, _ := fakeVault(t)
+	plain.topic("orders", 1)
+	plain.edit(`key: "file:vault.key"`, "encryption: none")
+	plain.run(0, "run", "--once", "-c", plain.config)
+	plain.run(1, "archive", "list", plain.dir, "--key", moved).Contains("the archive is not encrypted", "leave out --key")
+
 	v.edit(`url: "file://`, `url: "ftp://`)
 	named(2, "archive", "list", "vault").Contains("archives[0].url")
 	v.edit("archives: [", "archives: [[")

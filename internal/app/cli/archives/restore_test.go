@@ -236,7 +236,7 @@ func TestRestore_BadInput(t *testing.T) {
 		flag, value, want string
 	}{
 		{1, "--key", other, "wrong key"},
-		{1, "--key", "", "no key is given"},
+		{1, "--key", "", "no key is given; give its key with --key"},
 		{2, "--key", v.config, "line 2 is not a key"},
 		{2, "--key", string(secret), "name of a file"},
 		{2, "--at", "", "--at is empty"},
