@@ -202,7 +202,12 @@ func fieldNotes() map[string]string {
 		drillResult      = "`ok`, `warning`, `not_run` or `failed`."
 	)
 	return map[string]string{
-		"ArchiveStatus.state":                "`starting`, `writing`, `waiting` for the store, `failing`, or `standing_by` while another writer commits.",
+		"ArchiveStatus.state":                "`starting`, `writing`, `waiting` for the store, `failing`, `no_topics` if it selects nothing, or `standing_by` while another writer commits.",
+		"ArchiveStatus.unselected":           "Topics that the source and the archive have, and that the archive neither selects nor excludes.",
+		"ArchiveStatus.other_writer":         "Absent unless this writer stands by for one with other topics.",
+		"OtherWriter.process":                "Its host and process id; absent if it is 0.5.0 or earlier.",
+		"OtherWriter.lacks":                  "Topics that this writer selects, and that the other does not archive.",
+		"OtherWriter.adds":                   "Topics that the other archives, and that this writer neither selects nor excludes.",
 		"ArchiveStatus.waiting_since":        "Since when the requests to the store have made no progress; absent for the first ten seconds.",
 		"ArchiveStatus.complete_at":          "The time of the newest complete commit; absent if none is known.",
 		"ArchiveStatus.keep_for_seconds":     "How far back every time stays restorable; 0 is forever.",

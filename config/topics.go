@@ -172,6 +172,12 @@ func (l Link) Excludes(topic string) (Exclusion, string) {
 	return NotExcluded, ""
 }
 
+// NamedInExclude reports whether a pattern of topics.exclude matches a topic.
+func (l Link) NamedInExclude(topic string) bool {
+	s, err := l.patterns()
+	return err == nil && s.exclude.Matches(topic)
+}
+
 // asksFor reports whether the link selects the topic, however long its name on the target would be.
 func (l Link) asksFor(topic string) bool {
 	by, _ := l.Excludes(topic)

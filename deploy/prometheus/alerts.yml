@@ -432,6 +432,14 @@ groups:
           summary: "A restore of archive {{ $labels.archive }} may have partial transactions"
           description: "The archive has transactions: whole, but was not whole within the last 15 minutes. lockstep status prints the reason while it applies."
           runbook_url: https://lockstep.example/docs/runbooks/not-whole.md#an-archive
+      - alert: LockstepArchiveUnselected
+        expr: max by (archive) (lockstep_archive_topics_unselected) > 0 or max by (archive) (lockstep_archive_topics) == 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Archive {{ $labels.archive }} leaves topics without a backup"
+          description: It selects no topic, or no longer archives one that the source still has. lockstep status names them. Their archived records expire after keep_for.
+          runbook_url: https://lockstep.example/docs/runbooks/archive-stale.md#topics-without-a-backup
       - alert: LockstepArchiveGap # the count is stored in the archive, so it outlasts restarts and leader changes
         expr: |
           max by (archive) (lockstep_archive_gaps) > 0

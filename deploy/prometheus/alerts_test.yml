@@ -385,6 +385,23 @@ tests:
           - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="new"}'}
           - {value: 1, labels: '{alertname="LockstepArchiveGap", archive="vault"}'}
 
+  - name: an archive that has dropped a topic, and one that selects none
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_archive_topics{instance="n1", archive="fine"}', values: 3x70}
+      - {series: 'lockstep_archive_topics_unselected{instance="n1", archive="fine"}', values: 0x70}
+      - {series: 'lockstep_archive_topics{instance="n1", archive="mistyped"}', values: 2x70}
+      - {series: 'lockstep_archive_topics_unselected{instance="n1", archive="mistyped"}', values: 1x70}
+      - {series: 'lockstep_archive_topics{instance="n1", archive="empty"}', values: 0x70}
+      - {series: 'lockstep_archive_topics_unselected{instance="n1", archive="empty"}', values: 0x70}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: *fired
+        exp_samples:
+          - {value: 1, labels: '{alertname="LockstepArchiveUnselected", archive="mistyped"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveUnselected", archive="empty"}'}
+
   - name: cuts that keep up, one that stalls, and none at all
     interval: 1m
     input_series:

@@ -11,6 +11,7 @@ const (
 	ArchiveWriting    ArchiveState = "writing"
 	ArchiveWaiting    ArchiveState = "waiting"     // for the store
 	ArchiveStandingBy ArchiveState = "standing_by" // another writer commits
+	ArchiveNoTopics   ArchiveState = "no_topics"   // it commits, and selects nothing
 	ArchiveFailing    ArchiveState = "failing"
 )
 
@@ -43,4 +44,15 @@ type ArchiveStatus struct {
 	ExpiryError    string    `json:"expiry_error,omitempty"`   // why old commits cannot be deleted
 
 	Transactions *ArchiveCut `json:"transactions,omitempty"` // nil unless the newest commit has transactions: whole
+
+	// Unselected are the topics that the source and the archive have, and that the archive neither selects nor excludes.
+	Unselected  []string     `json:"unselected,omitempty"`
+	OtherWriter *OtherWriter `json:"other_writer,omitempty"` // nil unless this one stands by for one with other topics
+}
+
+// OtherWriter is a process that writes the same archive with other topics.
+type OtherWriter struct {
+	Process string   `json:"process,omitempty"` // its host and process id; empty for 0.5.0 and earlier
+	Lacks   []string `json:"lacks,omitempty"`   // selected here, and not archived
+	Adds    []string `json:"adds,omitempty"`    // archived, and not selected here
 }

@@ -16,6 +16,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service"
+	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/bucket"
@@ -195,6 +196,11 @@ func (a *app) printSummary(lanes []model.LaneStatus, archives []model.ArchiveSta
 		}
 	}
 	writeArchiveNotes(a.Stdout, archives)
+	for _, held := range archives {
+		for _, c := range diagnosis.ArchiveSelection(held) {
+			ui.WriteCause(a.Stdout, linkCause{held.Name, c}.label(), c)
+		}
+	}
 	if len(archives) > 0 && len(lanes) == 0 {
 		return nil
 	}

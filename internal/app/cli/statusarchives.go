@@ -27,6 +27,9 @@ func writeArchives(w io.Writer, archives []model.ArchiveStatus, follows bool) er
 		if !s.CompleteAt.IsZero() {
 			complete = ui.Ago(s.CompleteAt)
 		}
+		if s.State == model.ArchiveNoTopics {
+			complete = "-"
+		}
 		if s.Behind > 0 {
 			partitions = strconv.Itoa(s.Partitions-s.Behind) + " of " + partitions
 		}

@@ -40,7 +40,7 @@ func (a *app) causesOf(ctx context.Context, b api.Backend, status api.Status) (a
 		}
 	}
 	for _, s := range status.Archives {
-		if c, ok := diagnosis.Archive(s, time.Now()); ok {
+		for _, c := range diagnosis.Archive(s, time.Now()) {
 			all = append(all, linkCause{s.Name, a.Addressed(c)[0]})
 		}
 	}

@@ -130,7 +130,7 @@ func (r *Restore) archivedSources(ctx context.Context) map[kafka.Part]handover.S
 			source := handover.Source{Unknown: true}
 			if p < len(ends[topic]) {
 				end := ends[topic][p]
-				source = handover.Source{End: end.Offset, Rate: end.Rate, Unseen: time.Since(end.At), Unknown: !end.Measured}
+				source = handover.Source{End: end.Offset, Rate: end.Rate, Unseen: cmp.Or(end.Until, time.Now()).Sub(end.At), Unknown: !end.Measured}
 			}
 			sources[kafka.Part{Topic: topic, Partition: int32(p)}] = source
 		}

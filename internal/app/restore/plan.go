@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/feature/archive/serve"
 	"lockstep/snapshot"
@@ -73,7 +75,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	}
 	r.Plan = Plan{Link: fmt.Sprint(r.linkPrefix(), r.state.Time.UnixMilli()), Target: r.o.Target.Name, Commit: r.state.Number, At: r.state.Time,
 		Groups: []string{}, Notes: []string{}, Lacks: []string{}}
-	topics, err := r.selectTopics()
+	topics, matched, err := r.selectTopics()
 	err = cmp.Or(r.checkUnusableCommits(topics), err)
 	if err == nil {
 		topics, err = r.selectStagingTopics(topics)
@@ -99,6 +101,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	r.planLacks(topics, requested)
 	r.planTransactions(ctx, topics)
 	r.planOffsets(ctx, t)
+	r.planAbsent(matched)
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
 	}
@@ -154,7 +157,8 @@ func (o Options) onLoss(selected, known int, intact bool) lossVerdict {
 	return lossNeedsForce
 }
 
-func (r *Restore) selectTopics() (selected []string, _ error) {
+// selectTopics returns the topics that --topics matches in the commit, and those that it matches in any period up to it.
+func (r *Restore) selectTopics() (selected, matched []string, _ error) {
 	patterns := r.o.Topics
 	all := slices.Sorted(maps.Keys(r.state.Periods))
 	if len(patterns) == 0 {
@@ -163,30 +167,42 @@ func (r *Restore) selectTopics() (selected []string, _ error) {
 	for _, pattern := range patterns {
 		found, err := input.Matching(pattern, all)
 		if err != nil {
-			return nil, fmt.Errorf("%w --topics %s: %w", ErrOptions, pattern, err)
+			return nil, nil, fmt.Errorf("%w --topics %s: %w", ErrOptions, pattern, err)
 		}
-		_, isName := r.state.Periods[pattern] // dots in an exact topic name are not wildcards
-		before := len(selected)
-		hint := "lockstep archive list shows the topics and their times"
-		if r.state != r.state.Selected() {
-			hint = "that is the last commit with a cut, and --transactions all restores the later ones"
+		if _, isName := r.state.Periods[pattern]; isName { // dots in an exact topic name are not wildcards
+			found = []string{pattern}
 		}
-		for _, name := range found {
-			_, exists := r.state.Topics[name]
-			switch periods := r.state.Periods[name]; {
-			case isName && name != pattern:
-			case exists:
-				selected = append(selected, name)
-			case len(periods) > 0 && !periods[len(periods)-1].Until.IsZero():
-				hint = fmt.Sprintf("%s was last archived at %s: give that as --at", name, archive.TimeText(periods[len(periods)-1].Until))
-			}
+		matched = append(matched, found...)
+		present := xslices.Filter(found, func(name string) bool { _, ok := r.state.Topics[name]; return ok })
+		if len(present) == 0 {
+			return nil, nil, refusedf("no topic matches %q in the commit of %s; %s", pattern, archive.TimeText(r.state.Time), r.whereToLook(found))
 		}
-		if len(selected) == before {
-			return nil, refusedf("no topic matches %q in the commit of %s; %s", pattern, archive.TimeText(r.state.Time), hint)
-		}
+		selected = append(selected, present...)
 	}
+	slices.Sort(matched)
 	slices.Sort(selected)
-	return slices.Compact(selected), nil
+	return slices.Compact(selected), slices.Compact(matched), nil
+}
+
+// whereToLook advises on topics that the commit does not have.
+func (r *Restore) whereToLook(topics []string) string {
+	if absent := r.state.Absent(topics); len(absent) > 0 {
+		return strings.Join(absent[:min(len(absent), 3)], "; ")
+	}
+	if r.state != r.state.Selected() {
+		return "that is the last commit with a cut, and --transactions all restores the later ones"
+	}
+	return "lockstep archive list shows the topics and their times"
+}
+
+// planAbsent names the topics that were asked for, and that only earlier commits have.
+func (r *Restore) planAbsent(matched []string) {
+	if r.o.Rules != nil {
+		matched = xslices.Filter(matched, func(name string) bool { ok, _ := r.o.Rules.Selects(name); return ok })
+	}
+	for _, line := range r.state.Absent(matched) {
+		r.notef("not restored: %s", line)
+	}
 }
 
 func (r *Restore) serve(ctx context.Context, topics []string) error {
@@ -206,7 +222,8 @@ func (r *Restore) serve(ctx context.Context, topics []string) error {
 }
 
 func (r *Restore) planTopics(topics []string) error {
-	var expired, restarted []string
+	var expired []string
+	restarted := make(map[string][]string) // by what happened
 	for _, name := range topics {
 		if ok, why := r.link().Selects(name); !ok {
 			return refusedf("topic %s cannot be restored: %s", name, why)
@@ -222,14 +239,15 @@ func (r *Restore) planTopics(topics []string) error {
 		}
 		r.Plan.Topics = append(r.Plan.Topics, t)
 		if len(r.state.Periods[name]) > 1 {
-			restarted = append(restarted, name)
+			what := cmp.Or(r.state.LastPeriod(name).BeganBy.Text(), "recreated or truncated")
+			restarted[what] = append(restarted[what], name)
 		}
 	}
 	if len(expired) > 0 {
 		r.notef("the archive has older records of %s, which the source had deleted by then; --include-expired adds them", phrase.List(slices.Compact(expired)))
 	}
-	if len(restarted) > 0 {
-		r.notef("recreated or truncated before that time: %s; lockstep archive list shows the earlier times", phrase.List(restarted))
+	for _, what := range slices.Sorted(maps.Keys(restarted)) {
+		r.notef("%s before that time: %s; lockstep archive list shows the earlier times", what, phrase.List(restarted[what]))
 	}
 	return nil
 }

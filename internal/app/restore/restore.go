@@ -16,10 +16,8 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"lockstep/checkpoint"
 	"lockstep/config"
@@ -119,9 +117,6 @@ func (r *Restore) Close() {
 	}
 }
 
-// linkName matches the name of a restore's link: linkPrefix, then the commit's time in Unix milliseconds.
-var linkName = regexp.MustCompile(`^(restore-[0-9a-f]{8}-)([0-9]{1,15})$`)
-
 // linkPrefix is the same for all restores that differ only in their time, or in options that do not affect records.
 func (r *Restore) linkPrefix() string { return r.linkPrefixOf(r.state.IsCut()) }
 
@@ -132,15 +127,6 @@ func (r *Restore) linkPrefixOf(atCut bool) string {
 	}
 	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t%s", r.state.Archive, slices.Sorted(slices.Values(r.o.Topics)), r.o.Rename, r.o.IncludeExpired, options))
 	return fmt.Sprintf("restore-%x-", hash[:4])
-}
-
-func parseLink(name string) (prefix string, at time.Time, ok bool) {
-	parts := linkName.FindStringSubmatch(name)
-	if parts == nil {
-		return "", at, false
-	}
-	millis, err := strconv.ParseInt(parts[2], 10, 64)
-	return parts[1], time.UnixMilli(millis), err == nil
 }
 
 // linkTemplate gets its values as JSON, which is YAML too. The clusters are replaced after it is loaded.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/when"
 )
@@ -51,6 +52,9 @@ func (r *Restore) selectRecords(ctx context.Context, topics []string) error {
 		skipped, err := r.o.Archive.Skip(ctx, r.state, topics, s.From, s.To)
 		if err != nil {
 			return fmt.Errorf("--skip %s: %w", s, err)
+		}
+		if len(skipped.Later) > 0 {
+			r.notef("--skip %s leaves out nothing of %s: the archive got those records later, and cannot tell when they were written", s, phrase.List(skipped.Later))
 		}
 		r.Plan.Skipped = append(r.Plan.Skipped, skipped)
 	}

@@ -49,7 +49,8 @@ func (r *Restore) readTarget(ctx context.Context) (t targetState, err error) {
 	}
 	t.restores = make(map[string]earlierRestore)
 	for topic := range t.meta.Topics {
-		if link, ok := statelog.LinkOf(topic); ok && linkName.MatchString(link) {
+		link, _ := statelog.LinkOf(topic)
+		if _, _, ok := archive.ParseRestoreLink(link); ok {
 			t.restores[link], err = r.readEarlierRestore(ctx, t.meta, link)
 			if err != nil {
 				return t, fmt.Errorf("read %s, the state of an earlier restore: %w", topic, err)
@@ -120,7 +121,7 @@ func (r *Restore) nonEmptyTopics(ctx context.Context, meta kafka.Meta, topics []
 // unfinished returns the commit time of an interrupted restore that has written records, and whose link has this prefix.
 func (t targetState) unfinished(prefix string) (time.Time, bool) {
 	for _, link := range slices.Sorted(maps.Keys(t.restores)) {
-		if p, at, _ := parseLink(link); p == prefix && !t.restores[link].finished && len(t.restores[link].nonEmpty) > 0 {
+		if p, at, _ := archive.ParseRestoreLink(link); p == prefix && !t.restores[link].finished && len(t.restores[link].nonEmpty) > 0 {
 			return at, true
 		}
 	}
@@ -161,7 +162,7 @@ func (r *Restore) checkTarget(ctx context.Context, t targetState) error {
 func (t targetState) staleRestores(p Plan, ownPrefix string) (stale []string, _ error) {
 	topics := p.targetTopics()
 	for link, e := range t.restores {
-		prefix, at, _ := parseLink(link)
+		prefix, at, _ := archive.ParseRestoreLink(link)
 		overlaps := slices.ContainsFunc(e.claims, func(topic string) bool { return slices.Contains(topics, topic) })
 		earlierAttempt := link == p.Link || len(e.claims) == 0 && prefix == ownPrefix
 		switch {

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
 )
 
 // archiveCollector exports the archives that this node writes.
@@ -30,6 +31,9 @@ func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 		if s.CommittedAt.IsZero() { // the rest is unknown, and 0 gaps would make the old ones look new
 			continue
 		}
+		add("lockstep_archive_topics", "Topics in the newest commit.", gauge, float64(s.Topics))
+		add("lockstep_archive_topics_unselected", "Topics that the source has, and that the archive no longer selects or another writer leaves out.", gauge,
+			float64(len(s.Unselected)+len(xslices.ValueOr(s.OtherWriter, model.OtherWriter{}).Lacks)))
 		add("lockstep_archive_partitions_behind", "Partitions that the newest commit does not hold up to their end.", gauge, float64(s.Behind))
 		add("lockstep_archive_gaps", "Gaps recorded in the archive.", gauge, float64(s.Gaps))
 		add("lockstep_archive_stored_bytes", "Size of the archive.", gauge, float64(s.Bytes))

@@ -177,9 +177,7 @@ func (n *Node) Archiving() bool { return n.archives.pending.Load() }
 func (b *nodeBackend) Archives() []model.ArchiveStatus {
 	all := b.n.Archives()
 	for i := range all {
-		if c, ok := diagnosis.Archive(all[i], time.Now()); ok {
-			all[i].Causes = []model.Cause{c}
-		}
+		all[i].Causes = diagnosis.Archive(all[i], time.Now())
 	}
 	return all
 }

@@ -87,6 +87,30 @@ func TestArchives_FollowTheConfiguration(t *testing.T) {
 	}
 }
 
+func TestArchives_SecondInstanceWithOtherTopicsIsNamed(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	first := servicetest.Start(t, archiveList(dir, "orders", "encryption: none"))
+	for _, name := range []string{"orders", "refunds"} {
+		kafkatest.Topic(t, first.Src, kafkatest.TopicOptions{Name: name, Partitions: 1})
+	}
+	awaitCommit(t, first, 1)
+	second := servicetest.StartBetween(t, first.Src, first.Dst, archiveList(dir, "refunds", "encryption: none"))
+	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
+		for lacks, p := range map[string]*servicetest.Node{"orders": first, "refunds": second} {
+			s, err := p.Client.Status(t.Context())
+			if err != nil || s.Archives[0].OtherWriter == nil {
+				continue
+			}
+			cause := s.Archives[0].Causes[len(s.Archives[0].Causes)-1]
+			return strings.Contains(cause.Summary, fmt.Sprintf(":%d writes the archive with other topics", os.Getpid())) &&
+				strings.Contains(cause.Detail, "it does not archive "+lacks) && strings.Contains(p.Log(), "another process writes the archive with other topics") &&
+				strings.Contains(p.Metrics(), `lockstep_archive_topics_unselected{archive="vault"} 1`), fmt.Sprintf("%+v", s.Archives)
+		}
+		return false, "neither stands by"
+	})
+}
+
 func TestArchives_OutlastTheLastLink(t *testing.T) {
 	t.Parallel()
 	link := servicetest.LinkLine("dr", "orders")

@@ -2,7 +2,6 @@ package service_test
 
 import (
 	"fmt"
-	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,7 +9,6 @@ import (
 
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/test/kafkatest"
-	"lockstep/internal/test/simnet"
 	"lockstep/snapshot"
 )
 
@@ -25,14 +23,9 @@ func TestSnapshots_ServiceFollowsItsFile(t *testing.T) {
 		metrics := func(want bool) {
 			t.Helper()
 			kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-				resp, err := simnet.HTTPClient().Get("http://" + p.Listen + "/metrics")
-				if err != nil {
-					return false, err.Error()
-				}
-				defer resp.Body.Close()
-				text, err := io.ReadAll(resp.Body)
-				return err == nil && strings.Contains(string(text), `lockstep_snapshot_age_seconds{cluster="b"}`) == want && !strings.Contains(string(text), `{cluster="a"}`),
-					fmt.Sprintf("%d bytes of metrics, %v", len(text), err)
+				text := p.Metrics()
+				return text != "" && strings.Contains(text, `lockstep_snapshot_age_seconds{cluster="b"}`) == want && !strings.Contains(text, `{cluster="a"}`),
+					fmt.Sprintf("%d bytes of metrics", len(text))
 			})
 		}
 		metrics(false)

@@ -30,7 +30,11 @@ var (
 	ArchiveFailing    = Status.add(Kind{Name: "archive_failing", Level: unsafe, Runbook: "archive-stale", Meaning: "An [archive](status.md#archives) is not being written."})
 	ArchiveIncomplete = Status.add(Kind{Name: "archive_incomplete", Level: warning, Runbook: "archive-stale", Meaning: "An archive's newest commit lacks something."})
 	ArchiveCutStale   = Status.add(Kind{Name: "archive_cut_stale", Level: warning, Runbook: "archive-stale", Meaning: "An archive has no recent cut of [whole transactions](whole-transactions.md)."})
-	ArchiveStale      = Status.add(Kind{Name: "archive_stale", Level: unsafe, Runbook: "archive-stale", Meaning: "An archive has no recent complete commit."})
+	ArchiveUnselected = Status.add(Kind{Name: "archive_unselected", Level: warning, Runbook: "archive-stale#topics-without-a-backup",
+		Meaning: "An archive selects no topic, or no longer selects one that its source still has."})
+	ArchiveOtherWriter = Status.add(Kind{Name: "archive_other_writer", Level: warning, Runbook: "archive-stale#topics-without-a-backup",
+		Meaning: "Another process writes an archive's `url` with other topics."})
+	ArchiveStale = Status.add(Kind{Name: "archive_stale", Level: unsafe, Runbook: "archive-stale", Meaning: "An archive has no recent complete commit."})
 )
 
 // The reasons of lanes and the states of groups that have a runbook of their own. Their level depends on the lane's state, and

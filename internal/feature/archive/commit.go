@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/config"
 	"lockstep/internal/schemas"
 )
 
@@ -15,6 +16,7 @@ type Head struct {
 	Archive   string `json:"archive"` // random, the same in all commits
 	Number    int64  `json:"number"`  // from 1
 	ClusterID string `json:"cluster_id"`
+	Writer    string `json:"writer,omitempty"` // its host and process id
 	// Time was taken after offsets and settings had been read, so the commit holds nothing newer.
 	Time  time.Time     `json:"time"`
 	Every time.Duration `json:"every_ns"`
@@ -71,6 +73,9 @@ type commit struct {
 	Previous  string `json:"previous"`           // the hash of the commit before
 	LastRun   RunID  `json:"last_run,omitempty"` // the highest ID, if the commit gives out any
 	LastState int64  `json:"last_state"`         // the newest object in state/, 0 if there is none
+
+	Selection *config.ArchiveTopics `json:"selection,omitempty"`
+	Reasons   map[string]Reason     `json:"reasons,omitempty"` // of the topics that are added or removed
 
 	Topics   map[string]*Topic        `json:"topics,omitempty"`
 	Runs     map[RunID]Run            `json:"runs,omitempty"`   // new ones

@@ -203,7 +203,7 @@ func (r *round) checkPartitions(ctx context.Context) error {
 		known := len(r.topics[name].Runs)
 		if name == cut.OffsetsTopic {
 			known = len(r.cut.tracker.offsetLanes)
-		} else if selected, _ := r.source.selects.Selects(name); !selected {
+		} else if !r.source.selects(name) {
 			continue
 		}
 		if len(topic.Parts) > known {

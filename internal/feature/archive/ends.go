@@ -13,59 +13,76 @@ const minRateCommits, maxRateCommits = 3, 60
 type End struct {
 	Offset int64 // the high watermark
 	At     time.Time
-	Rate   float64 // offsets a second, at the recent peak
+	Until  time.Time // when the topic was found deleted; zero if it may still grow
+	Rate   float64   // offsets a second, at the recent peak
 	// Measured is false if the writer was behind, or has seen the partition for under a second.
 	Measured bool
 }
 
-// NewestEnds returns the ends of the partitions of some topics of s, from the last commit that has each topic.
+// NewestEnds returns the ends of the partitions of some topics of s, from the last commit that has each topic or a restore of it.
 func (a *Archive) NewestEnds(ctx context.Context, s *State, topics []string) (map[string][]End, error) {
 	newest, err := a.replay(ctx, time.Time{})
 	if err != nil {
 		return nil, err
 	}
-	states, rates := map[time.Time]*State{}, map[*State]map[RunID]float64{}
+	read, rates := map[time.Time]*State{}, map[*State]map[RunID]float64{}
 	ends := make(map[string][]End, len(topics))
 	for _, name := range topics {
-		last, err := a.lastStateOf(ctx, name, s, newest, states)
+		lasts, deletedAt, err := a.lastStatesOf(ctx, name, s, newest, read)
 		if err != nil {
 			return nil, err
 		}
+		last := lasts[len(lasts)-1]
 		if rates[last] == nil {
 			rates[last] = last.rates(a.recentCommits(ctx, last))
 		}
-		for _, id := range last.Topics[name].Runs {
+		for p, id := range last.Topics[name].Runs {
 			rate, measured := rates[last][id]
-			ends[name] = append(ends[name], End{Offset: max(last.Runs[id].Next, last.Open[id].To), At: last.Time, Rate: rate, Measured: measured})
+			end := End{At: last.Time, Until: deletedAt, Rate: rate, Measured: measured}
+			for _, state := range lasts {
+				if runs := state.Topics[name].Runs; p < len(runs) {
+					end.Offset = max(end.Offset, state.Runs[runs[p]].Next, state.Open[runs[p]].To)
+				}
+			}
+			ends[name] = append(ends[name], end)
 		}
 	}
 	return ends, nil
 }
 
-// lastStateOf returns the newest state that has a topic of s, and not another one of its name. read has the states of earlier calls.
-func (a *Archive) lastStateOf(ctx context.Context, topic string, s, newest *State, read map[time.Time]*State) (_ *State, err error) {
-	hasTopic := func(other *State) bool {
-		t, ok := other.Topics[topic]
-		return ok && !t.ID.Differs(s.Topics[topic].ID)
-	}
-	if hasTopic(newest) {
-		return newest, nil
-	}
-	last := s
+// lastStatesOf returns the newest state that has a topic of s, then that of each restore which replaced it, and when the last of them
+// was found deleted. read has the states of earlier calls.
+func (a *Archive) lastStatesOf(ctx context.Context, topic string, s, newest *State, read map[time.Time]*State) (lasts []*State, deletedAt time.Time, err error) {
+	lasts = []*State{s}
+	read[newest.Time] = newest
 	for _, p := range newest.Periods[topic] {
-		at := slices.MaxFunc([]time.Time{p.Until, p.Last}, time.Time.Compare)
-		if !p.Ended || !at.After(s.Time) {
+		at := newest.Time
+		if p.Ended {
+			at = slices.MaxFunc([]time.Time{p.Until, p.Last}, time.Time.Compare)
+		}
+		if at.Before(s.Time) {
 			continue
 		}
 		if read[at] == nil {
 			read[at], err = a.replay(ctx, at)
 		}
-		if err != nil || !hasTopic(read[at]) {
-			break
+		if err != nil {
+			return nil, deletedAt, err
 		}
-		last = read[at]
+		switch t, ok := read[at].Topics[topic]; {
+		case ok && !t.ID.Differs(lasts[len(lasts)-1].Topics[topic].ID):
+			lasts[len(lasts)-1] = read[at]
+		case slices.ContainsFunc(t.Restores, func(r Restore) bool { return r.Topic == topic }):
+			lasts = append(lasts, read[at])
+		default:
+			continue
+		}
+		deletedAt = time.Time{}
+		if p.EndedBy == ReasonDeleted {
+			deletedAt = p.EndedAt
+		}
 	}
-	return last, err
+	return lasts, deletedAt, nil
 }
 
 // recentCommits returns the last commits of s, oldest first, as far back as all can be read.

@@ -88,9 +88,10 @@ type lostRange struct {
 type cause string
 
 const (
-	deleted   cause = "the source has deleted them"
-	compacted cause = "the source has compacted them"
-	replaced  cause = "the topic was deleted, recreated or truncated"
+	deleted    cause = "the source has deleted them"
+	compacted  cause = "the source has compacted them"
+	replaced   cause = "the topic was deleted, recreated or truncated"
+	unselected cause = "the archive no longer selects the topic"
 )
 
 // findDamage compares the extents of the commits between two states with what the states say. before may be empty.
@@ -232,6 +233,8 @@ func (r *round) readRanges(ctx context.Context, p *packer, lanes map[RunID]*lane
 	taken := make(map[RunID]bool)
 	for _, lost := range ranges {
 		switch l := lanes[lost.run]; {
+		case l == nil && !r.source.selects(lost.of.Topic):
+			lost.why = unselected
 		case l == nil:
 			lost.why = replaced
 		case l.err != nil:

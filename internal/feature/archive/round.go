@@ -17,13 +17,17 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/snapshot"
 )
 
 // source is the archived cluster, and what is remembered of it between commits.
 type source struct {
 	cluster  *kafka.Cluster
-	selects  config.Link
+	patterns config.ArchiveTopics
+	selects  func(topic string) bool
+	excludes func(topic string) bool
+	process  string
 	groups   *config.GroupFilter
 	observer *checkpoint.Observer
 	every    time.Duration
@@ -31,6 +35,8 @@ type source struct {
 	openFor  time.Duration
 	now      func() time.Time // gives commits their time
 
+	topics      map[string]model.TopicID // all that the source has; nil until they are read
+	restores    restores
 	settings    *snapshot.Snapshot
 	settingsDue time.Time
 	held        *heldOffsets
@@ -44,7 +50,8 @@ type source struct {
 func newSource(cfg config.Archive, cluster *kafka.Cluster) (*source, error) {
 	link := cfg.Selection()
 	groups, err := link.Groups.Filter()
-	return &source{cluster: cluster, selects: link, groups: groups, observer: checkpoint.NewObserver(cluster),
+	return &source{cluster: cluster, patterns: cfg.Topics, selects: selector(cfg.Topics), excludes: link.NamedInExclude, process: processName(),
+		groups: groups, observer: checkpoint.NewObserver(cluster),
 		every: time.Duration(cfg.Every), keepFor: time.Duration(cfg.KeepFor), openFor: time.Duration(cfg.OpenTransactions),
 		now: time.Now, copyErrs: make(map[RunID]copyFailure)}, err
 }
@@ -75,7 +82,7 @@ type round struct {
 // begin reads everything but records. Committed offsets come before topics and end offsets, so that none is beyond its log.
 func (s *source) begin(ctx context.Context, state *State, e expiry) (*round, error) {
 	r := &round{source: s, state: state, aging: e.aging, topics: make(map[string]Topic), commit: &commit{
-		Head: Head{Archive: cmp.Or(state.Archive, rand.Text()), Number: state.Number + 1, Every: s.every, Behind: make(map[RunID]string),
+		Head: Head{Archive: cmp.Or(state.Archive, rand.Text()), Number: state.Number + 1, Writer: s.process, Every: s.every, Behind: make(map[RunID]string),
 			KeepFor: s.keepFor, Kept: state.Kept, Open: make(map[RunID]OpenTransaction), OpenFor: s.openFor, Again: make(map[RunID]copyReason)},
 		Previous: state.Hash, LastState: state.lastState, Runs: make(map[RunID]Run), Starts: make(map[RunID]int64), Copies: make(map[RunID]Copies),
 	}}
@@ -106,7 +113,7 @@ func (r *round) unread(part snapshot.Part, err error) {
 // readTopics returns the selected topics. A broker leaves out those that the user may no longer describe, so an archived topic
 // counts as deleted only if a request for its name says so.
 func (r *round) readTopics(ctx context.Context) (kafka.Meta, error) {
-	meta, err := r.source.cluster.Metadata(ctx)
+	meta, err := r.source.listTopics(ctx)
 	if err == nil {
 		r.commit.ClusterID, err = meta.ClusterID, r.state.sameCluster(meta.ClusterID)
 	}
@@ -123,9 +130,9 @@ func (r *round) readTopics(ctx context.Context) (kafka.Meta, error) {
 		}
 		maps.Copy(meta.Topics, named.Topics)
 	}
+	r.recordSelection(meta.Topics)
 	maps.DeleteFunc(meta.Topics, func(name string, m kafka.TopicMeta) bool {
-		selected, _ := r.source.selects.Selects(name)
-		return !selected || errors.Is(m.Err, kerr.UnknownTopicOrPartition)
+		return !r.source.selects(name) || errors.Is(m.Err, kerr.UnknownTopicOrPartition)
 	})
 	return meta, nil
 }

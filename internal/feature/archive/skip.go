@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"lockstep/internal/model"
@@ -17,6 +18,8 @@ type Skipped struct {
 	From    time.Time        `json:"from"`
 	Until   time.Time        `json:"until"`
 	Records map[string]int64 `json:"records"` // by topic that has any
+	// Later are the topics that were selected or restored after the period. They keep whatever records they have of it.
+	Later []string `json:"later,omitempty"`
 }
 
 // Skip hides from the readers of a state the records of some topics that may have been written between two times. A compacted
@@ -63,12 +66,21 @@ func (a *Archive) Skip(ctx context.Context, s *State, topics []string, from, to 
 				continue
 			}
 			delete(open, id)
-			if n := s.hide(id, before.Runs[id], run); n > 0 {
+			n, older := s.hide(id, before.Runs[id], run), s.broughtOlderRecords(topic, before)
+			switch {
+			case n > 0 && older:
+				return Skipped{}, model.Refused(fmt.Errorf("%s was selected or restored in that period, so the archive cannot tell when its records were written; "+
+					"leave it out with --topics, and restore it without --skip", topic))
+			case n > 0:
 				out.Records[topic] += n
+			case run == nil && older:
+				out.Later = append(out.Later, topic)
 			}
 		}
 		out.Until = after.Time
 		if len(open) == 0 {
+			slices.Sort(out.Later)
+			out.Later = slices.Compact(out.Later)
 			return out, nil
 		}
 	}

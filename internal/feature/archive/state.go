@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/config"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/schemas"
@@ -30,6 +31,8 @@ type State struct {
 	Schemas  *schemas.Backup         `json:"schemas,omitempty"` // nil if no registry was ever read
 	Gaps     []Gap                   `json:"gaps"`
 	Periods  map[string][]Period     `json:"periods"` // by topic, oldest first
+
+	Selection *config.ArchiveTopics `json:"selection,omitempty"` // nil after a commit of 0.5.0 or earlier
 
 	Clock            clock       `json:"clock,omitzero"`
 	Doubts           *doubts     `json:"doubts,omitempty"`               // nil without keep_for, and in a state that 0.5.0 or earlier stored
@@ -58,6 +61,7 @@ type Topic struct {
 	// Configs are set on the topic itself; nil if they were never read. Inherited are its exceptions from Settings.Defaults.
 	Configs   map[string]string `json:"configs"`
 	Inherited map[string]string `json:"inherited,omitempty"`
+	Restores  []Restore         `json:"restores,omitempty"`
 }
 
 // RunID numbers the runs and copies of an archive from 1.
@@ -166,19 +170,6 @@ func (g Gap) String() string {
 	return fmt.Sprintf("%s/%d: %s %d to %d %s before they were archived", g.Topic, g.Partition, offsets, g.From, g.To-1, what)
 }
 
-// Period is a time in which a topic kept its runs. From and Until are the first and last commit that have all its records; they
-// are zero if none has.
-type Period struct {
-	From  time.Time `json:"from,omitzero"`
-	Until time.Time `json:"until,omitzero"`
-	// Last is the last commit of a period that has ended, if that is later than Until.
-	Last       time.Time `json:"last,omitzero"`
-	Ended      bool      `json:"ended"`
-	Partitions int       `json:"partitions"`
-	Records    int64     `json:"records"`
-	Bytes      int64     `json:"bytes"`
-}
-
 // TimeText returns the time of a commit so exactly that it selects this commit.
 func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
@@ -247,7 +238,10 @@ func (s *State) apply(c *commit) error {
 	if err := s.applyRuns(c); err != nil {
 		return err
 	}
-	s.applyTopics(c.Topics, previous)
+	s.applyTopics(c, previous)
+	if c.Selection != nil || c.Writer == "" { // 0.5.0 stores neither
+		s.Selection = c.Selection
+	}
 	if applyChanges(s.Offsets, c.Offsets); c.Settings != nil {
 		s.Settings = *c.Settings
 	}
@@ -295,45 +289,6 @@ func (s *State) applyRuns(c *commit) error {
 		}
 	}
 	return nil
-}
-
-func (s *State) applyTopics(changed map[string]*Topic, previous time.Time) {
-	for name, now := range changed {
-		was, continues := s.Topics[name]
-		for p, id := range was.Runs {
-			if now == nil || p >= len(now.Runs) || now.Runs[p] != id {
-				delete(s.Runs, id)
-				ended := s.period(name)
-				ended.Ended, continues = true, false
-				if previous.After(ended.Until) {
-					ended.Last = previous
-				}
-			}
-		}
-		if now != nil && !continues {
-			s.Periods[name] = append(s.Periods[name], Period{})
-		}
-	}
-	applyChanges(s.Topics, changed)
-}
-
-func (s *State) period(topic string) *Period { return &s.Periods[topic][len(s.Periods[topic])-1] }
-
-func (s *State) extendPeriods() {
-	for name, t := range s.Topics {
-		p, whole := s.period(name), true
-		p.Partitions, p.Records, p.Bytes = len(t.Runs), 0, 0
-		for _, id := range t.Runs {
-			r := s.Runs[id]
-			p.Records, p.Bytes, whole = p.Records+r.Records, p.Bytes+r.Bytes, whole && r.CaughtUp.Equal(s.Time)
-		}
-		if p.From.After(s.Time) { // it is wrongly dated
-			p.From, p.Until = time.Time{}, time.Time{}
-		}
-		if whole {
-			p.From, p.Until = cmp.Or(p.From, s.Time), s.Time
-		}
-	}
 }
 
 // addGaps keeps one gap for each run and reason, from its first to its last offset. A topic with a very short retention has

@@ -57,9 +57,15 @@ func (w *Writer) report(err error) {
 		if was.State != st.State {
 			w.log.Info("another process writes the archive; this one takes over if it stops")
 		}
+	case st.Commit > 0 && st.Topics == 0:
+		st.State = model.ArchiveNoTopics
+		if was.State != st.State {
+			w.log.Warn("the archive selects no topic", "remedy", "check topics.include, and the ACLs on the source")
+		}
 	case was.State != st.State:
 		w.log.Info("archiving", "url", st.URL, "commit", st.Commit, "topics", st.Topics, "partitions", st.Partitions)
 	}
+	w.reportSelection(was, st)
 	st.ExpiryError = w.expiryError()
 	if st.ExpiryError != "" && was.ExpiryError == "" {
 		w.log.Warn("archive cannot expire old commits", "error", st.ExpiryError)

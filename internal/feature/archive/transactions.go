@@ -64,9 +64,12 @@ func (s *State) Lacks(id RunID) string {
 	return s.Behind[id]
 }
 
-// Waiting describes the partitions of a topic that lack records behind a transaction which is too young for Lacking.
-// A cut ends before those anyway.
+// Waiting describes the records of a topic that are still to come: those of a restore into it, and those behind a transaction which
+// is too young for Lacking. A cut ends before the latter anyway.
 func (s *State) Waiting(topic string) (out []string) {
+	if r, ok := s.Topics[topic].openRestore(); ok {
+		out = append(out, fmt.Sprintf("%s: a restore into it had not finished at that time; --at %s has all the records of %s that it was to get", topic, TimeText(r.At), r.Topic))
+	}
 	for partition, id := range s.Topics[topic].Runs {
 		if open, ok := s.Open[id]; ok && s.Lacks(id) == "" && !s.IsCut() {
 			out = append(out, fmt.Sprintf("%s/%d: %s", topic, partition, open))

@@ -91,7 +91,8 @@ func NewWriter(cfg config.Archive, src *kafka.Cluster, log *slog.Logger) (_ *Wri
 	return w, nil
 }
 
-// Validate checks without writing that the store responds, and that an archive in it has this key and this source.
+// Validate checks without writing that the store responds, and that an archive in it has this key and this source. Status then
+// names the topics that a commit would leave unselected.
 func (w *Writer) Validate(ctx context.Context) error {
 	if err := w.checkDirectory(); err != nil {
 		return err
@@ -106,6 +107,9 @@ func (w *Writer) Validate(ctx context.Context) error {
 	s, err := w.newest(ctx, a)
 	if err != nil {
 		return err
+	}
+	if _, err := w.source.listTopics(ctx); err == nil {
+		w.status.Unselected = w.source.unselected(s)
 	}
 	return w.checkCluster(ctx, s)
 }
@@ -158,7 +162,7 @@ func (w *Writer) Once(ctx context.Context) error {
 			if why := w.expiryError(); len(problems) == 0 && why != "" {
 				return model.Partial(fmt.Errorf("archive %s is complete, but cannot expire old commits: %s", w.cfg.Name, why))
 			} else if len(problems) == 0 {
-				return nil
+				return selectionError(w.Status())
 			}
 			if left--; left == 0 {
 				return model.Partial(fmt.Errorf("archive %s is not complete: %s", w.cfg.Name, phrase.ListUpTo(problemsShown, problems)))
@@ -196,6 +200,9 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 		} else if err == nil {
 			backlog = w.expire(ctx) || backlog
 		}
+	}
+	if err == nil && w.standsBy() {
+		w.watchOther(ctx)
 	}
 	w.backlog = backlog
 	if w.state != nil && w.state.Number > 0 {
@@ -318,6 +325,7 @@ func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err
 		return false, err
 	}
 	w.registry.read(ctx, r)
+	w.source.restores.read(ctx, w.archive, r)
 	c := r.finish()
 	if loss := w.state.loss; loss != nil && (loss.unnamed || w.state.Time.IsZero()) {
 		c.Gaps = append(c.Gaps, Gap{Reason: GapUnnamed, Ranges: 1, At: c.Time})

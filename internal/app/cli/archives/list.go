@@ -47,7 +47,7 @@ func (a app) listCommand() *cobra.Command {
 		Use:   "list ARCHIVE",
 		Short: "Show the topics, the times that can be restored, and gaps",
 		Long: `Show the topics, the times that can be restored, and gaps. A topic's row ends when it is deleted,
-excluded, recreated or truncated; it can still be restored to a time from FROM to UNTIL.`,
+truncated or no longer selected; it can still be restored to a time from FROM to UNTIL.`,
 		Example: `  lockstep archive list vault
   lockstep archive list s3://bucket/kafka --key vault.key`,
 	}
@@ -72,6 +72,7 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 		fmt.Fprintln(a.Stdout)
 		gaps := xslices.Map(l.Gaps, func(g archive.Gap) string { return fmt.Sprintf("%s (found at %s)", g, archive.TimeText(g.At)) })
 		writeLines(a.Stdout, "gap", gaps)
+		writeLines(a.Stdout, "history", l.historyLines())
 		writeLines(a.Stdout, "keys", l.keyLines())
 		writeLines(a.Stdout, "transactions", archive.CutLines(l.Transactions))
 		writeLines(a.Stdout, "note", l.Notes)
@@ -91,6 +92,33 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 
 func timeAndAge(t time.Time) string {
 	return fmt.Sprintf("%s (%s)", archive.TimeText(t), ui.Ago(t))
+}
+
+// historyLines says why rows have ended, and what began the next row of their topic. The newest come first.
+func (l listing) historyLines() (lines []string) {
+	var ended []listedTopic
+	next := make(map[listedTopic]archive.Reason)
+	for i, t := range l.Topics {
+		if t.EndedBy == "" {
+			continue
+		}
+		ended = append(ended, t)
+		if i+1 < len(l.Topics) && l.Topics[i+1].Name == t.Name && t.EndedBy != archive.ReasonTruncated {
+			next[t] = l.Topics[i+1].BeganBy
+		}
+	}
+	slices.SortStableFunc(ended, func(a, b listedTopic) int { return b.EndedAt.Compare(a.EndedAt) })
+	for _, t := range ended {
+		line := fmt.Sprintf("%s was %s at %s", t.Name, t.EndedBy.Text(), archive.TimeText(t.EndedAt))
+		if t.HalfRestored {
+			line += ", before a restore into it had finished"
+		}
+		if next[t] != "" {
+			line += ", and then " + next[t].Text()
+		}
+		lines = append(lines, line)
+	}
+	return lines
 }
 
 // keyLines says which keys open which times, unless they have never changed.
@@ -143,7 +171,7 @@ func listingOf(s *archive.State) listing {
 func (l listing) table(csv, newest bool) *ui.Table {
 	t := &ui.Table{Head: []string{"TOPIC", "FROM", "UNTIL", "SIZE"}}
 	if csv {
-		t.Head = []string{"TOPIC", "FROM", "UNTIL", "ENDED", "PARTITIONS", "RECORDS", "BYTES"}
+		t.Head = []string{"TOPIC", "FROM", "UNTIL", "ENDED", "PARTITIONS", "RECORDS", "BYTES", "BEGAN_BY", "ENDED_BY"}
 	}
 	for _, topic := range l.Topics {
 		from, until := "-", "-"
@@ -151,7 +179,8 @@ func (l listing) table(csv, newest bool) *ui.Table {
 			from, until = archive.TimeText(topic.From), archive.TimeText(topic.Until)
 		}
 		if csv {
-			t.Add(topic.Name, from, until, strconv.FormatBool(topic.Ended), strconv.Itoa(topic.Partitions), strconv.FormatInt(topic.Records, 10), strconv.FormatInt(topic.Bytes, 10))
+			t.Add(topic.Name, from, until, strconv.FormatBool(topic.Ended), strconv.Itoa(topic.Partitions), strconv.FormatInt(topic.Records, 10), strconv.FormatInt(topic.Bytes, 10),
+				string(topic.BeganBy), string(topic.EndedBy))
 			continue
 		}
 		if newest && topic.Until.Equal(l.CommittedAt) {

@@ -38,6 +38,7 @@ type served struct {
 	At      time.Time `json:"at"`
 	Topics  []string  `json:"topics"`
 	Lacks   []string  `json:"lacks"`
+	Notes   []string  `json:"notes,omitempty"`
 
 	Transactions *restore.Transactions `json:"transactions,omitempty"`
 }
@@ -81,7 +82,7 @@ the records, and --listen takes only a loopback address.`,
 		o.Log = slog.New(slog.NewTextHandler(a.Stderr, nil))
 		server := serve.New(waiting.Untracked(cmd.Context()), o) // clients retry while the store is unreachable
 		defer server.Close()
-		if err := server.Listen(cmd.Context(), address, func(address string) error { return a.showServed(address, o, notWhole) }); err != nil {
+		if err := server.Listen(cmd.Context(), address, func(address string) error { return a.showServed(address, o, notWhole, s.absent(state)) }); err != nil {
 			return fmt.Errorf("--listen: %w", err)
 		}
 		if damage := server.Damage(); len(damage) > 0 {
@@ -106,7 +107,9 @@ func (f serveFlags) state(ctx context.Context, from *archive.Archive) (_ *archiv
 func (f serveFlags) options(ctx context.Context, from *archive.Archive, s *archive.State) (o serve.Options, err error) {
 	o.State = s
 	o.Topics, err = matchTopics(f.topics, command.SortedKeys(o.State.Topics), "the commit of "+archive.TimeText(o.State.Time))
-	if err != nil {
+	if absent := f.absent(s); err != nil && len(absent) > 0 {
+		return o, fmt.Errorf("%w; %s", err, absent[0])
+	} else if err != nil {
 		return o, err
 	}
 	o.Start = func(r *archive.Run) int64 { return max(r.Start, r.From) }
@@ -120,8 +123,14 @@ func (f serveFlags) options(ctx context.Context, from *archive.Archive, s *archi
 	return o, err
 }
 
-func (a app) showServed(address string, o serve.Options, notWhole string) error {
-	s := served{api.Schema, address, o.State.Number, o.State.Time, append([]string{}, o.Topics...), []string{}, restore.DescribeCut(o.State, o.Topics, notWhole)}
+// absent describes the topics that are asked for, and that only earlier commits have.
+func (f serveFlags) absent(s *archive.State) []string {
+	asked, _ := matchTopics(f.topics, command.SortedKeys(s.Periods), "") // options reports a bad pattern
+	return s.Absent(asked)
+}
+
+func (a app) showServed(address string, o serve.Options, notWhole string, absent []string) error {
+	s := served{api.Schema, address, o.State.Number, o.State.Time, append([]string{}, o.Topics...), []string{}, absent, restore.DescribeCut(o.State, o.Topics, notWhole)}
 	if err := o.State.Loss(); err != nil {
 		s.Lacks = append(s.Lacks, lossText(err))
 	}
@@ -138,6 +147,7 @@ func (a app) showServed(address string, o serve.Options, notWhole string) error 
 		return a.Print(s, nil)
 	}
 	writeTransactions(a.Stdout, s.Transactions)
+	writeLines(a.Stdout, "not served", s.Notes)
 	writeLines(a.Stdout, "incomplete", s.Lacks)
 	ui.WriteResult(a.Stdout, fmt.Sprintf("serving %s at %s, as of %s; Ctrl-C stops", phrase.GroupedCount(len(s.Topics), "topic"), address, timeAndAge(s.At)))
 	if len(s.Topics) > 0 {

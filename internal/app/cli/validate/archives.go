@@ -37,6 +37,9 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 		v.found = append(v.found, finding{What: what + " store", Result: resultOK, Detail: bucket.Describe(a.URL) + "; writing is tested when the service starts", main: true})
 	}
 	topics := v.archiveTopics(a, src)
+	if left := w.Status().Unselected; len(left) > 0 {
+		v.add(what+" topics", resultWarning, "no longer selected, although the source still has them: "+phrase.List(left), "correct topics.include, or name them in topics.exclude")
+	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	checked := topics

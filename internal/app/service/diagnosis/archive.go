@@ -1,16 +1,58 @@
 package diagnosis
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
 	"lockstep/internal/base/finding"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
 
-// Archive returns what is wrong with an archive, or false if nothing is. Its limit for the age of the newest complete commit
-// is that of the alert LockstepArchiveStale.
-func Archive(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
+// Archive returns what is wrong with an archive, the worst first.
+func Archive(a model.ArchiveStatus, now time.Time) []model.Cause {
+	causes := ArchiveSelection(a)
+	if c, ok := archiveCommits(a, now); ok {
+		return slices.Insert(causes, 0, c)
+	}
+	return causes
+}
+
+// ArchiveSelection returns the causes for topics that an archive leaves without a backup.
+func ArchiveSelection(a model.ArchiveStatus) (causes []model.Cause) {
+	list := func(topics []string) string { return phrase.ListUpTo(10, topics) }
+	switch {
+	case len(a.Unselected) > 0:
+		c := model.Cause{Summary: "the archive no longer selects " + phrase.GroupedCount(len(a.Unselected), "topic") + " that the source still has",
+			Detail: list(a.Unselected), Cost: "their new records have no backup",
+			Next: []model.NextStep{{Text: "correct the archive's topics.include, or name them in its topics.exclude; then reload"}}}
+		if a.KeepForSeconds > 0 {
+			c.Cost += ", and the archived ones expire after keep_for"
+		}
+		causes = append(causes, ofKind(finding.ArchiveUnselected, c))
+	case a.State == model.ArchiveNoTopics:
+		causes = append(causes, ofKind(finding.ArchiveUnselected, model.Cause{Summary: "the archive selects no topic", Cost: "no record has a backup in it",
+			Next: model.CmdValidate.With().In("check the archive's topics.include, and its ACLs on the source", "").Steps()}))
+	}
+	if o := a.OtherWriter; o != nil {
+		c := model.Cause{Summary: cmp.Or(o.Process, "another process") + " writes the archive with other topics", Cost: "whichever of the two writes drops the other's topics",
+			Next: []model.NextStep{{Text: "give both the same topics, or each its own url"}}}
+		if len(o.Lacks) > 0 {
+			c.Detail = "it does not archive " + list(o.Lacks)
+		}
+		if len(o.Adds) > 0 {
+			c.Detail = phrase.Clauses(c.Detail, "this node does not select "+list(o.Adds))
+		}
+		causes = append(causes, ofKind(finding.ArchiveOtherWriter, c))
+	}
+	return causes
+}
+
+// archiveCommits returns what is wrong with an archive's commits, or false if nothing is. Its limit for the age of the newest
+// complete one is that of the alert LockstepArchiveStale.
+func archiveCommits(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 	c := model.Cause{Since: a.CompleteAt, Cost: "a restore may lack what was written since then",
 		Next: model.CmdValidate.With().In("Lockstep keeps trying; check the store, the key and the source", "").Steps()}
 	stale := !a.CompleteAt.IsZero() && now.Sub(a.CompleteAt).Abs().Seconds() > 2*a.EverySeconds+60

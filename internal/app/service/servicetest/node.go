@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -224,4 +225,15 @@ func (p *Node) Lane(link, topic string) api.LaneDetail {
 // LinkLine returns the line of a link from a to b in the configuration file.
 func LinkLine(name, include string) string {
 	return fmt.Sprintf("  - {name: %s, source: a, target: b, topics: {include: [%s]}}\n", name, include)
+}
+
+// Metrics returns what the node serves at /metrics, or "" if it does not respond.
+func (p *Node) Metrics() string {
+	resp, err := simnet.HTTPClient().Get("http://" + p.Listen + "/metrics")
+	if err != nil {
+		return ""
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(resp.Body) // the caller misses what it looks for
+	return string(text)
 }

@@ -28,6 +28,7 @@ type stream struct {
 	partition int32
 	run       archive.RunID
 	exported  exported
+	restored  []int64 // the producers whose batches repeat earlier records
 
 	written, next, end int64
 	records            map[day][]batch.Record
@@ -105,6 +106,10 @@ func (c *copier) take(ctx context.Context, s *stream, read *archive.Read) error 
 
 func (c *copier) takeBatch(ctx context.Context, s *stream, h batch.Header, b []byte) error {
 	if h.Next() <= s.next || s.next >= s.end {
+		return nil
+	}
+	if slices.Contains(s.restored, h.PID) {
+		c.advance(s, h.Next())
 		return nil
 	}
 	records, err := c.codecs.AppendRecords(nil, slices.Clone(b), s.next) // records point into their batch, and must not keep its chunk

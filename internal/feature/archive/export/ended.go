@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"reflect"
@@ -12,7 +13,7 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// exportEnded writes the runs that a topic had before it was deleted, recreated or truncated.
+// exportEnded writes the runs that a topic had before it was deleted, truncated or no longer selected.
 func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 	var states []*archive.State
 	for i, p := range e.State.Periods[topic] {
@@ -24,7 +25,7 @@ func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 			err = e.Archive.History(ctx, s)
 		}
 		if archive.Unusable(err) {
-			e.lackf("%s: its records from before it was deleted, recreated or truncated are left out: %v", topic, err)
+			e.lackf("%s: its records from before it was %s are left out: %v", topic, cmp.Or(p.EndedBy.Text(), "deleted, recreated or truncated"), err)
 		} else if err != nil {
 			return err
 		} else if s != nil {
@@ -43,6 +44,37 @@ func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 		}
 	}
 	return nil
+}
+
+// noteUnselected names the times in the export's period in which the source had a topic, and the archive did not select it.
+func (e *exporter) noteUnselected(topic string) {
+	periods := e.State.Periods[topic]
+	for i, p := range periods {
+		last := cmp.Or(p.Last, p.Until)
+		switch {
+		case p.EndedBy != archive.ReasonUnselected, !e.Period.To.IsZero() && e.Period.To.Before(last):
+		case i == len(periods)-1:
+			e.notef("%s is no longer selected, so its records after %s are missing", topic, archive.TimeText(last))
+		case !e.Period.From.After(periods[i+1].From):
+			e.notef("%s was not selected after %s, and lacks the records that the source deleted until it was selected again", topic, archive.TimeText(last))
+		}
+	}
+}
+
+// restoredBy returns the producers of the restores that have put a topic's own records back into it. Those are exported from
+// where the archive had them first, unless they may have expired there.
+func (e *exporter) restoredBy(s *archive.State, topic string) (producers []int64) {
+	kept := e.State.Kept
+	for _, r := range s.Topics[topic].Restores {
+		switch {
+		case r.Topic != topic:
+		case !r.At.Before(kept.From) && (!r.Expired || kept.After == 0):
+			producers = append(producers, r.Producers...)
+		case e.result.EarlierFiles > 0 && slices.ContainsFunc(s.Topics[topic].Runs, func(id archive.RunID) bool { return len(e.exported[id].whole) == 0 && s.Runs[id].Records > 0 }):
+			e.notef("%s was restored from %s, which has expired; earlier files may have the restored records too", topic, archive.TimeText(r.At))
+		}
+	}
+	return producers
 }
 
 func ended(s *archive.State, topic string, period int) bool {

@@ -98,6 +98,7 @@ func (e *exporter) run(ctx context.Context) (err error) {
 		if err := e.exportEnded(ctx, topic); err != nil {
 			return err
 		}
+		e.noteUnselected(topic)
 	}
 	return e.export(ctx, e.State, e.Topics, nil)
 }
@@ -110,11 +111,12 @@ func (e *exporter) export(ctx context.Context, s *archive.State, topics []string
 	}
 	var streams []*stream
 	for _, topic := range topics {
+		restored := e.restoredBy(s, topic)
 		for partition, id := range s.Topics[topic].Runs {
 			if slices.Contains(except, id) {
 				continue
 			}
-			st := &stream{topic: topic, partition: int32(partition), run: id, exported: e.exported[id]}
+			st := &stream{topic: topic, partition: int32(partition), run: id, exported: e.exported[id], restored: restored}
 			if err := e.place(ctx, s, reader, st); archive.Unusable(err) {
 				e.lackf("%s is left out, because the period's start or end was not found: %v", st, err)
 			} else if err != nil {

@@ -1,9 +1,7 @@
 package serve
 
 import (
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,23 +10,17 @@ import (
 	"lockstep/internal/model"
 )
 
-// clusterID differs for each commit, so that a link cannot continue the copy of one time from another.
-func (s *Server) clusterID() string {
-	return fmt.Sprintf("archive-%s-%d", s.State.Archive, s.State.Number)
-}
-
 func (s *Server) indexTopics() {
 	s.ids, s.names = make(map[string]model.TopicID), make(map[model.TopicID]string)
 	for _, name := range s.Topics {
-		hash := sha256.Sum256([]byte(s.clusterID() + "/" + name))
-		id := model.TopicID(hash[:])
+		id := s.State.ServedID(name)
 		s.ids[name], s.names[id] = id, name
 	}
 }
 
 func (s *Server) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
-	resp.ClusterID, resp.ControllerID, resp.Brokers = new(s.clusterID()), 0, []kmsg.MetadataResponseBroker{{Host: s.host, Port: s.port}}
+	resp.ClusterID, resp.ControllerID, resp.Brokers = new(s.State.ServedCluster()), 0, []kmsg.MetadataResponseBroker{{Host: s.host, Port: s.port}}
 	if req.Topics == nil {
 		for _, name := range s.Topics {
 			resp.Topics = append(resp.Topics, s.topicMetadata(name))
