@@ -21,7 +21,7 @@ type ledger struct {
 type sourceTopic struct {
 	id         int // a recreated topic has another
 	partitions [2]sourcePartition
-	restored   bool
+	restoredAt time.Time     // of the commit that a restore has written into it
 	unfinished *drawnRestore // the interrupted restore that writes it
 }
 
@@ -93,7 +93,6 @@ type ledgerRow struct {
 
 func (r ledgerRow) first() ledgerCommit { return r.commits[0] }
 func (r ledgerRow) last() ledgerCommit  { return r.commits[len(r.commits)-1] }
-func (r ledgerRow) id() int             { return r.first().source[r.topic].id }
 
 // rows returns all that were ever written, by topic and then by time.
 func (l *ledger) rows() (rows []ledgerRow) {
@@ -113,15 +112,25 @@ func (l *ledger) rows() (rows []ledgerRow) {
 	return rows
 }
 
-// whyBegan is given the index of a row's first commit.
+// whyBegan is given the index of a row's first commit. It knows nothing of restores.
 func (l *ledger) whyBegan(topic string, i int) string {
-	switch c := l.commits[i]; {
-	case c.source[topic].restored:
-		return "restored"
-	case i > 0 && l.commits[i-1].selection.equal(c.selection):
+	if i > 0 && l.commits[i-1].selection.selects(topic) {
 		return "created"
 	}
 	return "selected"
+}
+
+// beginnings returns the reasons that the archive may give for a row. It need not recognise a restore from a time that had expired
+// when it first saw the topic.
+func (l *ledger) beginnings(r ledgerRow) []string {
+	i := slices.IndexFunc(r.commits, func(c ledgerCommit) bool { return !c.source[r.topic].restoredAt.IsZero() })
+	switch {
+	case i < 0:
+		return []string{r.beganBy}
+	case l.keepFor > 0 && r.commits[i].time.Sub(r.commits[i].source[r.topic].restoredAt) >= l.keepFor:
+		return []string{"restored", r.beganBy}
+	}
+	return []string{"restored"}
 }
 
 // whyEnded is given the index of the commit after a row's last.
@@ -148,6 +157,16 @@ func (l *ledger) rowAt(topic string, c ledgerCommit) ledgerRow {
 	})]
 }
 
+// unselected returns the topics of the source that have a row, and that a selection neither has nor excludes.
+func (l *ledger) unselected(s selection) (topics []string) {
+	for _, r := range l.keptRows() {
+		if l.source[r.topic].exists() && !s.selects(r.topic) && !slices.Contains(s.exclude, r.topic) {
+			topics = append(topics, r.topic)
+		}
+	}
+	return slices.Compact(topics)
+}
+
 // gaps reports whether the source deleted offsets of the row before they were archived, and whether that has not expired.
 func (l *ledger) gaps(r ledgerRow) (ever, kept bool) {
 	for i, c := range r.commits[1:] {
@@ -168,11 +187,14 @@ type placedValue struct {
 	value     string
 }
 
-// valuesOf returns what any of the commits holds.
-func valuesOf(commits []ledgerCommit) map[placedValue]bool {
+// valuesOf returns what any of the commits holds in some topics.
+func valuesOf(commits []ledgerCommit, topics ...string) map[placedValue]bool {
 	values := make(map[placedValue]bool)
 	for _, c := range commits {
-		for _, topic := range c.topics() {
+		for _, topic := range topics {
+			if !c.selection.selects(topic) {
+				continue
+			}
 			for p, partition := range c.source[topic].values() {
 				for _, value := range partition {
 					values[placedValue{topic, p, value}] = true

@@ -35,6 +35,8 @@ type listedRow struct {
 	Name        string
 	From, Until time.Time
 	Ended       bool
+	BeganBy     string `json:"began_by"`
+	EndedBy     string `json:"ended_by"`
 }
 
 func (h *history) runUntil(ctx context.Context, args ...string) (out historyOutput) {
@@ -81,12 +83,23 @@ func (h *history) checkList() {
 	out := h.run([]int{0}, "archive", "list")
 	wantEqual(h, out.text, out.Commit, len(h.commits))
 	h.checkWindow(out)
+	h.checkRows(out, h.ledger)
+	earlier := h.ledger
+	earlier.commits = h.commits[:h.drawCommit().number]
+	h.checkRows(h.run([]int{0}, "archive", "list", "--at", earlier.newest().at()), earlier)
+}
+
+func (h *history) checkRows(list historyOutput, l ledger) {
 	var want []listedRow
-	for _, r := range h.keptRows() {
-		from := slices.MaxFunc([]time.Time{r.first().time, h.keptFrom}, time.Time.Compare)
-		want = append(want, listedRow{Name: r.topic, From: from, Until: r.last().time, Ended: r.endedBy != ""})
+	for i, r := range l.keptRows() {
+		beginnings := l.beginnings(r)
+		row := listedRow{r.topic, slices.MaxFunc([]time.Time{r.first().time, l.keptFrom}, time.Time.Compare), r.last().time, r.endedBy != "", beginnings[0], r.endedBy}
+		if i < len(list.Topics) && slices.Contains(beginnings, list.Topics[i].BeganBy) {
+			row.BeganBy = list.Topics[i].BeganBy
+		}
+		want = append(want, row)
 	}
-	wantEqual(h, out.text, out.Topics, want)
+	wantEqual(h, list.text, list.Topics, want)
 }
 
 // checkWindow takes the earliest restorable time into the ledger, unless a time within keep_for has expired.
@@ -145,18 +158,27 @@ func (h *history) checkExport(l *lake) {
 		h.tell("  export into the shared place")
 	}
 	out := h.run(codes, "archive", "export", "--into", l.dir, "--format", "jsonl")
+	had := l.has
 	l.has = h.readLake(l.dir)
-	for v := range valuesOf(h.kept()) {
+	for v := range valuesOf(h.kept(), historyTopics...) {
 		if l.has[v] == 0 {
 			h.Fatalf("the export lacks %v:\n%s", v, out.text)
 		}
 	}
-	archived := valuesOf(h.commits)
-	for v := range l.has {
+	archived := valuesOf(h.commits, historyTopics...)
+	for v, n := range l.has {
 		if !archived[v] {
 			h.Fatalf("the export has %v, which no commit held:\n%s", v, out.text)
 		}
+		if n > max(had[v], 1) && (had[v] == 0 || !h.hasExpiredOnce(v)) {
+			h.Fatalf("the export has %v %d times:\n%s", v, n, out.text)
+		}
 	}
+}
+
+// hasExpiredOnce reports whether a value may have left the archive, which then cannot know that an earlier export has it.
+func (h *history) hasExpiredOnce(v placedValue) bool {
+	return valuesOf(h.commits[:len(h.commits)-len(h.kept())], v.topic)[v]
 }
 
 func (h *history) readLake(dir string) map[placedValue]int {

@@ -2,6 +2,7 @@ package archives_test
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -75,27 +76,39 @@ func (r drawnRestore) values(name string) topicValues {
 	return values
 }
 
-// exitCode returns that of a restore into an empty cluster.
-func (h *history) exitCode(r drawnRestore) int {
+// exitCodes returns those that a restore into an empty cluster may have.
+func (h *history) exitCodes(r drawnRestore) []int {
 	if len(r.topics()) == 0 {
-		return 3
+		return []int{3}
 	}
+	codes := []int{0}
 	for _, topic := range r.topics() {
 		id, row := r.at.source[topic].id, h.rowAt(topic, r.at)
-		if r.skipTo.number > 0 && (row.first().number > r.skipFrom.number && r.skipFrom.holds(topic, id) || row.first().number > r.skipTo.number && r.skipTo.holds(topic, id)) {
-			return 3
+		if r.skipTo.number == 0 || row.first().number <= r.skipFrom.number {
+			continue
+		}
+		if r.skipFrom.holds(topic, id) || row.first().number > r.skipTo.number && r.skipTo.holds(topic, id) { // it was selected again
+			return []int{3}
+		}
+		if !r.skipTo.holds(topic, id) || len(valuesOf(row.commits[:1+r.skipTo.number-row.first().number], topic)) == 0 {
+			continue
+		}
+		beginnings := h.beginnings(row)
+		if !slices.Contains(beginnings, "created") {
+			return []int{3}
+		} else if len(beginnings) > 1 {
+			codes = append(codes, 3)
 		}
 	}
-	return 0
+	return codes
 }
 
 func (h *history) checkPlan(r drawnRestore) {
-	code := h.exitCode(r)
-	if code == 5 {
-		code = 0
+	out := h.run(h.exitCodes(r), r.command(h.empty, "--dry-run")...)
+	if r.topic == "" && (out.code == 0 || len(r.topics()) == 0) {
+		h.checkEndedAreNamed(r.at, out)
 	}
-	out := h.run([]int{code}, r.command(h.empty, "--dry-run")...)
-	if code != 0 {
+	if out.code != 0 {
 		return
 	}
 	var topics []string
@@ -104,11 +117,44 @@ func (h *history) checkPlan(r drawnRestore) {
 	}
 	wantEqual(h, out.text, out.Commit, r.at.number)
 	wantEqual(h, out.text, topics, r.topics())
+	for _, topic := range topics {
+		row := h.rowAt(topic, r.at)
+		recognised := len(h.beginnings(row)) == 1
+		if r.at.source[topic].unfinished != nil && recognised {
+			h.wantNote(out, topic, "a restore into it had not finished")
+		}
+		if r.skipTo.number > 0 && row.first().number > r.skipTo.number && recognised && h.beginnings(row)[0] != "created" {
+			h.wantNote(out, topic, "leaves out nothing")
+		}
+	}
+}
+
+func (h *history) wantNote(out historyOutput, topic, phrase string) {
+	if !slices.ContainsFunc(out.Notes, func(note string) bool { return strings.Contains(note, topic) && strings.Contains(note, phrase) }) {
+		h.Fatalf("no note on %s says %q:\n%s", topic, phrase, out.text)
+	}
+}
+
+// checkEndedAreNamed wants the end of one of its rows for each topic that only earlier commits have.
+func (h *history) checkEndedAreNamed(c ledgerCommit, plan historyOutput) {
+	words := map[string]string{"deleted": "deleted on the source", "unselected": "no longer selected"}
+	named := make(map[string]bool)
+	for _, r := range h.keptRows() {
+		if r.last().number < c.number && !slices.Contains(c.topics(), r.topic) {
+			line := regexp.MustCompile(r.topic + "[^;\n]* last archived at " + r.last().at() + ", and then " + words[r.endedBy])
+			named[r.topic] = named[r.topic] || line.MatchString(plan.text)
+		}
+	}
+	for topic, ok := range named {
+		if !ok {
+			h.Fatalf("the plan does not say when and why %s ended:\n%s", topic, plan.text)
+		}
+	}
 }
 
 func (h *history) checkRestore(r drawnRestore, to *kafkatest.Fake) {
 	h.Helper()
-	out := h.run([]int{h.exitCode(r)}, r.command(to, "--yes")...)
+	out := h.run(h.exitCodes(r), r.command(to, "--yes")...)
 	if out.code == 3 {
 		return
 	}
@@ -133,7 +179,7 @@ func (h *history) restoreElsewhere() bool {
 // restoreIntoSource brings back a deleted topic, or replaces one by its earlier state.
 func (h *history) restoreIntoSource() bool {
 	r := h.drawRestore()
-	if r.topic == "" || h.exitCode(r) == 3 {
+	if r.topic == "" || slices.Contains(h.exitCodes(r), 3) {
 		return false
 	}
 	if h.source[r.topic].exists() {
@@ -144,12 +190,12 @@ func (h *history) restoreIntoSource() bool {
 	if len(r.values(r.topic)[0]) > 0 && len(r.values(r.topic)[1]) > 0 && h.chance(1, 3) {
 		h.tell("restore %s into the source, and interrupt that", r)
 		h.interruptRestore(r)
-		h.noteRestored(r.topic, &r)
+		h.noteRestored(r, &r)
 		return true
 	}
 	h.tell("restore %s into the source", r)
 	h.checkRestore(r, h.src)
-	h.noteRestored(r.topic, nil)
+	h.noteRestored(r, nil)
 	return true
 }
 
@@ -178,11 +224,11 @@ func (h *history) resumeRestore() bool {
 	}
 	h.tell("resume the restore of %s", name)
 	h.checkRestore(*r, h.src)
-	h.noteRestored(name, nil)
+	h.noteRestored(*r, nil)
 	return true
 }
 
 // noteRestored takes the offsets from the source, since the restore has chosen them.
-func (h *history) noteRestored(name string, unfinished *drawnRestore) {
-	h.source[name] = sourceTopic{id: h.source[name].id, partitions: h.readTopic(h.src, name).partitions, restored: true, unfinished: unfinished}
+func (h *history) noteRestored(r drawnRestore, unfinished *drawnRestore) {
+	h.source[r.topic] = sourceTopic{id: h.source[r.topic].id, partitions: h.readTopic(h.src, r.topic).partitions, restoredAt: r.at.time, unfinished: unfinished}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
 	"lockstep/internal/test/linktest"
@@ -190,10 +191,18 @@ func (h *history) checkWriters() {
 	if st.Commit != int64(c.number) || !st.CompleteAt.Equal(c.time) || st.Topics != len(c.topics()) {
 		h.Fatalf("the writer's status is %+v", st)
 	}
+	state := model.ArchiveWriting
+	if len(c.topics()) == 0 {
+		state = model.ArchiveNoTopics
+	}
+	wantEqual(h, "the writer's state", st.State, state)
+	wantEqual(h, "the writer's unselected topics", st.Unselected, h.unselected(h.writer.selection))
 	if h.standby == nil {
 		return
 	}
 	if st = h.standby.Status(); st.State != model.ArchiveStandingBy || st.Commit != int64(c.number) {
 		h.Fatalf("the second writer's status is %+v", st)
 	}
+	lacks := slices.DeleteFunc(slices.Sorted(maps.Keys(c.source)), func(name string) bool { return !h.standby.selects(name) || c.selection.selects(name) })
+	wantEqual(h, "what the second writer misses in the archive", xslices.ValueOr(st.OtherWriter, model.OtherWriter{}).Lacks, lacks)
 }
