@@ -64,6 +64,8 @@ type ledgerCommit struct {
 	time      time.Time
 	selection selection
 	source    map[string]sourceTopic // also those that are not selected
+	// onlyExpires marks a commit on a full store that has read nothing. It has the selection and the source of the one before.
+	onlyExpires bool
 }
 
 // topics returns the topics that the commit holds, sorted.
@@ -93,6 +95,11 @@ type ledgerRow struct {
 
 func (r ledgerRow) first() ledgerCommit { return r.commits[0] }
 func (r ledgerRow) last() ledgerCommit  { return r.commits[len(r.commits)-1] }
+
+// complete returns the commits that have all records of their time, and have not expired.
+func (l *ledger) complete(commits []ledgerCommit) []ledgerCommit {
+	return slices.DeleteFunc(slices.Clone(commits), func(c ledgerCommit) bool { return c.onlyExpires || c.time.Before(l.keptFrom) })
+}
 
 // rows returns all that were ever written, by topic and then by time.
 func (l *ledger) rows() (rows []ledgerRow) {

@@ -24,11 +24,11 @@ type historyOutput struct {
 	code int
 	text string // the command, and all that it printed
 
-	Commit         int
-	CommittedAt    time.Time `json:"committed_at"`
-	RestorableFrom time.Time `json:"restorable_from"`
-	Topics         []listedRow
-	Notes          []string
+	Commit                 int
+	CommittedAt            time.Time `json:"committed_at"`
+	RestorableFrom         time.Time `json:"restorable_from"`
+	Topics                 []listedRow
+	Notes, Problems, Lacks []string
 }
 
 type listedRow struct {
@@ -93,7 +93,11 @@ func (h *history) checkRows(list historyOutput, l ledger) {
 	var want []listedRow
 	for i, r := range l.keptRows() {
 		beginnings := l.beginnings(r)
-		row := listedRow{r.topic, slices.MaxFunc([]time.Time{r.first().time, l.keptFrom}, time.Time.Compare), r.last().time, r.endedBy != "", beginnings[0], r.endedBy}
+		row := listedRow{Name: r.topic, Ended: r.endedBy != "", BeganBy: beginnings[0], EndedBy: r.endedBy}
+		if complete := l.complete(r.commits); len(complete) > 0 {
+			row.From = slices.MaxFunc([]time.Time{r.first().time, l.keptFrom}, time.Time.Compare)
+			row.Until = complete[len(complete)-1].time
+		}
 		if i < len(list.Topics) && slices.Contains(beginnings, list.Topics[i].BeganBy) {
 			row.BeganBy = list.Topics[i].BeganBy
 		}
@@ -153,6 +157,9 @@ func (h *history) checkExport(l *lake) {
 		} else if ever {
 			codes = []int{0, 5}
 		}
+	}
+	if h.newest().onlyExpires {
+		codes = []int{0, 5}
 	}
 	if l == h.lake {
 		h.tell("  export into the shared place")

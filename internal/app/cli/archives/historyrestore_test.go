@@ -82,6 +82,9 @@ func (h *history) exitCodes(r drawnRestore) []int {
 		return []int{3}
 	}
 	codes := []int{0}
+	if r.at.onlyExpires {
+		codes = []int{5}
+	}
 	for _, topic := range r.topics() {
 		id, row := r.at.source[topic].id, h.rowAt(topic, r.at)
 		if r.skipTo.number == 0 || row.first().number <= r.skipFrom.number {
@@ -104,7 +107,12 @@ func (h *history) exitCodes(r drawnRestore) []int {
 }
 
 func (h *history) checkPlan(r drawnRestore) {
-	out := h.run(h.exitCodes(r), r.command(h.empty, "--dry-run")...)
+	codes := h.exitCodes(r)
+	incomplete := codes[0] == 5
+	if incomplete {
+		codes[0] = 0
+	}
+	out := h.run(codes, r.command(h.empty, "--dry-run")...)
 	if r.topic == "" && (out.code == 0 || len(r.topics()) == 0) {
 		h.checkEndedAreNamed(r.at, out)
 	}
@@ -117,6 +125,7 @@ func (h *history) checkPlan(r drawnRestore) {
 	}
 	wantEqual(h, out.text, out.Commit, r.at.number)
 	wantEqual(h, out.text, topics, r.topics())
+	wantEqual(h, out.text, len(out.Lacks) > 0, incomplete)
 	for _, topic := range topics {
 		row := h.rowAt(topic, r.at)
 		recognised := len(h.beginnings(row)) == 1
@@ -141,7 +150,11 @@ func (h *history) checkEndedAreNamed(c ledgerCommit, plan historyOutput) {
 	named := make(map[string]bool)
 	for _, r := range h.keptRows() {
 		if r.last().number < c.number && !slices.Contains(c.topics(), r.topic) {
-			line := regexp.MustCompile(r.topic + "[^;\n]* last archived at " + r.last().at() + ", and then " + words[r.endedBy])
+			last := r.last()
+			if complete := h.complete(r.commits); len(complete) > 0 {
+				last = complete[len(complete)-1]
+			}
+			line := regexp.MustCompile(r.topic + "[^;\n]* last archived at " + last.at() + ", and then " + words[r.endedBy])
 			named[r.topic] = named[r.topic] || line.MatchString(plan.text)
 		}
 	}

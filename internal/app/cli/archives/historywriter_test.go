@@ -21,6 +21,7 @@ import (
 type historyWriter struct {
 	*archive.Writer
 	selection
+	failed bool // its last attempt
 }
 
 func (h *history) startWriter(s selection) *historyWriter {
@@ -29,7 +30,7 @@ func (h *history) startWriter(s selection) *historyWriter {
 		Every: config.Duration(historyEvery), KeepFor: config.Duration(h.keepFor), Topics: config.ArchiveTopics{Include: s.include, Exclude: s.exclude}},
 		linktest.Dial(h, "primary", h.src), slog.New(slog.DiscardHandler))
 	h.must(err)
-	return &historyWriter{w, s}
+	return &historyWriter{Writer: w, selection: s}
 }
 
 // interval runs a writer until it would pause, and notes the commits that the store has gained.
@@ -41,11 +42,27 @@ func (h *history) interval(w *historyWriter) (err error) {
 		h.now = h.now.Add(time.Second)
 		backlog, err = w.StepAt(h.Context(), h.now.Add(-time.Millisecond)) // a commit's time is rounded up
 		for at := h.now; h.store.UsedBy(fmt.Sprintf("log/%012d", len(h.commits)+1)) > 0; at = at.Add(time.Millisecond) {
-			h.commits = append(h.commits, ledgerCommit{number: len(h.commits) + 1, time: at, selection: w.selection, source: maps.Clone(h.source)})
-			h.tell("  commit %d at %s has %v", h.newest().number, h.newest().at(), h.newest().topics())
+			h.noteCommit(w, at)
 		}
+		w.failed = err != nil
 	}
 	return err
+}
+
+func (h *history) noteCommit(w *historyWriter, at time.Time) {
+	c := ledgerCommit{number: len(h.commits) + 1, time: at, selection: w.selection, source: maps.Clone(h.source)}
+	if h.full || w.failed {
+		h.mirror()
+		c.onlyExpires = len(h.run([]int{0}, "archive", "list", "--at", c.at()).Problems) > 0
+	}
+	if c.onlyExpires {
+		c.selection = h.newest().selection
+		c.source = h.newest().source
+		h.tell("  commit %d at %s only lets others expire", c.number, c.at())
+	} else {
+		h.tell("  commit %d at %s has %v", c.number, c.at(), c.topics())
+	}
+	h.commits = append(h.commits, c)
 }
 
 // advance lets time pass, and the writers run once. Only a full store may keep them from committing.
