@@ -19,6 +19,7 @@ const (
 	historySteps = 30
 	// historyEvery is so long that a writer which stands by never takes over: it counts that wait on the real clock.
 	historyEvery = 10 * time.Minute
+	shortKeepFor = 2 * time.Hour
 )
 
 func TestHistory_ReadersAgreeWithTheLedger(t *testing.T) {
@@ -87,7 +88,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	h.src, h.empty = kafkatest.FakePair(t, kfake.NumBrokers(1))
 	h.source = make(map[string]sourceTopic)
 	// With 8 hours, not every commit is followed by a state.
-	h.keepFor = pick(h, []time.Duration{0, 2 * time.Hour, 2 * time.Hour, 8 * time.Hour})
+	h.keepFor = pick(h, []time.Duration{0, shortKeepFor, 8 * time.Hour})
 	h.tell("keep_for is %s", h.keepFor)
 	return h
 }

@@ -177,15 +177,22 @@ func (h *history) checkExport(l *lake) {
 		if !archived[v] {
 			h.Fatalf("the export has %v, which no commit held:\n%s", v, out.text)
 		}
-		if n > max(had[v], 1) && (had[v] == 0 || !h.hasExpiredOnce(v)) {
+		if n > max(had[v], 1) && !h.mayRepeat(v, had[v] > 0) {
 			h.Fatalf("the export has %v %d times:\n%s", v, n, out.text)
 		}
 	}
 }
 
-// hasExpiredOnce reports whether a value may have left the archive, which then cannot know that an earlier export has it.
-func (h *history) hasExpiredOnce(v placedValue) bool {
-	return valuesOf(h.commits[:len(h.commits)-len(h.kept())], v.topic)[v]
+// mayRepeat has the limits of "each record once". An export cannot know that its place has a value from commits that have expired
+// since. And it writes all the records that were restored from an expired time, also those that later commits still have.
+func (h *history) mayRepeat(v placedValue, exported bool) bool {
+	if exported && valuesOf(h.commits[:len(h.commits)-len(h.kept())], v.topic)[v] {
+		return true
+	}
+	return slices.ContainsFunc(h.keptRows(), func(r ledgerRow) bool {
+		at := r.last().source[r.topic].restoredAt
+		return !at.IsZero() && at.Before(h.keptFrom) && valuesOf(r.commits, r.topic)[v]
+	})
 }
 
 func (h *history) readLake(dir string) map[placedValue]int {

@@ -76,6 +76,10 @@ func (r drawnRestore) values(name string) topicValues {
 	return values
 }
 
+func (h *history) hasExpired(r drawnRestore) bool {
+	return r.at.time.Before(h.keptFrom) || r.skipTo.number > 0 && r.skipFrom.time.Before(h.keptFrom)
+}
+
 // exitCodes returns those that a restore into an empty cluster may have.
 func (h *history) exitCodes(r drawnRestore) []int {
 	if len(r.topics()) == 0 {
@@ -198,8 +202,15 @@ func (h *history) restoreIntoSource() bool {
 	if h.source[r.topic].exists() {
 		h.delete(r.topic)
 	}
-	h.lastTopic++
-	h.source[r.topic] = sourceTopic{id: h.lastTopic}
+	if h.chance(1, 4) { // as a client does that may create topics
+		h.createEmpty(r.topic)
+		if h.commit(); h.hasExpired(r) {
+			return true
+		}
+	} else {
+		h.lastTopic++
+		h.source[r.topic] = sourceTopic{id: h.lastTopic}
+	}
 	if len(r.values(r.topic)[0]) > 0 && len(r.values(r.topic)[1]) > 0 && h.chance(1, 3) {
 		h.tell("restore %s into the source, and interrupt that", r)
 		h.interruptRestore(r)
@@ -232,7 +243,7 @@ func (h *history) interruptRestore(r drawnRestore) {
 func (h *history) resumeRestore() bool {
 	name := h.drawTopic(func(t sourceTopic) bool { return t.unfinished != nil })
 	r := h.source[name].unfinished
-	if r == nil || r.at.time.Before(h.keptFrom) || r.skipTo.number > 0 && r.skipFrom.time.Before(h.keptFrom) {
+	if r == nil || h.hasExpired(*r) {
 		return false
 	}
 	h.tell("resume the restore of %s", name)

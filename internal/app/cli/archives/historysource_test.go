@@ -93,21 +93,35 @@ func (h *history) recreateSome() bool {
 	return name != ""
 }
 
-// trimSome deletes a partition's oldest records, as retention does.
-func (h *history) trimSome() bool {
-	name, p := h.drawTopic(sourceTopic.inUse), h.random.IntN(2)
+// trim deletes a partition's oldest n records, as retention does.
+func (h *history) trim(name string, p, n int) {
 	topic := h.source[name]
 	partition := &topic.partitions[p]
-	if len(partition.records) == 0 {
-		return false
-	}
-	last := h.random.IntN(len(partition.records))
-	h.tell("delete the records up to %s in %s/%d", partition.records[last].value, name, p)
-	partition.start = partition.records[last].offset + 1
-	partition.records = partition.records[last+1:]
+	h.tell("delete the records up to %s in %s/%d", partition.records[n-1].value, name, p)
+	partition.start = partition.records[n-1].offset + 1
+	partition.records = partition.records[n:]
 	h.must(h.src.DeleteRecords(name, int32(p), partition.start))
 	h.source[name] = topic
-	return true
+}
+
+func (h *history) trimSome() bool {
+	name, p := h.drawTopic(sourceTopic.inUse), h.random.IntN(2)
+	n := len(h.source[name].partitions[p].records)
+	if n > 0 {
+		h.trim(name, p, 1+h.random.IntN(n))
+	}
+	return n > 0
+}
+
+// trimAll leaves no topic that needs the earlier commits.
+func (h *history) trimAll() {
+	for _, name := range historyTopics {
+		for p, partition := range h.source[name].partitions {
+			if h.source[name].inUse() && len(partition.records) > 0 {
+				h.trim(name, p, len(partition.records))
+			}
+		}
+	}
 }
 
 // readTopic returns what a consumer gets.

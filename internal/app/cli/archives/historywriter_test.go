@@ -1,11 +1,13 @@
 package archives_test
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -71,8 +73,8 @@ func (h *history) advance(by time.Duration) {
 	before := len(h.commits)
 	err := h.interval(h.writer)
 	switch st := h.writer.Status(); {
-	case err != nil && h.full && st.State == model.ArchiveFailing:
-		h.tell("  the writer fails: %v", err)
+	case err != nil && h.full && st.State == model.ArchiveFailing && strings.Contains(st.Error, "the store is full"):
+		h.tell("  the writer finds no room")
 	case err != nil || len(h.commits) == before:
 		h.Fatalf("no commit: %v; the status is %+v", err, st)
 	}
@@ -163,15 +165,16 @@ func (h *history) killWriter() bool {
 	return true
 }
 
-// letTimePass commits through a part of keep_for, or through so much that all earlier commits must expire.
+// letTimePass commits for some hours. After twice keep_for, all earlier commits must have expired.
 func (h *history) letTimePass() bool {
-	if h.keepFor == 0 {
-		return false
+	unit := cmp.Or(h.keepFor, 2*shortKeepFor)
+	began, length := h.now, pick(h, []time.Duration{unit / 2, unit / 2, unit, 2 * unit})
+	if h.chance(1, 3) {
+		h.trimAll()
 	}
-	began, length := h.now, pick(h, []time.Duration{h.keepFor / 2, h.keepFor / 2, h.keepFor, 2 * h.keepFor})
 	h.tell("let %s pass", length)
 	for h.now.Sub(began) < length {
-		h.advance(h.keepFor / 4)
+		h.advance(unit / 4)
 	}
 	h.checkReaders()
 	if length == 2*h.keepFor && !h.full && h.keptFrom.Before(began) {
@@ -180,13 +183,21 @@ func (h *history) letTimePass() bool {
 	return true
 }
 
+// fillStore leaves room for about one commit, or none. The operator may then lower keep_for.
 func (h *history) fillStore() bool {
 	if h.full {
 		return false
 	}
-	h.tell("fill the store")
-	h.store.SetLimit(h.store.Used() + int64(h.random.IntN(2000)))
+	room := h.random.Int64N(2000)
+	h.tell("fill the store, but for %d bytes", room)
+	h.store.SetLimit(h.store.Used() + room)
 	h.full = true
+	if h.keepFor != shortKeepFor && h.standby == nil && h.chance(2, 3) {
+		h.commit()
+		h.keepFor = shortKeepFor
+		h.tell("set keep_for to %s", h.keepFor)
+		h.writer = h.startWriter(h.writer.selection)
+	}
 	return true
 }
 
