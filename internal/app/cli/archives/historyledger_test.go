@@ -13,6 +13,7 @@ type ledger struct {
 	commits []ledgerCommit // from number 1
 	// keptFrom is the earliest time that can be restored. The writer chooses it, within the limits of checkWindow.
 	keptFrom time.Time
+	expired  int // commits that the archive no longer has
 
 	lastTopic, lastRecord int
 }
@@ -84,6 +85,21 @@ func (l *ledger) newest() ledgerCommit { return l.commits[len(l.commits)-1] }
 // kept returns the commits that have not expired.
 func (l *ledger) kept() []ledgerCommit {
 	return slices.DeleteFunc(slices.Clone(l.commits), func(c ledgerCommit) bool { return c.time.Before(l.keptFrom) })
+}
+
+// unneeded counts the oldest kept commits whose offsets the source had deleted some time before the newest commit.
+func (l *ledger) unneeded(age time.Duration) (n int) {
+	kept := l.kept()
+	first := slices.IndexFunc(kept, func(c ledgerCommit) bool { return l.newest().time.Sub(c.time) < age }) - 1
+	for ; n < first; n++ {
+		for _, topic := range kept[first].topics() {
+			now, then := kept[first].source[topic], kept[n].source[topic]
+			if now.id == then.id && (now.partitions[0].start < then.partitions[0].end || now.partitions[1].start < then.partitions[1].end) {
+				return n
+			}
+		}
+	}
+	return n
 }
 
 // ledgerRow is a topic's stretch of commits.

@@ -24,7 +24,7 @@ type historyOutput struct {
 	code int
 	text string // the command, and all that it printed
 
-	Commit                 int
+	Commit, Commits        int
 	CommittedAt            time.Time `json:"committed_at"`
 	RestorableFrom         time.Time `json:"restorable_from"`
 	Topics                 []listedRow
@@ -71,6 +71,7 @@ func (h *history) checkReaders() {
 	h.checkList()
 	report := h.run([]int{0}, "archive", "check", "--read-data")
 	wantEqual(h, report.text, report.CommittedAt, h.newest().time)
+	h.expired = len(h.commits) - report.Commits
 	h.checkExport(newLake(h.T))
 	if h.chance(1, 3) {
 		h.checkExport(h.lake)

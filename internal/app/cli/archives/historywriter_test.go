@@ -193,12 +193,26 @@ func (h *history) fillStore() bool {
 	h.store.SetLimit(h.store.Used() + room)
 	h.full = true
 	if h.keepFor != shortKeepFor && h.standby == nil && h.chance(2, 3) {
-		h.commit()
-		h.keepFor = shortKeepFor
-		h.tell("set keep_for to %s", h.keepFor)
-		h.writer = h.startWriter(h.writer.selection)
+		h.lowerKeepFor()
 	}
 	return true
+}
+
+// lowerKeepFor is the remedy for a writer that finds no room. It must free the commits that no recent time needs.
+func (h *history) lowerKeepFor() {
+	for i := 0; i < 10 && !h.writer.failed; i++ {
+		h.advance(historyEvery)
+	}
+	h.checkReaders()
+	const few = 4 // they may take less room than the record of their expiry
+	expired, frees := h.expired, h.writer.failed && h.unneeded(3*shortKeepFor) > few
+	h.keepFor = shortKeepFor
+	h.tell("set keep_for to %s", h.keepFor)
+	h.writer = h.startWriter(h.writer.selection)
+	h.commit()
+	if frees && h.expired == expired {
+		h.Fatalf("no commit has expired: %s", h.writer.Status().Error)
+	}
 }
 
 func (h *history) makeRoom() bool {
