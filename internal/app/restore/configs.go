@@ -93,7 +93,7 @@ func (r *Restore) checkConfigs(ctx context.Context) error {
 func (r *Restore) unappliedConfigs(ctx context.Context) (problems []string) {
 	for _, t := range r.Plan.Topics {
 		wanted, final := r.flagConfigs[t.Name], r.overrides(t.Name)
-		if len(wanted) == 0 {
+		if len(wanted) == 0 || r.Plan.gone(t) {
 			continue
 		}
 		described, _ := r.dst.DescribeTopic(ctx, t.As) // checkRetention reports a failure

@@ -53,6 +53,9 @@ func (r *Restore) compareDigests(ctx context.Context) (records int64, unconfirme
 	var srcParts, dstParts []kafka.Part
 	var copied []Topic
 	for _, t := range r.Plan.Topics {
+		if r.Plan.gone(t) {
+			continue
+		}
 		if t.Ruled || r.o.rewrites() {
 			unconfirmed = append(unconfirmed, t.Name)
 			continue

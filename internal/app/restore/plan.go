@@ -31,6 +31,8 @@ type Plan struct {
 	// Lacks lists the data that the source had at that time and the archive does not. Any entry makes the restore incomplete.
 	Lacks []string `json:"lacks"`
 
+	Ended *Ended `json:"ended_earlier,omitempty"` // nil unless an earlier run has finished this restore; Resumes is then set too
+
 	Changes []Change          `json:"changes,omitempty"`
 	Skipped []archive.Skipped `json:"skipped,omitempty"`
 	Schemas *Schemas          `json:"schemas,omitempty"` // nil if none are restored

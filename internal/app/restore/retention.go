@@ -83,6 +83,9 @@ func (r *Restore) checkRetention(ctx context.Context) (problems []string) {
 		c := got[t.As]
 		archived := r.retentionLimits(t.Name)
 		switch {
+		case r.Plan.gone(t):
+			r.Plan.Topics[i].Unlimited = nil
+			continue
 		case c.Err != nil:
 			problems = append(problems, c.Err.Error())
 			continue

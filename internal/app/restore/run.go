@@ -77,6 +77,7 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	for _, t := range r.Plan.Topics {
 		res.Warnings = append(res.Warnings, r.state.Waiting(t.Name)...)
 	}
+	res.Problems = append(res.Problems, r.Plan.Losses()...)
 	if err := r.clearTarget(ctx); err != nil {
 		return res, err
 	}

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/kafka"
@@ -36,6 +37,7 @@ type earlierRestore struct {
 	claims   []string
 	nonEmpty []string // the topics that the restore has written, and that still have records or are half padded
 	finished bool
+	ended    time.Time // when it finished
 	// promotion has the options of its failover, once that has begun.
 	promotion *model.FailoverOptions
 	// schemaConflict says that the restore stopped at a conflict of schemas, before it claimed a topic.
@@ -49,15 +51,42 @@ func (r *Restore) readTarget(ctx context.Context) (t targetState, err error) {
 	}
 	t.restores = make(map[string]earlierRestore)
 	for topic := range t.meta.Topics {
-		link, _ := statelog.LinkOf(topic)
-		if _, _, ok := archive.ParseRestoreLink(link); ok {
-			t.restores[link], err = r.readEarlierRestore(ctx, t.meta, link)
-			if err != nil {
-				return t, fmt.Errorf("read %s, the state of an earlier restore: %w", topic, err)
-			}
+		link, ok := statelog.LinkOf(topic)
+		prefix, _, isRestore := archive.ParseRestoreLink(link)
+		if !ok || !isRestore {
+			continue
+		}
+		sameCommand := prefix == r.linkPrefixOf(false) || prefix == r.linkPrefixOf(true)
+		read := r.readOtherRestore
+		if sameCommand {
+			read = r.readEarlierRestore
+		}
+		switch e, err := read(ctx, t.meta, link); {
+		case err == nil:
+			t.restores[link] = e
+		case r.isDeleted(ctx, topic):
+		case sameCommand || ctx.Err() != nil:
+			return t, fmt.Errorf("read %s, the state of an earlier restore: %w", topic, err)
+		default: // checkTopics still refuses a topic that has its records
+			r.o.Log.Warn("ignoring another restore, whose state cannot be read", "state_topic", topic, "error", err)
 		}
 	}
 	return t, nil
+}
+
+// otherRestoreTimeout bounds reading the state of a restore that has other flags.
+const otherRestoreTimeout = 15 * time.Second
+
+func (r *Restore) readOtherRestore(ctx context.Context, meta kafka.Meta, link string) (earlierRestore, error) {
+	ctx, done := waiting.Optional(ctx, otherRestoreTimeout)
+	defer done()
+	return r.readEarlierRestore(ctx, meta, link)
+}
+
+// isDeleted reports whether fresh metadata lacks a topic.
+func (r *Restore) isDeleted(ctx context.Context, topic string) bool {
+	meta, err := r.dst.Metadata(ctx, topic)
+	return err == nil && errors.Is(meta.Topics[topic].Err, kerr.UnknownTopicOrPartition)
 }
 
 // openOffline gives access to the state topic of any restore on the target. The caller closes the result.
@@ -86,14 +115,17 @@ func (r *Restore) readEarlierRestore(ctx context.Context, meta kafka.Meta, link 
 	slices.Sort(nonEmpty)
 	claims := slices.Collect(maps.Values(s.Claims.Held()))
 	var promotion *model.FailoverOptions
+	var ended time.Time
 	if len(runs) > 0 {
 		promotion = &runs[0].Plan.Options
+		ended = runs[0].Ended
 	}
 	return earlierRestore{
 		promotion:      promotion,
 		claims:         claims,
 		nonEmpty:       slices.Compact(nonEmpty),
 		finished:       len(runs) > 0 && len(failover.OpenRuns(runs)) == 0,
+		ended:          ended,
 		schemaConflict: len(claims) == 0 && s.Schemas.Status().Refused > 0,
 	}, err
 }
@@ -106,11 +138,14 @@ func (r *Restore) nonEmptyTopics(ctx context.Context, meta kafka.Meta, topics []
 			parts = append(parts, kafka.Part{Topic: topic, Partition: p.Partition})
 		}
 	}
+	deleted := make(map[string]bool) // since meta was read
 	for _, s := range logscan.Spans(ctx, r.dst, parts, false) {
-		if s.Err != nil {
+		switch {
+		case s.Err != nil && (deleted[s.Topic] || r.isDeleted(ctx, s.Topic)):
+			deleted[s.Topic] = true
+		case s.Err != nil:
 			return nil, fmt.Errorf("list the offsets of %s on %s: %w", s.Part, r.dst.Name(), s.Err)
-		}
-		if s.Start < s.End {
+		case s.Start < s.End:
 			out = append(out, s.Topic)
 		}
 	}
@@ -133,10 +168,11 @@ func (p Plan) targetTopics() []string {
 }
 
 // checkTarget refuses a restore that would mix its records with others, or could not commit its groups' offsets. It sets
-// Plan.Resumes and staleLinks.
+// Plan.Resumes, Plan.Ended and staleLinks.
 func (r *Restore) checkTarget(ctx context.Context, t targetState) error {
 	topics := r.Plan.targetTopics()
 	own := t.restores[r.Plan.Link]
+	r.Plan.Ended = nil
 	r.Plan.Resumes = len(own.nonEmpty) > 0
 	stale, err := t.staleRestores(r.Plan, r.linkPrefix())
 	r.staleLinks = append(r.staleLinks, stale...)
@@ -149,6 +185,9 @@ func (r *Restore) checkTarget(ctx context.Context, t targetState) error {
 	}
 	if err := t.checkTopics(r.Plan, nonEmpty); err != nil {
 		return err
+	}
+	if r.Plan.Resumes && own.finished {
+		return r.planEnded(ctx, t.meta, own)
 	}
 	if r.Plan.Resumes {
 		return nil
@@ -180,7 +219,8 @@ func (t targetState) staleRestores(p Plan, ownPrefix string) (stale []string, _ 
 // have records and that this restore has not written.
 func (t targetState) checkTopics(p Plan, nonEmpty []string) error {
 	if len(nonEmpty) > 0 {
-		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", p.Target, phrase.List(nonEmpty))
+		return refusedf("%s already has records in %s%s; restore under other names with --rename 'restored.{topic}', leave the topics out with --topics, or delete them first",
+			p.Target, phrase.List(nonEmpty), t.endedIn(nonEmpty))
 	}
 	for _, topic := range p.Topics {
 		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !p.Resumes {
@@ -188,6 +228,19 @@ func (t targetState) checkTopics(p Plan, nonEmpty []string) error {
 		}
 	}
 	return nil
+}
+
+// endedIn returns a clause about the last finished restore that has written one of the topics, or "".
+func (t targetState) endedIn(topics []string) (clause string) {
+	var last time.Time
+	for link, e := range t.restores {
+		if e.finished && e.ended.After(last) && slices.ContainsFunc(e.nonEmpty, func(topic string) bool { return slices.Contains(topics, topic) }) {
+			_, at, _ := archive.ParseRestoreLink(link)
+			last = e.ended
+			clause = fmt.Sprintf(": a restore as of %s ended at %s, and no later one adds to it", archive.TimeText(at), archive.TimeText(e.ended))
+		}
+	}
+	return clause
 }
 
 // checkCoordinators refuses a target that cannot create one of Kafka's internal topics, as a single broker with the default configs
@@ -247,10 +300,11 @@ func (r *Restore) requireIdleGroups(ctx context.Context) (map[string]checkpoint.
 // in the empty topics, which a link would not overwrite.
 func (r *Restore) clearTarget(ctx context.Context) error {
 	for _, link := range r.staleLinks {
-		if err := r.endImports(ctx, link); err != nil {
+		topic := statelog.Topic(link) // an operator or another restore may be deleting it too
+		if err := r.endImports(ctx, link); err != nil && !r.isDeleted(ctx, topic) {
 			return err
 		}
-		if err := r.deleteTopic(ctx, statelog.Topic(link)); err != nil {
+		if err := r.deleteTopic(ctx, topic); err != nil && !r.isDeleted(ctx, topic) {
 			return fmt.Errorf("delete the state of an earlier restore: %w", err)
 		}
 	}

@@ -113,7 +113,8 @@ func (a app) restore(cmd *cobra.Command, f restoreFlags) error {
 		ui.WriteNext(a.Stderr, "the restore is not finished; the same command resumes it", "")
 		return err
 	}
-	if err := a.showResult(r.Plan, res, f.options.Target); err != nil || res.Complete {
+	again := func(topics []string) string { return a.commandFor(cmd, r, topics) }
+	if err := a.showResult(r.Plan, res, f.options.Target, again); err != nil || res.Complete {
 		return err
 	}
 	return model.Partial(errors.New("the restore is incomplete"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -72,6 +73,12 @@ func writePlan(w io.Writer, p restore.Plan) error {
 	writeReserve(w, p.Reserve)
 	writeLines(w, "note", p.Notes)
 	writeLines(w, "lacks", p.Lacks)
+	if p.Ended != nil {
+		writeLines(w, "warning", slices.Concat(p.Losses(), changesSince(p)))
+		ui.WriteHanging(w, "plan: ", fmt.Sprintf("%s; it only checks %s on %s, as of %s, copies nothing and sets no group back",
+			endedText(p), phrase.GroupedCount(len(p.Topics), "topic"), p.Target, timeAndAge(p.At)))
+		return nil
+	}
 	verb := "restores"
 	if p.Resumes {
 		verb = "resumes the restore of"
@@ -84,7 +91,8 @@ func contents(p restore.Plan) string {
 	return phrase.GroupedCount(len(p.Topics), "topic") + " and " + phrase.GroupedCount(len(p.Groups), "group")
 }
 
-func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluster) error {
+// showResult prints the outcome of a restore. again returns the command that restores only some of its topics.
+func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluster, again func(topics []string) string) error {
 	if a.Output == "json" {
 		return a.Print(restoreOutput{api.Schema, p, &res}, nil)
 	}
@@ -102,10 +110,17 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 		ui.WriteHanging(w, "reserve: ", stored.Detail)
 	}
 	writeTransactions(w, p.Transactions)
-	ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s copied, %s verified", outcome, contents(p), archive.TimeText(p.At),
-		phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified)))
+	counts := fmt.Sprintf("%s copied, %s verified", phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified))
+	if p.Ended != nil {
+		writeEnded(w, p, res, counts, again)
+	} else {
+		ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s", outcome, contents(p), archive.TimeText(p.At), counts))
+	}
 	if !res.Finished {
 		ui.WriteNext(w, remedy(res), "")
+		if p.Resumes && !res.Damaged {
+			ui.WriteNext(w, "if a topic was deleted or emptied since the restore began, delete its other topics too; the command then starts over", "")
+		}
 		return nil
 	}
 	explained := false
