@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -84,6 +85,9 @@ func LinkOf(topic string) (string, bool) {
 	link, prefixed := strings.CutPrefix(link, "lockstep.")
 	return link, suffixed && prefixed && link != ""
 }
+
+// RestoreLink matches the name of a restore's link: a prefix with a hash of its flags, then the commit's time in Unix milliseconds.
+var RestoreLink = regexp.MustCompile(`^(restore-[0-9a-f]{8}-)([0-9]{1,15})$`)
 
 // Topic returns the name of the state topic.
 func (l *Log) Topic() string { return l.topic }

@@ -186,6 +186,15 @@ func (ps *peers) close() {
 	}
 }
 
+// timeoutFor limits how long a restore waits for the state topic of another. A restore starts only in empty topics, and verifies
+// them, while the state topics of finished ones stay behind.
+func (ps *peers) timeoutFor(link string, timeout time.Duration) time.Duration {
+	if statelog.RestoreLink.MatchString(ps.ownLink) && statelog.RestoreLink.MatchString(link) {
+		return min(timeout, readTimeout)
+	}
+	return timeout
+}
+
 // summarize returns the result of the last read. A state topic that fails permanently, or has failed for timeout, yields a
 // warning with the given consequence. The claims read from it earlier still count.
 func (ps *peers) summarize(timeout time.Duration, consequence string) peerClaims {
@@ -212,7 +221,7 @@ func (ps *peers) summarize(timeout time.Duration, consequence string) peerClaims
 		case isPermanent(p.err):
 			s.warnings = append(s.warnings, Warning{fmt.Sprintf("%s (%v): %s", what, p.err, consequence),
 				"run the same release for both links, or delete the topic if no link uses it"})
-		case time.Since(p.failingSince) >= timeout:
+		case time.Since(p.failingSince) >= ps.timeoutFor(link, timeout):
 			s.warnings = append(s.warnings, Warning{what + " at present: " + consequence, "check that all of its partitions have a leader; lockstep retries"})
 		case s.err == nil:
 			s.err = fmt.Errorf("%s yet: %w", what, p.err)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,12 +37,9 @@ func (t Topic) openRestore() (Restore, bool) {
 	return Restore{}, false
 }
 
-// restoreLink matches the name of a restore's link: a prefix, then the commit's time in Unix milliseconds.
-var restoreLink = regexp.MustCompile(`^(restore-[0-9a-f]{8}-)([0-9]{1,15})$`)
-
 // ParseRestoreLink returns the parts of the name of a restore's link.
 func ParseRestoreLink(name string) (prefix string, at time.Time, ok bool) {
-	parts := restoreLink.FindStringSubmatch(name)
+	parts := statelog.RestoreLink.FindStringSubmatch(name)
 	if parts == nil {
 		return "", at, false
 	}

@@ -160,6 +160,18 @@ func TestRestore_InterruptedStartsOverAfterALostTopic(t *testing.T) {
 	v.restore(0).Contains("25 records copied")
 }
 
+func TestRestore_GivesUpOnAnotherRestoresLeaderlessState(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	v, _, dst := fakeVault(t)
+	v.withTwoTopics()
+	var other restore.Plan
+	v.must(json.Unmarshal([]byte(v.restore(0, "--topics", "orders", "-o", "json").Stdout), &other))
+	dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets, kmsg.Fetch}, Topic: statelog.Topic(other.Link), Err: kerr.LeaderNotAvailable, Count: -1})
+	v.restore(0, "--topics", "payments").Contains("ignoring another restore")
+	v.wantRecords("payments", v.held("payments"))
+}
+
 func TestRestore_IsNotStoppedByAnotherRestoresTopics(t *testing.T) {
 	t.Parallel()
 	v, _, dst := fakeVault(t)
