@@ -149,7 +149,7 @@ func (w *Writer) commitWindow(ctx context.Context, plan *roomPlan) error {
 	c := &commit{Head: s.Head, Previous: s.Hash, LastState: s.lastState}
 	c.Number++
 	c.Every, c.KeepFor, c.Kept = w.source.every, w.source.keepFor, plan.window
-	c.Keys, c.ByRepair = w.key.names, w.repairs
+	c.Writer, c.Keys, c.ByRepair = w.source.process, w.key.names, w.repairs
 	c.Unread = []Unread{{Part: snapshot.Topics, Why: why}, {Part: snapshot.Groups, Why: why}}
 	c.Behind = make(map[RunID]string, len(s.Runs))
 	for id := range s.Runs {

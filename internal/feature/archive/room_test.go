@@ -13,6 +13,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/base/bucket"
+	"lockstep/internal/feature/cut"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/storetest"
@@ -213,5 +214,26 @@ func TestStorableState_DividesNoSegmentWithPatches(t *testing.T) {
 		if s, err := r.w.archive.storableState(t.Context(), []int64{0, 1, 14}, []string{patch}, 5); err != nil || s.Number != want {
 			t.Errorf("with patch %q: %+v, %v", patch, s, err)
 		}
+	}
+}
+
+func TestFullStore_KeepsTheLastCut(t *testing.T) {
+	t.Parallel()
+	r := newFullRig(t, 0, nil)
+	r.store.SetLimit(storetest.Unlimited)
+	r.must(r.src.CreateTopic(cut.OffsetsTopic, 1, nil))
+	r.cfg.Transactions = config.TransactionsWhole
+	r.restart(0)
+	last := r.step()
+	r.store.SetLimit(r.store.Used())
+	r.restart(keepFor)
+	r.must(r.w.open(t.Context()))
+	r.w.keepSpare(t.Context())
+	r.must(r.w.makeRoom(t.Context()))
+	newest := r.at(time.Time{})
+	s, err := r.w.archive.AtCut(t.Context(), newest)
+	r.must(err)
+	if r.want(s, "orders", r.held("orders")); s.Number != last.Number || newest.Kept.After == 0 {
+		t.Errorf("the cut is in commit %d, want %d; window %+v", s.Number, last.Number, newest.Kept)
 	}
 }

@@ -84,7 +84,7 @@ var rules = []rule{
 		deny: []string{"github.com/parquet-go"},
 	},
 	{
-		name: "the in-process S3 server stays in tests",
+		name: "the in-process S3 server stays in tests", except: []string{"internal/test/storetest"},
 		deny: []string{"github.com/johannesboyne/gofakes3"},
 	},
 	{

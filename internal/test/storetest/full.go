@@ -3,6 +3,7 @@ package storetest
 import (
 	"bytes"
 	"io"
+	"log"
 	"math"
 	"net/http"
 	"net/http/httptest"
@@ -37,7 +38,9 @@ func StartLimited(t testing.TB) *Limited {
 		t.Fatal(err)
 	}
 	s := &Limited{s3: gofakes3.New(backend).Server(), limit: Unlimited, sizes: make(map[string]int64)}
-	server := httptest.NewServer(http.HandlerFunc(s.serve))
+	server := httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0) // it logs each read that a client cancels
+	server.Start()
 	t.Cleanup(server.Close)
 	s.addr = server.Listener.Addr().String()
 	return s
