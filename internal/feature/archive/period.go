@@ -24,6 +24,8 @@ type Period struct {
 	BeganBy Reason    `json:"began_by,omitempty"`
 	EndedBy Reason    `json:"ended_by,omitempty"`
 	EndedAt time.Time `json:"ended_at,omitzero"` // the commit after its last
+	// BeganEmpty says that its first commit had all its records, which were none.
+	BeganEmpty bool `json:"began_empty,omitempty"`
 	// HalfRestored says that a restore into the topic had not finished at its last commit.
 	HalfRestored bool `json:"half_restored,omitempty"`
 }
@@ -107,6 +109,9 @@ func (s *State) extendPeriods() {
 		if whole {
 			p.From, p.Until = cmp.Or(p.From, s.Time), s.Time
 		}
+		if first := len(t.Runs) > 0 && s.Runs[t.Runs[0]].Began.Equal(s.Time); first {
+			p.BeganEmpty = whole && p.Records == 0
+		}
 		_, p.HalfRestored = t.openRestore()
 		if len(t.Restores) > 0 && p.BeganBy != ReasonTruncated && s.Runs[t.Runs[0]].Began.After(t.Restores[0].At) {
 			p.BeganBy = ReasonRestored
@@ -121,7 +126,7 @@ func (s *State) broughtOlderRecords(topic string, earlier *State) bool {
 	}
 	for _, p := range slices.Backward(s.Periods[topic]) {
 		if p.BeganBy != ReasonTruncated {
-			return p.BeganBy == ReasonSelected || p.BeganBy == ReasonRestored
+			return p.BeganBy == ReasonSelected && !p.BeganEmpty || p.BeganBy == ReasonRestored
 		}
 	}
 	return false
