@@ -23,7 +23,7 @@ type Period struct {
 
 	BeganBy Reason    `json:"began_by,omitempty"`
 	EndedBy Reason    `json:"ended_by,omitempty"`
-	EndedAt time.Time `json:"ended_at,omitzero"` // the commit after its last
+	EndedAt time.Time `json:"ended_at,omitzero"` // the commit that recorded EndedBy
 	// BeganEmpty says that its first commit had all its records, which were none.
 	BeganEmpty bool `json:"began_empty,omitempty"`
 	// HalfRestored says that a restore into the topic had not finished at its last commit.
@@ -83,8 +83,10 @@ func replacedBy(was, now Topic) (began, ended Reason) {
 
 func (p *Period) end(why Reason, last, at time.Time) {
 	p.Ended = true
-	p.EndedBy = why
-	p.EndedAt = at
+	if why != "" {
+		p.EndedBy = why
+		p.EndedAt = at
+	}
 	if last.After(p.Until) {
 		p.Last = last
 	}
