@@ -99,6 +99,7 @@ type loader struct {
 
 	secrets []Secret            // from properties files, by secretNumber
 	sources map[string][]string // by cluster: its properties file, and the files that this names
+	written map[string]string   // the paths of secrets as they were given, by their located references
 
 	// For the files of MirrorMaker 2.
 	imported  *mm2config.Result
@@ -341,7 +342,9 @@ func (l *loader) decoding() koanf.UnmarshalConf {
 			case text == "":
 				return Secret{}, nil
 			}
-			return newSecret(text, l.lookup), nil
+			secret := newSecret(text, l.lookup)
+			secret.ref.written = l.written[text]
+			return secret, nil
 		},
 	}}
 }

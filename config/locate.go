@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +33,7 @@ func (n *node) namesFile() bool {
 // locateFiles applies locate to every path given so far. Digest leaves all of these keys out.
 func (l *loader) locateFiles() {
 	found := layer{}
+	written := map[string]string{}
 	for _, key := range l.given.Keys() {
 		n, named := l.schema.at(strings.Split(key, delim)), l.places[key]
 		switch {
@@ -39,7 +41,9 @@ func (l *loader) locateFiles() {
 			found[key] = l.locate(l.given.String(key), named)
 		case n.Type == TypeSecret:
 			if file, ok := strings.CutPrefix(l.given.String(key), "file:"); ok {
-				found[key] = "file:" + l.locate(file, named)
+				located := "file:" + l.locate(file, named)
+				found[key] = located
+				written[located] = cmp.Or(l.written[located], file) // an earlier call may have located it
 			}
 		case n.Type == TypeList && n.parent.Path == "hooks":
 			// A program without a slash is searched in PATH. Only the program knows which arguments are paths.
@@ -48,6 +52,7 @@ func (l *loader) locateFiles() {
 			}
 		}
 	}
+	l.written = written
 	l.load(confmap.Provider(found, delim))
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,6 +28,8 @@ type Secret struct {
 type secretRef struct {
 	source func() (kind, text string)
 	lookup func(name string) (string, bool)
+	// written is the file's path as the configuration has it, before it was located.
+	written string
 }
 
 // NewSecret makes a secret from "env:NAME" (an environment variable of this process), "file:PATH" (a file that is
@@ -40,7 +43,7 @@ func newSecret(text string, lookup func(string) (string, bool)) Secret {
 			kind, rest = k, after
 		}
 	}
-	return Secret{&secretRef{func() (string, string) { return kind, rest }, lookup}}
+	return Secret{&secretRef{source: func() (string, string) { return kind, rest }, lookup: lookup}}
 }
 
 // literalSecret makes a secret whose value is text, even if that starts with env: or file:.
@@ -50,6 +53,18 @@ func literalSecret(text string) Secret {
 
 // IsSet reports whether the secret was given. It does not check that the secret can be read.
 func (s Secret) IsSet() bool { return s.ref != nil }
+
+// reference returns file:PATH or env:NAME as it was written, or "" if that could be the secret itself.
+func (s Secret) reference() string {
+	if !s.IsSet() {
+		return ""
+	}
+	kind, text := s.ref.source()
+	if kind == "literal" || input.HasPrivateKey(text) {
+		return ""
+	}
+	return kind + ":" + cmp.Or(s.ref.written, text)
+}
 
 // IsZero reports whether the secret is not set, so that YAML and JSON can omit it.
 func (s Secret) IsZero() bool { return !s.IsSet() }

@@ -33,7 +33,7 @@ type Cause struct {
 // NextStep is a part of a cause's remedy. It has a text, a command, or both.
 type NextStep struct {
 	Text    string `json:"text,omitempty"`
-	Command string `json:"command,omitempty"` // for a shell
+	Command string `json:"command,omitempty"` // for a shell; of no_archive, a line for the configuration
 	// Action is set if the command can be sent to POST …/orders.
 	Action *StepAction `json:"action,omitempty"`
 }

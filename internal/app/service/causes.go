@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/api"
+	"lockstep/failover"
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/feature/latecommit"
@@ -57,6 +58,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	}
 	f.Err = cmp.Or(f.Err, l.startCheck.waits.Load())
 	f.Findings = append(slices.Clip(f.Findings), latecommit.Findings(r.cfg, l.lossWatch.lateCommits.Load())...)
+	f.Findings = append(f.Findings, r.unarchived()...)
 	f.Run = l.state().Open
 	f.Tail = standby.Tail(l.Standby(r.cfg), shown.Reason == api.SplitBrain)
 	if r.failed() { // what it last saw of the clusters may be long out of date
@@ -70,4 +72,15 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 		f.Target = &diagnosis.Outage{Since: r.target.responded.Load(), Err: err}
 	}
 	return diagnosis.Diagnose(f)
+}
+
+// unarchived applies the active configuration, so the finding ends with the reload that adds the archive.
+func (r *running) unarchived() []model.Finding {
+	var back *failover.Standby
+	for _, o := range r.all.now() {
+		if o.cfg.ReverseOf == r.cfg.Name && o.link != nil {
+			back = o.link.Standby(*o.link.selection.Load())
+		}
+	}
+	return standby.Unarchived(r.all.config(), r.link.Standby(*r.link.selection.Load()), back)
 }

@@ -39,7 +39,7 @@ type running struct {
 	assessed   cachedAssessment           // guarded by overviews.mu
 
 	source, target clusterProbe
-	all            *links  // set before the probes start
+	all            *links
 	traffic        traffic // guarded by overviews.mu
 
 	stop context.CancelFunc
@@ -158,7 +158,7 @@ func (s *links) make(cfg *config.Config, rules ruleSets, how Mode) error {
 		if err != nil {
 			return err
 		}
-		list = append(list, &running{cfg: c, link: l, done: make(chan struct{})})
+		list = append(list, &running{cfg: c, link: l, all: s, done: make(chan struct{})})
 		s.set(list)
 	}
 	return nil
@@ -191,7 +191,6 @@ func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 	go func() {
 		stopProbes := func() {}
 		if !once {
-			r.all = s
 			stopProbes = r.probeClusters(ctx)
 		}
 		err := r.link.run(ctx, hard, once)

@@ -128,7 +128,7 @@ func (s *links) retune(ctx context.Context, there map[string]*running, names []s
 // remake constructs a link without starting it. If that fails, the result is a stopped link with the error.
 func (s *links) remake(cfg config.Link, all *config.Config, how Mode) *running {
 	l, err := s.n.newLink(cfg, all, how)
-	r := &running{cfg: cfg, link: l, done: make(chan struct{})}
+	r := &running{cfg: cfg, link: l, all: s, done: make(chan struct{})}
 	if err != nil {
 		s.n.log.Error("link stopped", "link", cfg.Name, "error", err)
 		r.noted = true

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"lockstep/api"
@@ -122,10 +121,9 @@ func (k runKeeper) FailoverRuns(ctx context.Context, link string) (runs []model.
 		return nil, err
 	}
 	err = k.b.withState(ctx, r, func(s *standby.State) error {
-		runs = s.Runs.Runs()
+		runs = standby.RunsOf(k.b.n.links.config(), s.Standby(r.cfg))
 		return nil
 	})
-	slices.Reverse(runs)
 	return runs, err
 }
 

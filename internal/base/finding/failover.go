@@ -43,6 +43,9 @@ var (
 	LeftBehind = Failover.add(Kind{Name: "left_behind", Level: warning, Runbook: "migration#move-a-wave",
 		Meaning: "A group or a user of the topics in `--topics` also uses topics that stay on the source, such as a Kafka Streams application's changelog.",
 		Action:  "If one application needs them all, add them to `--topics`."})
+	NoArchive = Failover.add(Kind{Name: "no_archive", Level: warning, AtFailover: true, Runbook: "failover#archives",
+		Meaning: "Topics have an archive on the source, and none on the cluster that takes over. After the failover, its result and `status` say so too.",
+		Action:  "Add [the printed lines](failover.md#archives) under `archives`."})
 	FollowsSource = Failover.add(Kind{Name: "follows_source", Level: note,
 		Meaning: "These ACLs and quotas of a wave's applications are not on its topics alone, so the link still compares them with the source's.",
 		Action:  "Nothing. Changes that could take access from the applications are [held](migration.md#tidy-up-after-a-wave)."})

@@ -186,4 +186,5 @@ func writeRun(w io.Writer, run model.FailoverRun) {
 	writeSteps(w, run.Plan.Steps, true)
 	fmt.Fprintln(w)
 	new(runView).writeOutcome(w, run)
+	writeRunCauses(w, run)
 }

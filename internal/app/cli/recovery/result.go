@@ -136,6 +136,7 @@ func (a *app) writePlanNext(w io.Writer, p model.FailoverPlan, flags []string) {
 // writeRunResult ends a run. Of l it uses the clusters' names and the target's brokers. An unfinished run's error says how to resume it.
 func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link, tail linkstate.Tail) {
 	p := run.Plan
+	writeRunCauses(w, run)
 	ui.WriteResult(w, runSummary(run))
 	switch {
 	case run.State == model.RunAborted:
@@ -163,6 +164,14 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link, tai
 		if l.ReverseOf == "" { // otherwise the applications are at home
 			ui.WriteNext(w, "to return to "+l.Source, a.Line("switchover", p.Link, "--to", phrase.ShellWord(l.Source)))
 		}
+	}
+}
+
+// writeRunCauses prints what a run has left for the operator to configure.
+func writeRunCauses(w io.Writer, run model.FailoverRun) {
+	for _, c := range run.Plan.Causes {
+		ui.WriteBrief(w, "warning", c)
+		fmt.Fprintln(w)
 	}
 }
 

@@ -269,6 +269,9 @@ func (s *switchover) finish(last move, err error) error {
 	case err == nil || len(s.runs) > 0:
 		err = errors.Join(err, s.Print(api.FailoverRuns{Schema: api.Schema, Runs: append([]model.FailoverRun{}, s.runs...)}, nil))
 	}
+	if len(s.runs) > 0 {
+		writeRunCauses(s.resultWriter(), s.runs[0])
+	}
 	if err != nil && len(s.runs) > 0 && s.runs[0].State == model.RunDone {
 		return ui.WithExitCode(ui.ExitPartial, fmt.Errorf("the switchover has stopped after %s: %w", phrase.Count(len(s.runs), "run"), err))
 	}

@@ -8,6 +8,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
@@ -56,6 +57,8 @@ func Diagnose(f Facts) []model.Cause {
 	switch {
 	case f.Link.Idle():
 		d.unfinishedRun()
+		d.Findings = xslices.Filter(f.Findings, func(f model.Finding) bool { return f.Kind == finding.NoArchive.Name })
+		d.findings()
 	case f.Link.State == api.LinkStateFailedOver:
 		d.targetOutage()
 		d.splitBrain()

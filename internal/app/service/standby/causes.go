@@ -24,6 +24,7 @@ func (r *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 	case plan.Kind != model.KindFailover:
 		plan.Causes = diagnosis.OfSentences(plan)
 	default:
+		plan = withUnarchived(r.Offline.cfg, job)
 		f := diagnosis.Facts{Findings: plan.Findings, Link: Configured(r.Offline.cfg, s.Link), Renames: Renames(s.Link), Run: s.State().Open}
 		f.Link.Pauses = shownPauses(s.View, s.Journal)
 		if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == finding.FailedOver.Name }) {

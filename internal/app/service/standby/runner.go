@@ -202,6 +202,9 @@ func (r *Runner) Failover(ctx context.Context, link string, req api.FailoverRequ
 			return model.FailoverRun{}, api.Refused("", "%v; %s", err, map[model.FailoverKind]string{model.KindDiscard: "the failover is not discarded", model.KindFailback: "the failback is aborted"}[run.Plan.Kind])
 		}
 	}
+	if run.Plan.Kind != model.KindDiscard && (run.State == model.RunDone || run.State == model.RunPartly) {
+		run.Plan.Causes = unarchivedCauses(r.Offline.cfg, job.Standby)
+	}
 	var busy *failover.BusyError
 	var underway *failover.UnderwayError
 	if errors.As(err, &busy) || errors.As(err, &underway) || errors.Is(err, failover.ErrFinal) {
@@ -238,9 +241,7 @@ func (r *Runner) FailoverRuns(ctx context.Context, link string) ([]model.Failove
 	if err != nil {
 		return nil, err
 	}
-	runs := s.Journal.Runs()
-	slices.Reverse(runs)
-	return runs, nil
+	return RunsOf(r.Offline.cfg, s), nil
 }
 
 // ForFailover opens a link's state, and returns it with the clients, store and hooks that a failover needs.

@@ -192,7 +192,7 @@ export function runView(link, run, actions) {
     quiet && notice('warn', h('strong', {}, `Stop the producers on ${link.source} now.`)),
     promoted && plan.clients && notice('warn', h('strong', {}, 'What to do next: '), plan.clients),
     promoted && bootstrapPanel(link),
-    promoted && causeCards(link.name, link.causes?.filter((c) => ['no_standby', 'topics_failed_over', 'records_lost'].includes(c.kind))),
+    promoted && causeCards(link.name, link.causes?.filter((c) => ['no_standby', 'topics_failed_over', 'records_lost', 'no_archive'].includes(c.kind))),
     plan.kind === 'failback' && run.state === 'done' && afterFailback(live.link(plan.options?.reverse ?? '')),
     plan.kind === 'failback' && !plan.options?.topics && ['done', 'partly'].includes(run.state) && tailPanel(plan),
     ['done', 'partly'].includes(run.state) && transactionTables(plan),
