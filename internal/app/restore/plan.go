@@ -202,8 +202,13 @@ func (r *Restore) planAbsent(matched []string) {
 	if r.o.Rules != nil {
 		matched = xslices.Filter(matched, func(name string) bool { ok, _ := r.o.Rules.Selects(name); return ok })
 	}
-	for _, line := range r.state.Absent(matched) {
+	const shown = 10
+	lines := r.state.Absent(matched)
+	for _, line := range lines[:min(len(lines), shown)] {
 		r.notef("not restored: %s", line)
+	}
+	if len(lines) > shown {
+		r.notef("not restored: further topics that ended earlier, which lockstep archive list shows")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,6 +73,7 @@ type seenRestore struct {
 	from     *State // the restored commit, while the restore is not finished
 	topics   map[model.TopicID]restoredTopic
 	finished bool
+	failed   bool // the last update
 }
 
 type restoredTopic struct {
@@ -80,7 +82,7 @@ type restoredTopic struct {
 }
 
 // read adds the restores to the round's topics. It follows the reading of the records, whose producers are stored by then.
-func (rs *restores) read(ctx context.Context, a *Archive, r *round) {
+func (rs *restores) read(ctx context.Context, a *Archive, r *round, log *slog.Logger) {
 	began, was, links := time.Now(), rs.seen, make(map[string]bool)
 	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
@@ -93,10 +95,16 @@ func (rs *restores) read(ctx context.Context, a *Archive, r *round) {
 		}
 		seen := cmp.Or(was[id], &seenRestore{})
 		if !seen.finished && !began.Before(rs.due) {
-			_ = seen.update(ctx, a, r.source.cluster, link, at) // after an error it keeps what is known
+			err := seen.update(ctx, a, r.source.cluster, link, at)
+			if err != nil && !seen.finished && !seen.failed {
+				log.Warn("cannot read the state of a restore, so an export may repeat the restored records", "state_topic", topic, "error", err)
+			}
+			seen.failed = err != nil
 		}
 		rs.seen[id], links[link] = seen, true
-		r.addRestore(seen)
+		if len(seen.topics) > 0 {
+			r.addRestore(seen)
+		}
 	}
 	if took := time.Since(began); took > time.Second {
 		rs.due = began.Add(settingsPause * took)

@@ -325,7 +325,7 @@ func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err
 		return false, err
 	}
 	w.registry.read(ctx, r)
-	w.source.restores.read(ctx, w.archive, r)
+	w.source.restores.read(ctx, w.archive, r, w.log)
 	c := r.finish()
 	if loss := w.state.loss; loss != nil && (loss.unnamed || w.state.Time.IsZero()) {
 		c.Gaps = append(c.Gaps, Gap{Reason: GapUnnamed, Ranges: 1, At: c.Time})

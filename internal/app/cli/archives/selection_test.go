@@ -10,9 +10,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -141,6 +145,24 @@ func TestRestored_IntoTheSource(t *testing.T) {
 	t.Parallel()
 	src := kafkatest.NewFake(t)
 	restoreIntoTheSource(newVault(t, src, src, "orders"), func() {})
+}
+
+func TestRestored_UnreadableStateTopicFailsNoCommit(t *testing.T) {
+	t.Parallel()
+	src := kafkatest.NewFake(t)
+	v := newVault(t, src, src, "orders")
+	v.topic("orders", 1, "retention.ms=-1")
+	v.write("orders", january(1, 0), "a")
+	good := v.archive()
+	v.drop("orders")
+	var restored struct{ Link string }
+	v.must(json.Unmarshal([]byte(v.restore(0, "--at", good, "-o", "json").Stdout), &restored))
+	denied := src.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: statelog.Topic(restored.Link), Err: kerr.TopicAuthorizationFailed, Count: -1})
+	v.run(0, "run", "--once", "-c", v.config).Contains("cannot read the state of a restore", "TOPIC_AUTHORIZATION_FAILED")
+	v.wantHistory("orders selected deleted", "orders created")
+	denied.Remove()
+	v.archive()
+	v.wantHistory("orders selected deleted", "orders restored")
 }
 
 func TestRestored_IntoRealKafka(t *testing.T) {
