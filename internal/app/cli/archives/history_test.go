@@ -108,7 +108,7 @@ func (h *history) play() {
 		{4, h.produceSome}, {3, h.createSome}, {4, h.deleteSome}, {2, h.recreateSome}, {2, h.trimSome},
 		{5, h.editSelection}, {2, h.startSecondWriter}, {3, h.stopOneWriter}, {3, h.killWriter},
 		{3, h.letTimePass}, {2, h.fillStore}, {4, h.makeRoom},
-		{8, h.restoreIntoSource}, {6, h.resumeRestore}, {3, h.restoreElsewhere},
+		{8, h.restoreIntoSource}, {8, h.resumeRestore}, {2, h.repeatRestore}, {3, h.restoreElsewhere},
 	}
 	var weighted []func() bool
 	for _, a := range actions {

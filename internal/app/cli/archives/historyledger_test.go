@@ -22,8 +22,8 @@ type ledger struct {
 type sourceTopic struct {
 	id         int // a recreated topic has another
 	partitions [2]sourcePartition
-	restoredAt time.Time     // of the commit that a restore has written into it
-	unfinished *drawnRestore // the interrupted restore that writes it
+	restore    *drawnRestore // the one that has written it, if any
+	unfinished bool          // that restore was interrupted
 }
 
 type sourcePartition struct {
@@ -39,6 +39,8 @@ type sourceRecord struct {
 
 // topicValues has the values of each partition, in their order.
 type topicValues [2][]string
+
+func (v topicValues) count() int { return len(v[0]) + len(v[1]) }
 
 func (t sourceTopic) values() (values topicValues) {
 	for p, partition := range t.partitions {
@@ -146,11 +148,11 @@ func (l *ledger) whyBegan(topic string, i int) string {
 // beginnings returns the reasons that the archive may give for a row. It need not recognise a restore from a time that had expired
 // when it first saw the topic.
 func (l *ledger) beginnings(r ledgerRow) []string {
-	i := slices.IndexFunc(r.commits, func(c ledgerCommit) bool { return !c.source[r.topic].restoredAt.IsZero() })
+	i := slices.IndexFunc(r.commits, func(c ledgerCommit) bool { return c.source[r.topic].restore != nil })
 	switch {
 	case i < 0:
 		return []string{r.beganBy}
-	case l.keepFor > 0 && r.commits[i].time.Sub(r.commits[i].source[r.topic].restoredAt) >= l.keepFor:
+	case l.keepFor > 0 && r.commits[i].time.Sub(r.commits[i].source[r.topic].restore.at.time) >= l.keepFor:
 		return []string{"restored", r.beganBy}
 	}
 	return []string{"restored"}
@@ -172,12 +174,11 @@ func (l *ledger) keptRows() []ledgerRow {
 	return slices.DeleteFunc(l.rows(), func(r ledgerRow) bool { return r.last().time.Before(l.keptFrom) })
 }
 
-// rowAt returns the row of a topic that a commit holds.
+// rowAt returns the row of a topic that a commit holds, up to that commit.
 func (l *ledger) rowAt(topic string, c ledgerCommit) ledgerRow {
-	rows := l.rows()
-	return rows[slices.IndexFunc(rows, func(r ledgerRow) bool {
-		return r.topic == topic && r.first().number <= c.number && c.number <= r.last().number
-	})]
+	earlier := ledger{commits: l.commits[:c.number]}
+	rows := earlier.rows()
+	return rows[slices.IndexFunc(rows, func(r ledgerRow) bool { return r.topic == topic && r.endedBy == "" })]
 }
 
 // unselected returns the topics of the source that have a row, and that a selection neither has nor excludes.

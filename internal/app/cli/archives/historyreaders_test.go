@@ -24,10 +24,13 @@ type historyOutput struct {
 	code int
 	text string // the command, and all that it printed
 
-	Commit, Commits        int
-	CommittedAt            time.Time `json:"committed_at"`
-	RestorableFrom         time.Time `json:"restorable_from"`
-	Topics                 []listedRow
+	Commit, Commits int
+	CommittedAt     time.Time `json:"committed_at"`
+	RestorableFrom  time.Time `json:"restorable_from"`
+	Topics          []listedRow
+	Ended           *struct {
+		Gained map[string]struct{ Records int }
+	} `json:"ended_earlier"`
 	Notes, Problems, Lacks []string
 }
 
@@ -191,8 +194,8 @@ func (h *history) mayRepeat(v placedValue, exported bool) bool {
 		return true
 	}
 	return slices.ContainsFunc(h.keptRows(), func(r ledgerRow) bool {
-		at := r.last().source[r.topic].restoredAt
-		return !at.IsZero() && at.Before(h.keptFrom) && valuesOf(r.commits, r.topic)[v]
+		restore := r.last().source[r.topic].restore
+		return restore != nil && restore.at.time.Before(h.keptFrom) && valuesOf(r.commits, r.topic)[v]
 	})
 }
 

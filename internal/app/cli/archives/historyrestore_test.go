@@ -133,7 +133,7 @@ func (h *history) checkPlan(r drawnRestore) {
 	for _, topic := range topics {
 		row := h.rowAt(topic, r.at)
 		recognised := len(h.beginnings(row)) == 1
-		if r.at.source[topic].unfinished != nil && recognised {
+		if r.at.source[topic].unfinished && recognised {
 			h.wantNote(out, topic, "a restore into it had not finished")
 		}
 		if r.skipTo.number > 0 && row.first().number > r.skipTo.number && recognised && h.beginnings(row)[0] != "created" {
@@ -214,12 +214,12 @@ func (h *history) restoreIntoSource() bool {
 	if len(r.values(r.topic)[0]) > 0 && len(r.values(r.topic)[1]) > 0 && h.chance(1, 3) {
 		h.tell("restore %s into the source, and interrupt that", r)
 		h.interruptRestore(r)
-		h.noteRestored(r, &r)
+		h.noteRestored(r, true)
 		return true
 	}
 	h.tell("restore %s into the source", r)
 	h.checkRestore(r, h.src)
-	h.noteRestored(r, nil)
+	h.noteRestored(r, false)
 	return true
 }
 
@@ -241,18 +241,40 @@ func (h *history) interruptRestore(r drawnRestore) {
 }
 
 func (h *history) resumeRestore() bool {
-	name := h.drawTopic(func(t sourceTopic) bool { return t.unfinished != nil })
-	r := h.source[name].unfinished
+	name := h.drawTopic(func(t sourceTopic) bool { return t.unfinished })
+	r := h.source[name].restore
 	if r == nil || h.hasExpired(*r) {
 		return false
 	}
 	h.tell("resume the restore of %s", name)
 	h.checkRestore(*r, h.src)
-	h.noteRestored(*r, nil)
+	h.noteRestored(*r, false)
+	return true
+}
+
+// repeatRestore repeats a finished restore into the source. That must change nothing, and count the newer records.
+func (h *history) repeatRestore() bool {
+	name := h.drawTopic(func(t sourceTopic) bool {
+		return t.restore != nil && !t.unfinished && t.partitions[0].start+t.partitions[1].start == 0
+	})
+	r := h.source[name].restore
+	if r == nil || h.hasExpired(*r) || r.values(name).count() == 0 {
+		return false
+	}
+	if h.chance(1, 2) {
+		h.produce(name)
+	}
+	h.tell("repeat the restore of %s", name)
+	out, has := h.run(h.exitCodes(*r), r.command(h.src, "--yes")...), h.source[name].values()
+	if out.Ended == nil {
+		h.Fatalf("the restore does not say that it has ended:\n%s", out.text)
+	}
+	wantEqual(h, out.text, out.Ended.Gained[name].Records, has.count()-r.values(name).count())
+	wantEqual(h, out.text, h.readTopic(h.src, name).values(), has)
 	return true
 }
 
 // noteRestored takes the offsets from the source, since the restore has chosen them.
-func (h *history) noteRestored(r drawnRestore, unfinished *drawnRestore) {
-	h.source[r.topic] = sourceTopic{id: h.source[r.topic].id, partitions: h.readTopic(h.src, r.topic).partitions, restoredAt: r.at.time, unfinished: unfinished}
+func (h *history) noteRestored(r drawnRestore, unfinished bool) {
+	h.source[r.topic] = sourceTopic{id: h.source[r.topic].id, partitions: h.readTopic(h.src, r.topic).partitions, restore: &r, unfinished: unfinished}
 }

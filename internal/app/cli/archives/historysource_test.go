@@ -22,7 +22,7 @@ func (h *history) drawTopic(fits func(sourceTopic) bool) string {
 }
 
 func (t sourceTopic) exists() bool { return t.id != 0 }
-func (t sourceTopic) inUse() bool  { return t.exists() && t.unfinished == nil }
+func (t sourceTopic) inUse() bool  { return t.exists() && !t.unfinished }
 
 func (h *history) createEmpty(name string) {
 	h.tell("create %s", name)
