@@ -25,7 +25,7 @@ const (
 func TestHistory_ReadersAgreeWithTheLedger(t *testing.T) {
 	t.Parallel()
 	kafkatest.NoRace(t)
-	playHistories(t, 1, 2, 3)
+	playHistories(t, 44, 48, 49) // together they have every kind of step
 }
 
 // LOCKSTEP_ARCHIVE_SEED sets the first seed, and LOCKSTEP_ARCHIVE_SEEDS their number.

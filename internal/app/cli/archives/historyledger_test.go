@@ -158,6 +158,15 @@ func (l *ledger) beginnings(r ledgerRow) []string {
 	return []string{"restored"}
 }
 
+// bringsOlder reports whether the archive must, and whether it may, know that a row has records from before it began.
+func (l *ledger) bringsOlder(r ledgerRow) (must, may bool) {
+	first := r.first().source[r.topic].partitions
+	selected := r.beganBy == "selected" && (first[0].start < first[0].end || first[1].start < first[1].end)
+	beginnings := l.beginnings(r)
+	restored := beginnings[0] == "restored"
+	return selected || restored && len(beginnings) == 1, selected || restored
+}
+
 // whyEnded is given the index of the commit after a row's last.
 func (l *ledger) whyEnded(topic string, i int) string {
 	switch {

@@ -100,10 +100,9 @@ func (h *history) exitCodes(r drawnRestore) []int {
 		if !r.skipTo.holds(topic, id) || len(valuesOf(row.commits[:1+r.skipTo.number-row.first().number], topic)) == 0 {
 			continue
 		}
-		beginnings := h.beginnings(row)
-		if !slices.Contains(beginnings, "created") {
+		if must, may := h.bringsOlder(row); must {
 			return []int{3}
-		} else if len(beginnings) > 1 {
+		} else if may {
 			codes = append(codes, 3)
 		}
 	}
@@ -132,11 +131,10 @@ func (h *history) checkPlan(r drawnRestore) {
 	wantEqual(h, out.text, len(out.Lacks) > 0, incomplete)
 	for _, topic := range topics {
 		row := h.rowAt(topic, r.at)
-		recognised := len(h.beginnings(row)) == 1
-		if r.at.source[topic].unfinished && recognised {
+		if r.at.source[topic].unfinished && len(h.beginnings(row)) == 1 {
 			h.wantNote(out, topic, "a restore into it had not finished")
 		}
-		if r.skipTo.number > 0 && row.first().number > r.skipTo.number && recognised && h.beginnings(row)[0] != "created" {
+		if older, _ := h.bringsOlder(row); older && r.skipTo.number > 0 && row.first().number > r.skipTo.number {
 			h.wantNote(out, topic, "leaves out nothing")
 		}
 	}
