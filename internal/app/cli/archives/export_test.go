@@ -358,6 +358,20 @@ func TestExport_HasDeletedAndRecreatedTopics(t *testing.T) {
 	}
 }
 
+func TestExport_NamesTheGapOfADeletedTopicWithoutRecords(t *testing.T) {
+	t.Parallel()
+	v, src, _ := fakeVault(t)
+	v.topic("orders", 1)
+	v.topic("users", 1)
+	v.archive()
+	v.produce("orders", 3, 1)
+	v.must(src.DeleteRecords("orders", 0, 3))
+	v.archive()
+	v.must(src.DeleteTopic("orders"))
+	v.archive()
+	v.export(5, t.TempDir()).Says("orders/0: offsets 0 to 2 were deleted before they were archived")
+}
+
 func TestExport_HasWhatATopicGainedWhileItWasBehind(t *testing.T) {
 	t.Parallel()
 	v, src, _ := fakeVault(t)

@@ -16,8 +16,9 @@ import (
 // exportEnded writes the runs that a topic had before it was deleted, truncated or no longer selected.
 func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 	var states []*archive.State
+	hasGap := slices.ContainsFunc(e.State.Gaps, func(g archive.Gap) bool { return g.Topic == topic })
 	for i, p := range e.State.Periods[topic] {
-		if !p.Ended || p.Records == 0 || e.from.before != nil && ended(e.from.before, topic, i) {
+		if !p.Ended || p.Records == 0 && !hasGap || e.from.before != nil && ended(e.from.before, topic, i) {
 			continue
 		}
 		s, err := e.lastState(ctx, topic, i)
