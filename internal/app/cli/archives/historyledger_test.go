@@ -160,8 +160,7 @@ func (l *ledger) beginnings(r ledgerRow) []string {
 
 // bringsOlder reports whether the archive must, and whether it may, know that a row has records from before it began.
 func (l *ledger) bringsOlder(r ledgerRow) (must, may bool) {
-	first := r.first().source[r.topic].partitions
-	selected := r.beganBy == "selected" && (first[0].start < first[0].end || first[1].start < first[1].end)
+	selected := r.beganBy == "selected" && r.first().source[r.topic].values().count() > 0
 	beginnings := l.beginnings(r)
 	restored := beginnings[0] == "restored"
 	return selected || restored && len(beginnings) == 1, selected || restored

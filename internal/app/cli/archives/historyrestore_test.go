@@ -202,7 +202,8 @@ func (h *history) restoreIntoSource() bool {
 	}
 	if h.chance(1, 4) { // as a client does that may create topics
 		h.createEmpty(r.topic)
-		if h.commit(); h.hasExpired(r) {
+		h.commit()
+		if h.hasExpired(r) {
 			return true
 		}
 	} else {
