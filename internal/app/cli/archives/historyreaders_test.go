@@ -158,12 +158,9 @@ func (h *history) checkExport(l *lake) {
 		if kept {
 			codes = []int{5}
 			break
-		} else if ever {
+		} else if ever || r.last().onlyExpires {
 			codes = []int{0, 5}
 		}
-	}
-	if h.newest().onlyExpires {
-		codes = []int{0, 5}
 	}
 	if l == h.lake {
 		h.tell("  export into the shared place")
