@@ -78,10 +78,17 @@ func (h *history) advance(by time.Duration) {
 	case err != nil || len(h.commits) == before:
 		h.Fatalf("no commit: %v; the status is %+v", err, st)
 	}
-	if h.standby == nil || len(h.commits) == before {
+	if len(h.commits) > before {
+		h.runStandby()
+	}
+}
+
+// runStandby lets the second writer read the new commits, before they expire.
+func (h *history) runStandby() {
+	if h.standby == nil {
 		return
 	}
-	before = len(h.commits)
+	before := len(h.commits)
 	if err := h.interval(h.standby); err != nil && !h.full || len(h.commits) > before {
 		h.Fatalf("the second writer does not stand by: %v", err)
 	}
@@ -158,6 +165,7 @@ func (h *history) killWriter() bool {
 		if err := h.interval(h.writer); err != nil && !h.full && seen.Load() < nth {
 			h.Fatal(err)
 		}
+		h.runStandby()
 	}
 	h.store.Deny(nil)
 	h.checkReaders()
