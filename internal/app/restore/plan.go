@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/feature/archive/serve"
+	"lockstep/internal/statelog"
 	"lockstep/snapshot"
 )
 
@@ -103,6 +104,9 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	r.planLacks(topics, requested)
 	r.planTransactions(ctx, topics)
 	r.planOffsets(ctx, t)
+	if t.meta.ClusterID == r.state.ClusterID && r.o.Rules == nil {
+		r.notef("keep the topic %s until the archive's next commit, or exports repeat the restored records", statelog.Topic(r.Plan.Link))
+	}
 	r.planAbsent(matched)
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err

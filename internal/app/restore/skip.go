@@ -56,6 +56,9 @@ func (r *Restore) selectRecords(ctx context.Context, topics []string) error {
 		if len(skipped.Later) > 0 {
 			r.notef("--skip %s leaves out nothing of %s: the archive got those records later, and cannot tell when they were written", s, phrase.List(skipped.Later))
 		}
+		if len(skipped.Unsure) > 0 {
+			r.notef("--skip %s leaves out the first records of %s: if they were selected in that period rather than created, that includes all older ones", s, phrase.List(skipped.Unsure))
+		}
 		r.Plan.Skipped = append(r.Plan.Skipped, skipped)
 	}
 	return nil

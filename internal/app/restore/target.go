@@ -237,7 +237,7 @@ func (t targetState) endedIn(topics []string) (clause string) {
 		if e.finished && e.ended.After(last) && slices.ContainsFunc(e.nonEmpty, func(topic string) bool { return slices.Contains(topics, topic) }) {
 			_, at, _ := archive.ParseRestoreLink(link)
 			last = e.ended
-			clause = fmt.Sprintf(": a restore as of %s ended at %s, and no later one adds to it", archive.TimeText(at), archive.TimeText(e.ended))
+			clause = fmt.Sprintf(": a restore as of %s ended at %s, and no later one adds to it (its command with the former time as --at verifies it)", archive.TimeText(at), archive.TimeText(e.ended))
 		}
 	}
 	return clause

@@ -115,23 +115,36 @@ func (s *State) extendPeriods() {
 			p.BeganEmpty = whole && p.Records == 0
 		}
 		_, p.HalfRestored = t.openRestore()
-		if len(t.Restores) > 0 && p.BeganBy != ReasonTruncated && s.Runs[t.Runs[0]].Began.After(t.Restores[0].At) {
+		if s.beganByRestore(name) {
 			p.BeganBy = ReasonRestored
 		}
 	}
 }
 
-// broughtOlderRecords reports whether a topic has begun since an earlier state, with records that were written before it began.
-func (s *State) broughtOlderRecords(topic string, earlier *State) bool {
-	if was, ok := earlier.Topics[topic]; ok && !was.ID.Differs(s.Topics[topic].ID) {
+// beganByRestore reports whether a restore has brought the first records of a topic's period. A topic that is selected again may
+// have been restored before its last period.
+func (s *State) beganByRestore(topic string) bool {
+	t, periods := s.Topics[topic], s.Periods[topic]
+	if len(t.Restores) == 0 || t.Restores[0].At.Before(s.Kept.From) || !s.Runs[t.Runs[0]].Began.After(t.Restores[0].At) {
 		return false
+	}
+	p := s.period(topic)
+	selectedAgain := p.BeganBy == ReasonSelected && len(periods) > 1 && periods[len(periods)-2].EndedBy == ReasonUnselected
+	return p.BeganBy != ReasonTruncated && (!selectedAgain || p.BeganEmpty)
+}
+
+// broughtOlderRecords reports whether a topic has begun since an earlier state, with records that were written before it began.
+// known is false if the archive does not say.
+func (s *State) broughtOlderRecords(topic string, earlier *State) (older, known bool) {
+	if was, ok := earlier.Topics[topic]; ok && !was.ID.Differs(s.Topics[topic].ID) {
+		return false, true
 	}
 	for _, p := range slices.Backward(s.Periods[topic]) {
 		if p.BeganBy != ReasonTruncated {
-			return p.BeganBy == ReasonSelected && !p.BeganEmpty || p.BeganBy == ReasonRestored
+			return p.BeganBy == ReasonSelected && !p.BeganEmpty || p.BeganBy == ReasonRestored, p.BeganBy != ""
 		}
 	}
-	return false
+	return false, false
 }
 
 // Absent describes those of some topics of Periods that the commit no longer has, with the times that have them. The newest come first.

@@ -24,11 +24,16 @@ type Restore struct {
 	Topic string    `json:"topic"` // the archived one
 	At    time.Time `json:"at"`    // of the restored commit
 	// Producers are the producer ids of the restored batches.
-	Producers []int64 `json:"producers"`
-	// Expired says that it began below a log start offset of that commit.
-	Expired bool `json:"expired,omitempty"`
+	Producers []int64          `json:"producers"`
+	From      map[int32]Origin `json:"from"` // by partition
 	// Open says that the restore, or the reading of its records, has not finished.
 	Open bool `json:"open,omitempty"`
+}
+
+// Origin is the run and the offset from which a partition was restored.
+type Origin struct {
+	Run    RunID `json:"run"`
+	Offset int64 `json:"offset"`
 }
 
 func (t Topic) openRestore() (Restore, bool) {
@@ -135,10 +140,10 @@ func (s *seenRestore) update(ctx context.Context, a *Archive, src *kafka.Cluster
 		}
 		t, known := s.topics[ident.Dst]
 		if !known {
-			t = restoredTopic{Restore{Link: link, Topic: id.Topic, At: s.from.Time, Producers: producers}, make(map[int32]int64)}
+			t = restoredTopic{Restore{Link: link, Topic: id.Topic, At: s.from.Time, Producers: producers, From: make(map[int32]Origin)}, make(map[int32]int64)}
 		}
 		start, _ := l.Map.Start()
-		t.Expired = t.Expired || start < s.from.withStartOfCut(runs[id.Partition]).Start
+		t.From[id.Partition] = Origin{runs[id.Partition], start}
 		t.ends[id.Partition] = l.Cursor.Dst
 		s.topics[ident.Dst] = t
 	}

@@ -154,7 +154,7 @@ func TestFullStore_KeepsWhatTheNewestCommitNeeds(t *testing.T) {
 	r.store.SetLimit(r.store.Used())
 	r.restart(keepFor)
 	r.ahead += 100 * time.Hour
-	r.wantFull("no keep_for lets a commit expire yet")
+	r.wantFull("no keep_for frees any, and waiting does not help")
 	r.want(r.at(time.Time{}), "users", [][]string{{"0 a=1"}})
 }
 

@@ -25,7 +25,7 @@ func (w *Writer) planRoom(ctx context.Context) (err error) {
 	if w.room.plan != nil && w.room.plan.after == s.Number && s.loss == nil {
 		return nil
 	}
-	plan := &roomPlan{after: s.Number, advice: "add room; no keep_for lets a commit expire yet"}
+	plan := &roomPlan{after: s.Number, advice: "add room; no keep_for frees any, and waiting does not help, since it counts back from the last complete commit"}
 	plan.window, plan.oldest, err = w.archive.windowFor(ctx, *s, w.source.keepFor)
 	if err != nil {
 		return err

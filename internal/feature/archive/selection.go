@@ -42,7 +42,7 @@ func (r *round) recordSelection(all map[string]kafka.TopicMeta) {
 	selectedBefore := s.selects
 	if !samePatterns(was, s.patterns) {
 		r.commit.Selection = &s.patterns
-		selectedBefore = selector(xslices.ValueOr(was, config.ArchiveTopics{}))
+		selectedBefore = selector(xslices.ValueOr(was, config.ArchiveTopics{})) // if they are unknown, any new topic may bring older records
 	}
 	r.commit.Reasons = make(map[string]Reason)
 	for name, t := range r.state.Topics {
@@ -55,7 +55,7 @@ func (r *round) recordSelection(all map[string]kafka.TopicMeta) {
 	}
 	for name := range all {
 		switch _, archived := r.state.Topics[name]; {
-		case archived, !s.selects(name), was == nil && r.state.Number > 0:
+		case archived, !s.selects(name):
 		case selectedBefore(name):
 			r.commit.Reasons[name] = ReasonCreated
 		default:

@@ -20,6 +20,8 @@ type Skipped struct {
 	Records map[string]int64 `json:"records"` // by topic that has any
 	// Later are the topics that were selected or restored after the period. They keep whatever records they have of it.
 	Later []string `json:"later,omitempty"`
+	// Unsure are the topics that began in the period for an unknown reason. If they were selected then, their older records are hidden too.
+	Unsure []string `json:"unsure,omitempty"`
 }
 
 // Skip hides from the readers of a state the records of some topics that may have been written between two times. A compacted
@@ -66,21 +68,25 @@ func (a *Archive) Skip(ctx context.Context, s *State, topics []string, from, to 
 				continue
 			}
 			delete(open, id)
-			n, older := s.hide(id, before.Runs[id], run), s.broughtOlderRecords(topic, before)
+			n := s.hide(id, before.Runs[id], run)
+			older, known := s.broughtOlderRecords(topic, before)
 			switch {
 			case n > 0 && older:
 				return Skipped{}, model.Refused(fmt.Errorf("%s was selected or restored in that period, so the archive cannot tell when its records were written; "+
 					"leave it out with --topics, and restore it without --skip", topic))
 			case n > 0:
 				out.Records[topic] += n
+				if !known {
+					out.Unsure = append(out.Unsure, topic)
+				}
 			case run == nil && older:
 				out.Later = append(out.Later, topic)
 			}
 		}
 		out.Until = after.Time
 		if len(open) == 0 {
-			slices.Sort(out.Later)
-			out.Later = slices.Compact(out.Later)
+			out.Later = slices.Compact(slices.Sorted(slices.Values(out.Later)))
+			out.Unsure = slices.Compact(slices.Sorted(slices.Values(out.Unsure)))
 			return out, nil
 		}
 	}

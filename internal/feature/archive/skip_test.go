@@ -68,3 +68,20 @@ func TestSkip_RefusesWhatItCannotHide(t *testing.T) {
 		}
 	}
 }
+
+func TestSkip_RefusesATopicThatIsSelectedAfterACommitWithoutPatterns(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, kfake.SeedTopics(1, "orders", "refunds"))
+	r.produce("refunds", 0, 3, 1)
+	r.cfg.Topics.Include = []string{"orders"}
+	r.w = r.writer()
+	r.w.source.process = "" // as 0.5.0 writes its commits
+	r.step()
+	first := r.step()
+	r.cfg.Topics.Include = []string{".*"}
+	r.w = r.writer()
+	s := r.step()
+	if _, err := r.w.archive.Skip(t.Context(), s, []string{"refunds"}, first.Time, s.Time); first.Selection != nil || !model.IsRefused(err) {
+		t.Errorf("after a commit with the patterns %v: %v", first.Selection, err)
+	}
+}

@@ -109,6 +109,7 @@ type ledgerRow struct {
 	topic            string
 	commits          []ledgerCommit
 	beganBy, endedBy string
+	again            bool // the row before it ended because the topic was not selected
 }
 
 func (r ledgerRow) first() ledgerCommit { return r.commits[0] }
@@ -131,7 +132,8 @@ func (l *ledger) rows() (rows []ledgerRow) {
 				i++
 				continue
 			}
-			rows = append(rows, ledgerRow{topic, l.commits[from:i], l.whyBegan(topic, from), l.whyEnded(topic, i)})
+			again := len(rows) > 0 && rows[len(rows)-1].topic == topic && rows[len(rows)-1].endedBy == "unselected"
+			rows = append(rows, ledgerRow{topic, l.commits[from:i], l.whyBegan(topic, from), l.whyEnded(topic, i), again})
 		}
 	}
 	return rows
@@ -152,6 +154,8 @@ func (l *ledger) beginnings(r ledgerRow) []string {
 	switch {
 	case i < 0:
 		return []string{r.beganBy}
+	case r.again && r.beganBy == "selected": // the row before may have expired
+		return []string{"restored", r.beganBy}
 	case l.keepFor > 0 && r.commits[i].time.Sub(r.commits[i].source[r.topic].restore.at.time) >= l.keepFor:
 		return []string{"restored", r.beganBy}
 	}

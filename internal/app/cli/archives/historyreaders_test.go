@@ -178,14 +178,14 @@ func (h *history) checkExport(l *lake) {
 		if !archived[v] {
 			h.Fatalf("the export has %v, which no commit held:\n%s", v, out.text)
 		}
-		if n > max(had[v], 1) && !h.mayRepeat(v, had[v] > 0) {
+		if n > max(had[v], 1) && (!h.mayRepeat(v, had[v] > 0) || !strings.Contains(out.text, "in the place twice")) {
 			h.Fatalf("the export has %v %d times:\n%s", v, n, out.text)
 		}
 	}
 }
 
-// mayRepeat has the limits of "each record once". An export cannot know that its place has a value from commits that have expired
-// since. And it writes all the records that were restored from an expired time, also those that later commits still have.
+// mayRepeat has the limits of "each record once", which need a note. An export cannot know that its place has a value from commits that have expired
+// since. And it writes all the records that were restored from an expired time, if some of their first copies have expired.
 func (h *history) mayRepeat(v placedValue, exported bool) bool {
 	if exported && valuesOf(h.commits[:len(h.commits)-len(h.kept())], v.topic)[v] {
 		return true

@@ -92,6 +92,24 @@ func TestSelection_ATopicDoesNotLeaveInSilence(t *testing.T) {
 	v.wantExported("a b", place)
 }
 
+func TestSelection_ExportCoversTheRepeatsOfAQuietTopic(t *testing.T) {
+	t.Parallel()
+	v, _, _ := fakeVault(t)
+	v.topic("orders", 1)
+	v.write("orders", january(1, 0), "a", "b")
+	v.archive()
+	place := t.TempDir()
+	v.export(0, place)
+	v.selects(5, "include: [odrers]")
+	v.selects(0, "include: [orders]")
+	v.export(0, place)
+	v.export(0, place)
+	v.wantExported("a b", place)
+	if files := v.exportedFiles(place); len(files) != 2 || !strings.Contains(files[1], "-r2-0000000000000000000-0000000000000000001-1.") {
+		t.Errorf("no single name says that the second run needs no export once the first has expired: %q", files)
+	}
+}
+
 func TestSelection_PlanNamesDeletedTopics(t *testing.T) {
 	t.Parallel()
 	v, _, _ := fakeVault(t)
@@ -178,7 +196,7 @@ func restoreIntoTheSource(v *vault, awaitDeletion func()) {
 	v.drop("orders")
 	awaitDeletion()
 	v.archive()
-	v.restore(0, "--at", good, "--offsets", "preserve", "--reserve", "0")
+	v.restore(0, "--at", good, "--offsets", "preserve", "--reserve", "0").Contains("until the archive's next commit")
 	v.write("orders", january(1, 0), "a", "c") // an application may repeat itself
 	end := kafkatest.End(v, v.src, "orders", 0)
 	v.archive()
@@ -191,4 +209,9 @@ func restoreIntoTheSource(v *vault, awaitDeletion func()) {
 	if got := kafkatest.End(v, v.src, "again.orders", 0); got <= end {
 		v.Errorf("the second restore ends at %d, although a job may have stored offset %d since the first", got, end)
 	}
+	v.selects(0, "include: [again.orders], exclude: [orders]")
+	v.selects(0, "include: [orders], exclude: [again.orders]")
+	v.wantHistory("again.orders selected unselected", "orders selected deleted", "orders restored unselected", "orders selected")
+	v.export(0, place, "--topics", "orders")
+	v.wantExported("a b a c", place)
 }

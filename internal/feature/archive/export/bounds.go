@@ -78,7 +78,7 @@ func (e *exporter) place(ctx context.Context, s *archive.State, r *archive.Reade
 	} else if why == "" && st.end == run.Next && openBeforeEnd {
 		e.notef("%s: %s", st, open)
 	}
-	st.written = st.next // so a name covers the repeated records, also once their earlier run has expired
-	st.next = max(st.next, e.repeated[st.run])
+	st.written = st.next
+	e.leaveOutRepeats(s, st)
 	return nil
 }

@@ -34,6 +34,7 @@ type stream struct {
 	records            map[day][]batch.Record
 	bytes              int
 	partial            bool // earlier files have some of these records
+	repeatDay          *day // of a record among those offsets that is left out as a repeat, or nil
 }
 
 func (s *stream) String() string { return fmt.Sprintf("%s/%d", s.topic, s.partition) }
@@ -109,6 +110,7 @@ func (c *copier) takeBatch(ctx context.Context, s *stream, h batch.Header, b []b
 		return nil
 	}
 	if slices.Contains(s.restored, h.PID) {
+		s.leaveOutRepeat(h.Next(), dayOf(h.MaxTimestamp))
 		c.advance(s, h.Next())
 		return nil
 	}
@@ -174,6 +176,10 @@ func (c *copier) jump(ctx context.Context, s *stream, to int64) error {
 
 // flush starts to write the records that a stream has in memory.
 func (c *copier) flush(ctx context.Context, s *stream) error {
+	if len(s.records) == 0 && s.repeatDay != nil {
+		s.records = map[day][]batch.Record{*s.repeatDay: nil}
+	}
+	s.repeatDay = nil
 	for d, records := range s.records {
 		weight := 0
 		for _, r := range records {

@@ -34,6 +34,11 @@ func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 		}
 	}
 	states = append(states, e.State)
+	for _, s := range states {
+		for _, id := range s.Topics[topic].Runs {
+			e.firstOffsets[id] = s.Runs[id].From
+		}
+	}
 	for i, s := range states[:len(states)-1] {
 		for _, later := range states[i+1:] {
 			if err := e.findRepeated(ctx, topic, s, later); err != nil {
@@ -60,22 +65,6 @@ func (e *exporter) noteUnselected(topic string) {
 			e.notef("%s was not selected after %s, and lacks the records that the source deleted until it was selected again", topic, archive.TimeText(last))
 		}
 	}
-}
-
-// restoredBy returns the producers of the restores that have put a topic's own records back into it. Those are exported from
-// where the archive had them first, unless they may have expired there.
-func (e *exporter) restoredBy(s *archive.State, topic string) (producers []int64) {
-	kept := e.State.Kept
-	for _, r := range s.Topics[topic].Restores {
-		switch {
-		case r.Topic != topic:
-		case !r.At.Before(kept.From) && (!r.Expired || kept.After == 0):
-			producers = append(producers, r.Producers...)
-		case e.result.EarlierFiles > 0 && slices.ContainsFunc(s.Topics[topic].Runs, func(id archive.RunID) bool { return len(e.exported[id].whole) == 0 && s.Runs[id].Records > 0 }):
-			e.notef("%s was restored from %s, which has expired; earlier files may have the restored records too", topic, archive.TimeText(r.At))
-		}
-	}
-	return producers
 }
 
 func ended(s *archive.State, topic string, period int) bool {
@@ -142,7 +131,10 @@ func (e *exporter) findRepeated(ctx context.Context, topic string, earlier, late
 			case err != nil:
 				return err
 			case x != nil && reflect.DeepEqual(x, y):
-				low, e.repeated[b] = x.Offset+1, max(e.repeated[b], x.Offset+1)
+				low = x.Offset + 1
+				if low > e.repeated[b].end {
+					e.repeated[b] = repeat{low, dayOf(x.Timestamp)}
+				}
 			default:
 				high = middle
 			}

@@ -52,17 +52,23 @@ type exporter struct {
 	progress *Progress
 	result   Result
 
-	from, to bound
-	exported map[archive.RunID]exported
-	repeated map[archive.RunID]int64 // a run's records below this offset are in an earlier run too
+	from, to    bound
+	exported    map[archive.RunID]exported
+	runsInPlace map[partition][]archive.RunID
+
+	firstOffsets map[archive.RunID]int64 // of the runs that are read
+	repeated     map[archive.RunID]repeat
+	mayRepeat    map[string]bool // by topic
 }
 
 // Run writes the records of the period that the place does not have yet. Its result is also valid with an error.
 func Run(ctx context.Context, o Options, progress *Progress) (Result, error) {
 	o.Memory = cmp.Or(o.Memory, 128<<20)
 	e := &exporter{Options: o, id: fmt.Sprintf("%.4x", sha256.Sum256([]byte(o.State.Archive))), progress: progress,
-		result: Result{Notes: []string{}, Lacks: []string{}}, exported: make(map[archive.RunID]exported), repeated: make(map[archive.RunID]int64)}
+		result: Result{Notes: []string{}, Lacks: []string{}}, exported: make(map[archive.RunID]exported), runsInPlace: make(map[partition][]archive.RunID),
+		firstOffsets: make(map[archive.RunID]int64), repeated: make(map[archive.RunID]repeat), mayRepeat: make(map[string]bool)}
 	err := e.run(ctx)
+	e.noteRepeats()
 	return e.result, err
 }
 
@@ -111,17 +117,16 @@ func (e *exporter) export(ctx context.Context, s *archive.State, topics []string
 	}
 	var streams []*stream
 	for _, topic := range topics {
-		restored := e.restoredBy(s, topic)
 		for partition, id := range s.Topics[topic].Runs {
 			if slices.Contains(except, id) {
 				continue
 			}
-			st := &stream{topic: topic, partition: int32(partition), run: id, exported: e.exported[id], restored: restored}
+			st := &stream{topic: topic, partition: int32(partition), run: id, exported: e.exported[id]}
 			if err := e.place(ctx, s, reader, st); archive.Unusable(err) {
 				e.lackf("%s is left out, because the period's start or end was not found: %v", st, err)
 			} else if err != nil {
 				return err
-			} else if st.next < st.end {
+			} else if st.written < st.end {
 				streams = append(streams, st)
 				e.progress.Total.Add(st.end - st.next)
 			}

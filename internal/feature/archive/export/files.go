@@ -138,7 +138,10 @@ func (e *exporter) listExported(ctx context.Context) error {
 		}
 	}
 	for f, days := range sets {
-		x := e.exported[f.run]
+		x, known := e.exported[f.run]
+		if p := (partition{f.topic, f.partition}); !known {
+			e.runsInPlace[p] = append(e.runsInPlace[p], f.run)
+		}
 		if len(days) == f.days {
 			x.whole, days = append(x.whole, f.span), nil
 		} else if x.ofDay == nil {
