@@ -211,7 +211,7 @@ func restoreIntoTheSource(v *vault, awaitDeletion func()) {
 	}
 	v.selects(0, "include: [again.orders], exclude: [orders]")
 	v.selects(0, "include: [orders], exclude: [again.orders]")
-	v.wantHistory("again.orders selected unselected", "orders selected deleted", "orders restored unselected", "orders selected")
+	v.wantHistory("again.orders restored unselected", "orders selected deleted", "orders restored unselected", "orders selected")
 	v.export(0, place, "--topics", "orders")
 	v.wantExported("a b a c", place)
 }

@@ -29,6 +29,7 @@ type stream struct {
 	run       archive.RunID
 	exported  exported
 	restored  []int64 // the producers whose batches repeat earlier records
+	doubtful  []int64 // those whose batches may
 
 	written, next, end int64
 	records            map[day][]batch.Record
@@ -126,6 +127,9 @@ func (c *copier) takeBatch(ctx context.Context, s *stream, h batch.Header, b []b
 		if s.exported.whole.skip(r.Offset) > r.Offset || s.exported.ofDay[d].skip(r.Offset) > r.Offset {
 			s.partial = true
 			continue
+		}
+		if slices.Contains(s.doubtful, h.PID) {
+			c.mayRepeat[s.topic] = true
 		}
 		if s.records == nil {
 			s.records = make(map[day][]batch.Record)

@@ -26,25 +26,25 @@ type partition struct {
 
 // leaveOutRepeats makes a placed stream skip the records that are exported from an earlier run, and notes where it cannot tell.
 func (e *exporter) leaveOutRepeats(s *archive.State, st *stream) {
-	run, t := s.Runs[st.run], s.Topics[st.topic]
-	earlier := e.earlierRun(st)
-	_, remains := e.firstOffsets[earlier]
-	began := s.LastPeriod(st.topic).BeganBy
-	unsure := earlier != 0 && !remains && began != archive.ReasonCreated
+	run, t, part := s.Runs[st.run], s.Topics[st.topic], partition{st.topic, st.partition}
+	earlier := e.earlierRun(part, st.run)
+	e.runsInPlace[part] = append(e.runsInPlace[part], st.run)
 	for _, r := range t.Restores {
 		from, restored := r.From[st.partition]
-		if !restored || r.Topic != st.topic {
-			continue
-		}
 		first, remains := e.firstOffsets[from.Run]
 		thinned := r.At.Before(e.State.Kept.From) && strings.Contains(s.Settings.Config(t, "cleanup.policy"), "compact")
-		if remains && first <= from.Offset && !thinned {
+		switch {
+		case !restored || r.Topic != st.topic:
+		case remains && first <= from.Offset && !thinned:
 			st.restored = append(st.restored, r.Producers...)
-		} else {
-			unsure = unsure || remains || len(e.exported[from.Run].whole) > 0
+		case remains || earlier != 0:
+			st.doubtful = append(st.doubtful, r.Producers...)
 		}
 	}
-	if unsure && st.next == run.From && st.next < st.end && run.Records > 0 && st.exported.whole.skip(st.next) == st.next {
+	_, remains := e.firstOffsets[earlier]
+	began := s.LastPeriod(st.topic).BeganBy
+	fromStart := st.next == run.From && st.next < st.end && st.exported.whole.skip(st.next) == st.next
+	if earlier != 0 && !remains && fromStart && run.Records > 0 && began != archive.ReasonCreated && began != archive.ReasonRestored {
 		e.mayRepeat[st.topic] = true
 	}
 	if r := e.repeated[st.run]; r.end > st.next {
@@ -53,10 +53,10 @@ func (e *exporter) leaveOutRepeats(s *archive.State, st *stream) {
 	}
 }
 
-// earlierRun returns the newest run before a stream's of which the place has files, or 0.
-func (e *exporter) earlierRun(st *stream) (earlier archive.RunID) {
-	for _, id := range e.runsInPlace[partition{st.topic, st.partition}] {
-		if id < st.run {
+// earlierRun returns the newest run before another that the place has or gets, or 0.
+func (e *exporter) earlierRun(part partition, run archive.RunID) (earlier archive.RunID) {
+	for _, id := range e.runsInPlace[part] {
+		if id < run {
 			earlier = max(earlier, id)
 		}
 	}
