@@ -25,7 +25,7 @@ type Restore struct {
 	At    time.Time `json:"at"`    // of the restored commit
 	// Producers are the producer ids of the restored batches.
 	Producers []int64          `json:"producers"`
-	From      map[int32]Origin `json:"from"` // by partition
+	From      map[int32]Origin `json:"from"` // by partition; empty if the commit had expired when the restore was found
 	// Open says that the restore, or the reading of its records, has not finished.
 	Open bool `json:"open,omitempty"`
 }
@@ -100,7 +100,7 @@ func (rs *restores) read(ctx context.Context, a *Archive, r *round, log *slog.Lo
 		}
 		seen := cmp.Or(was[id], &seenRestore{})
 		if !seen.finished && !began.Before(rs.due) {
-			err := seen.update(ctx, a, r.source.cluster, link, at)
+			err := seen.update(ctx, a, r, link, at)
 			if err != nil && !seen.finished && !seen.failed {
 				log.Warn("cannot read the state of a restore, so an export may repeat the restored records", "state_topic", topic, "error", err)
 			}
@@ -117,12 +117,13 @@ func (rs *restores) read(ctx context.Context, a *Archive, r *round, log *slog.Lo
 	r.closeRestores(links)
 }
 
-func (s *seenRestore) update(ctx context.Context, a *Archive, src *kafka.Cluster, link string, at time.Time) (err error) {
-	view, err := readStateTopic(ctx, src, link)
+func (s *seenRestore) update(ctx context.Context, a *Archive, r *round, link string, at time.Time) (err error) {
+	view, err := readStateTopic(ctx, r.source.cluster, link)
 	if err != nil || len(view.Lanes()) == 0 {
 		return err
 	}
-	if s.from == nil {
+	expired := at.Before(r.state.Kept.From) // it may be of another archive then
+	if s.from == nil && !expired {
 		s.from, err = a.At(ctx, at)
 	}
 	if err != nil {
@@ -134,16 +135,18 @@ func (s *seenRestore) update(ctx context.Context, a *Archive, src *kafka.Cluster
 	s.topics = make(map[model.TopicID]restoredTopic)
 	for _, id := range view.Lanes() {
 		l, _ := view.Lane(id)
-		runs, ident := s.from.Topics[id.Topic].Runs, l.Opening.Identity
-		if ident.Src != s.from.ServedID(id.Topic) || int(id.Partition) >= len(runs) || l.Opening.Rules != 0 || l.Map == nil || ident.Dst.IsZero() {
+		ident := l.Opening.Identity
+		if s.from != nil && ident.Src != s.from.ServedID(id.Topic) || l.Opening.Rules != 0 || l.Map == nil || ident.Dst.IsZero() {
 			continue
 		}
 		t, known := s.topics[ident.Dst]
 		if !known {
-			t = restoredTopic{Restore{Link: link, Topic: id.Topic, At: s.from.Time, Producers: producers, From: make(map[int32]Origin)}, make(map[int32]int64)}
+			t = restoredTopic{Restore{Link: link, Topic: id.Topic, At: at.UTC(), Producers: producers, From: make(map[int32]Origin)}, make(map[int32]int64)}
 		}
-		start, _ := l.Map.Start()
-		t.From[id.Partition] = Origin{runs[id.Partition], start}
+		if runs := cmp.Or(s.from, &State{}).Topics[id.Topic].Runs; int(id.Partition) < len(runs) {
+			start, _ := l.Map.Start()
+			t.From[id.Partition] = Origin{runs[id.Partition], start}
+		}
 		t.ends[id.Partition] = l.Cursor.Dst
 		s.topics[ident.Dst] = t
 	}
@@ -200,6 +203,9 @@ func (t Topic) with(restore Restore) Topic {
 		return t
 	}
 	restore.Producers = slices.Sorted(xslices.Union(slices.Values(t.Restores[i].Producers), slices.Values(restore.Producers)))
+	if len(restore.From) == 0 {
+		restore.From = t.Restores[i].From
+	}
 	t.Restores[i] = restore
 	return t
 }

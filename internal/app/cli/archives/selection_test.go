@@ -99,12 +99,11 @@ func TestSelection_ExportCoversTheRepeatsOfAQuietTopic(t *testing.T) {
 	v.write("orders", january(1, 0), "a", "b")
 	v.archive()
 	place := t.TempDir()
-	v.export(0, place)
+	v.read(0, "export", "--into", place).Contains("wrote 2 records in 1 file")
 	v.selects(5, "include: [odrers]")
 	v.selects(0, "include: [orders]")
-	v.export(0, place)
-	v.export(0, place)
-	v.wantExported("a b", place)
+	v.read(0, "export", "--into", place).Contains("wrote 0 records in 1 file")
+	v.read(0, "export", "--into", place).Contains("wrote 0 records in 0 files")
 	if files := v.exportedFiles(place); len(files) != 2 || !strings.Contains(files[1], "-r2-0000000000000000000-0000000000000000001-1.") {
 		t.Errorf("no single name says that the second run needs no export once the first has expired: %q", files)
 	}

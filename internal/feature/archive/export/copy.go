@@ -180,7 +180,7 @@ func (c *copier) jump(ctx context.Context, s *stream, to int64) error {
 
 // flush starts to write the records that a stream has in memory.
 func (c *copier) flush(ctx context.Context, s *stream) error {
-	if len(s.records) == 0 && s.repeatDay != nil {
+	if len(s.records) == 0 && s.repeatDay != nil && c.Format == Parquet { // pyarrow rejects an empty file of JSON
 		s.records = map[day][]batch.Record{*s.repeatDay: nil}
 	}
 	s.repeatDay = nil

@@ -30,11 +30,11 @@ func (e *exporter) leaveOutRepeats(s *archive.State, st *stream) {
 	earlier := e.earlierRun(part, st.run)
 	e.runsInPlace[part] = append(e.runsInPlace[part], st.run)
 	for _, r := range t.Restores {
-		from, restored := r.From[st.partition]
+		from := r.From[st.partition]
 		first, remains := e.firstOffsets[from.Run]
 		thinned := r.At.Before(e.State.Kept.From) && strings.Contains(s.Settings.Config(t, "cleanup.policy"), "compact")
 		switch {
-		case !restored || r.Topic != st.topic:
+		case r.Topic != st.topic:
 		case remains && first <= from.Offset && !thinned:
 			st.restored = append(st.restored, r.Producers...)
 		case remains || earlier != 0:
