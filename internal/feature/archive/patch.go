@@ -176,16 +176,25 @@ func (p part) number() int64 {
 
 // patch writes one for each segment of the ranges. Readers divide the commits at every stored state, also at an unusable one.
 func (w *Writer) patch(ctx context.Context, ranges []*lostRange) error {
-	states, _, err := w.archive.outline(ctx)
+	segments, err := w.archive.bySegment(ctx, ranges)
 	if err != nil {
 		return err
 	}
-	for _, same := range xslices.Group(ranges, func(l *lostRange) int { i, _ := slices.BinarySearch(states, l.object.number()); return i }) {
+	for _, same := range segments {
 		if err := w.patchSegment(ctx, same); err != nil {
 			return err
 		}
 	}
-	return nil
+	now, err := w.archive.bySegment(ctx, ranges)
+	if len(now) > len(segments) { // only the writer of a full store adds a state among old commits
+		return errors.New("old commits expired meanwhile: repeat the repair")
+	}
+	return err
+}
+
+func (a *Archive) bySegment(ctx context.Context, ranges []*lostRange) (map[int][]*lostRange, error) {
+	states, _, err := a.outline(ctx)
+	return xslices.Group(ranges, func(l *lostRange) int { i, _ := slices.BinarySearch(states, l.object.number()); return i }), err
 }
 
 // patchSegment reads the ranges from the source again, and stores those that it still has unchanged.

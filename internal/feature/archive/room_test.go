@@ -3,6 +3,7 @@ package archive
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"regexp"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
 	"lockstep/internal/base/bucket"
@@ -235,5 +237,39 @@ func TestFullStore_KeepsTheLastCut(t *testing.T) {
 	r.must(err)
 	if r.want(s, "orders", r.held("orders")); s.Number != last.Number || newest.Kept.After == 0 {
 		t.Errorf("the cut is in commit %d, want %d; window %+v", s.Number, last.Number, newest.Kept)
+	}
+}
+
+// A patch serves one segment, so it must not be taken for a repair of two.
+func TestRepair_NoticesAStateThatDividesItsSegment(t *testing.T) {
+	t.Parallel()
+	r, _ := sixCommits(t)
+	middle, err := r.w.archive.storableState(t.Context(), []int64{0, 1, 6}, nil, 3)
+	r.must(err)
+	r.harm("log/000000000002", "changed")
+	r.harm("log/000000000005", "changed")
+	r.src.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		if err := r.w.archive.ensureState(t.Context(), middle); err != nil {
+			t.Error(err)
+		}
+		return nil, nil, false
+	})
+	_, err = r.writer().Repair(t.Context(), RepairOptions{Share: Everything, Progress: func(string, string, int64, int64) {}})
+	if err == nil || !strings.Contains(err.Error(), "repeat the repair") {
+		t.Errorf("the first repair: %v", err)
+	}
+	r.repair(RepairOptions{Share: Everything})
+	r.want(r.at(time.Time{}), "orders", r.held("orders"))
+}
+
+func TestFullStore_PlansAgainAfterAPatch(t *testing.T) {
+	t.Parallel()
+	r := newFullRig(t, 0, nil)
+	r.must(r.w.planRoom(t.Context()))
+	before := r.w.room.plan
+	r.store.SetLimit(math.MaxInt64)
+	r.must(r.w.archive.createPatch(t.Context(), r.w.newPatch(2), nil))
+	if r.must(r.w.planRoom(t.Context())); r.w.room.plan == before {
+		t.Error("the plan from before the patch may divide its segment")
 	}
 }

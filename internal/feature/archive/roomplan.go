@@ -13,26 +13,28 @@ import (
 // roomPlan is what expiry can do for a full store. An archive that had no keep_for has few states, and gets no more while it is full.
 // So this window can begin after any commit.
 type roomPlan struct {
-	after  int64 // the commit for which it was made
-	window Window
-	oldest *State // of window.After; nil if the window frees nothing
-	advice string // for when that is not enough
+	after   int64    // the commit for which it was made
+	patches []string // that the store had then
+	window  Window
+	oldest  *State // of window.After; nil if the window frees nothing
+	advice  string // for when that is not enough
 }
 
-// planRoom plans once for each commit, since it reads many.
-func (w *Writer) planRoom(ctx context.Context) (err error) {
+// planRoom plans once for each commit or patch, since it reads many commits.
+func (w *Writer) planRoom(ctx context.Context) error {
 	s := w.state
-	if w.room.plan != nil && w.room.plan.after == s.Number && s.loss == nil {
-		return nil
+	patches, err := w.archive.listPatches(ctx)
+	if was := w.room.plan; err != nil || was != nil && was.after == s.Number && slices.Equal(was.patches, patches) && s.loss == nil {
+		return err
 	}
-	plan := &roomPlan{after: s.Number, advice: "add room; no keep_for frees any, and waiting does not help, since it counts back from the last complete commit"}
-	plan.window, plan.oldest, err = w.archive.windowFor(ctx, *s, w.source.keepFor)
+	plan := &roomPlan{after: s.Number, patches: patches, advice: "add room; no keep_for frees any, and waiting does not help, since it counts back from the last complete commit"}
+	plan.window, plan.oldest, err = w.archive.windowFor(ctx, *s, patches, w.source.keepFor)
 	if err != nil {
 		return err
 	}
 	if plan.oldest == nil {
 		least := w.cfg.MinKeepFor()
-		lowest, oldest, err := w.archive.windowFor(ctx, *s, least)
+		lowest, oldest, err := w.archive.windowFor(ctx, *s, patches, least)
 		if err != nil {
 			return err
 		}
@@ -46,16 +48,12 @@ func (w *Writer) planRoom(ctx context.Context) (err error) {
 
 // windowFor returns the latest window for a keep_for, and the state with which it begins. That is nil unless the window frees more
 // than it takes to record it.
-func (a *Archive) windowFor(ctx context.Context, s State, keepFor time.Duration) (Window, *State, error) {
+func (a *Archive) windowFor(ctx context.Context, s State, patches []string, keepFor time.Duration) (Window, *State, error) {
 	if keepFor == 0 || s.settledTime().IsZero() || s.loss != nil {
 		return s.Kept, nil, nil
 	}
 	s.KeepFor = keepFor
 	states, _, err := a.outline(ctx)
-	if err != nil {
-		return s.Kept, nil, err
-	}
-	patches, err := a.listPatches(ctx)
 	if err != nil {
 		return s.Kept, nil, err
 	}
