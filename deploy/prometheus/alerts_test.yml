@@ -385,6 +385,17 @@ tests:
           - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="new"}'}
           - {value: 1, labels: '{alertname="LockstepArchiveGap", archive="vault"}'}
 
+  - name: an archive whose mistyped pattern is corrected within minutes
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_archive_topics{instance="n1", archive="vault"}', values: 3x9 0x4 3x55}
+      - {series: 'lockstep_archive_topics_unselected{instance="n1", archive="vault"}', values: 0x9 3x4 0x55}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: *fired
+        exp_samples: []
+
   - name: an archive that has dropped a topic, and one that selects none
     interval: 1m
     input_series:
