@@ -9,7 +9,7 @@ import (
 // Mask replaces the fields of a record that Field or Tag names.
 type Mask struct {
 	Field string `yaml:"field" json:"field"`
-	With  string `yaml:"with" json:"with"`   // remove, constant, last, hash, email, name, phone, date, noise
+	With  string `yaml:"with" json:"with"`   // remove, constant, last, hash, email, name, phone, date, noise, form
 	Value string `yaml:"value" json:"value"` // for constant
 	N     int    `yaml:"n" json:"n"`         // for last
 
@@ -32,9 +32,9 @@ func maskKeys() []Key {
 			check:  checkField,
 			Help:   "Path of the field to mask, in the record's key, value or headers.",
 			Advice: "Required unless tag selects the fields."},
-		{Path: mask + ".with", Type: TypeEnum, Required: true, Example: "remove", Values: []string{"remove", "constant", "last", "hash", "email", "name", "phone", "date", "noise"},
-			Help:   "What the field becomes: removed, a constant, its last n characters, a keyed hash of the same type, or a realistic value.",
-			Advice: "Use hash for identifiers, and a realistic value where staging checks the format; both need mask_key."},
+		{Path: mask + ".with", Type: TypeEnum, Required: true, Example: "remove", Values: []string{"remove", "constant", "last", "hash", "email", "name", "phone", "date", "noise", "form"},
+			Help:   "What the field becomes: removed, a constant, its last n characters, a keyed hash of the same type, a realistic value, or another value of the same form.",
+			Advice: "Use hash for identifiers, and form or a realistic value where staging parses the field; these need mask_key."},
 		{Path: mask + ".value", Type: TypeText, Allowed: "text, number or boolean",
 			Help:   "Value that the constant mask writes in place of the field's own.",
 			Advice: "Required with constant; choose one that the field's schema accepts."},

@@ -30,6 +30,8 @@ type Field struct {
 	Shape      mask.Shape // of Value; without one, those that its declared type can have
 	Stray      bool       // With removes or hashes it only because the rule expects another shape
 	Unsearched []string   // the masks with ** or a tag that cannot look into it
+	List       string     // the short JSON list of integers that it is an element of, which may be a date
+	Result     *Field     // in a Trace, what a mask has put in its place; it has a shorter path if it replaces an object or a list
 }
 
 // maxAbsent bounds the places that only a record's schema has. Types that contain each other have very many.
@@ -129,9 +131,9 @@ func (l *lister) walk(at place, declared *mask.Outline, v any) {
 	}
 	switch {
 	case isObject:
-		at.node = l.masker.Container(at.node, o.Shape())
+		at = l.enter(at, o, "{}", o.Shape())
 	case isList:
-		at.node = l.masker.Container(at.node, mask.List)
+		at = l.enter(at, o, integerList(list), mask.List)
 	}
 	l.walkObject(at, o, object)
 	if len(list) == 0 && o.Items != nil {
@@ -147,6 +149,40 @@ func (l *lister) walk(at place, declared *mask.Outline, v any) {
 	case o.Open && len(l.fields) == before:
 		l.add(at, v)
 	}
+}
+
+// enter returns the place for the content of an object or a list. text is the container in JSON, or else an empty one of its kind.
+func (l *lister) enter(at place, o *mask.Outline, text string, s mask.Shape) place {
+	_, isJSON := l.format.(*format.JSON)
+	isJSON = isJSON || l.masker.Depth > 0 && o.Open
+	at.List = ""
+	if isJSON && len(text) > len("[]") {
+		at.List = text
+	}
+	if k := at.node.Mask(); isJSON && k != nil && k.Kind == mask.KeepForm {
+		if whole := l.masker.Whole(at.node, text, !o.Open); whole != "" {
+			at.omitted = at.omitted || len(whole) == len("[]")
+			return at
+		}
+	}
+	at.node = l.masker.Container(at.node, s)
+	return at
+}
+
+// maxDateParts is the length of a list from a year down to nanoseconds.
+const maxDateParts = 7
+
+// integerList returns a short list of integers as JSON, and "[]" for any other.
+func integerList(list []any) string {
+	var numbers []string
+	for _, element := range list {
+		n, ok := element.(int64)
+		if !ok || len(list) > maxDateParts {
+			return "[]"
+		}
+		numbers = append(numbers, strconv.FormatInt(n, 10))
+	}
+	return "[" + strings.Join(numbers, ",") + "]"
 }
 
 func (l *lister) selectsField(n *mask.Node, o *mask.Outline) bool {
@@ -200,7 +236,7 @@ func (l *lister) add(at place, v any) {
 		if n.Selected() {
 			f.Mask = n.Mask().Path.String()
 		}
-		if f.With.Realistic() && !at.omitted && !l.reads(n, f) {
+		if f.With.Realistic() && f.With != mask.KeepForm && !at.omitted && !l.reads(n, f) {
 			f.With, f.Unread = mask.Hash, f.With
 		}
 	}

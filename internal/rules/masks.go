@@ -32,7 +32,7 @@ func maskFingerprint(m mask.Mask) string {
 // checkKeysStayDistinct fails if a mask could give two keys of a compacted topic the same result.
 func (r *rule) checkKeysStayDistinct(topic string) error {
 	if j := slices.IndexFunc(r.paths.Masks, func(m mask.Mask) bool { return m.Path.Root() == mask.RootKey && !m.Kind.KeepsDistinct() }); j >= 0 {
-		return fmt.Errorf("topic %s is compacted, so its key can only be hashed or get an email, but rules[%d] masks %s with %s",
+		return fmt.Errorf("topic %s is compacted, so its key can only be hashed, or get the mask email or form, but rules[%d] masks %s with %s",
 			topic, r.index, r.paths.Masks[j].Path, r.paths.Masks[j].Kind)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/mask"
@@ -21,8 +22,6 @@ type Trace struct {
 	Masks, Allowed []bool
 	// Fields are the source's, if the record is copied.
 	Fields []Field
-	// Realistic are the fields of Record that have a realistic mask.
-	Realistic []Field
 	// Unchecked says that JSON names a schema which cannot be looked up.
 	Unchecked bool
 }
@@ -46,15 +45,49 @@ func (t *Topic) Trace(ctx context.Context, r batch.Record) (Trace, error) {
 		trace.Key, trace.Value = key.decoded(ctx, out.Key), value.decoded(ctx, out.Value)
 		trace.Unchecked = t.unchecked(key, r.Headers) || t.unchecked(value, r.Headers)
 		trace.Fields, err = t.fields(ctx, r, t.masksKey(r.Key, out.Key), outcome)
-		if isRealistic := func(f Field) bool { return f.With.Realistic() }; err == nil && slices.ContainsFunc(trace.Fields, isRealistic) {
-			trace.Realistic, err = t.fields(ctx, out, false, outcome)
-			trace.Realistic = slices.DeleteFunc(trace.Realistic, func(f Field) bool { return !isRealistic(f) })
+		if err != nil {
+			return trace, err
 		}
+		results, err := t.fields(ctx, out, false, outcome)
+		addResults(trace.Fields, results)
 		return trace, err
 	default:
 		trace.Outcome = outcome
 	}
 	return trace, nil
+}
+
+// addResults pairs the masked fields of a record with those of its copy. Where a path repeats, they are in the same order.
+func addResults(source, results []Field) {
+	byPath := map[string][]*Field{}
+	for i, f := range results {
+		byPath[f.Path] = append(byPath[f.Path], &results[i])
+	}
+	for i := range source {
+		f := &source[i]
+		switch same := byPath[f.Path]; {
+		case f.With == mask.Remove && f.List != "": // its list may remain, empty
+			f.Result = first(byPath[strings.TrimSuffix(f.Path, "[*]")])
+		case f.With == mask.Remove:
+		case len(same) > 0 && f.With != "":
+			f.Result, byPath[f.Path] = same[0], same[1:]
+		case len(same) > 0:
+			byPath[f.Path] = same[1:]
+		case f.With == mask.Constant:
+			for end := len(f.Path) - 1; end > 0 && f.Result == nil; end-- {
+				if f.Path[end] == '.' || f.Path[end] == '[' {
+					f.Result = first(byPath[f.Path[:end]])
+				}
+			}
+		}
+	}
+}
+
+func first(fields []*Field) *Field {
+	if len(fields) == 0 {
+		return nil
+	}
+	return fields[0]
 }
 
 func (t *Topic) unchecked(p part, headers []batch.RecordHeader) bool {

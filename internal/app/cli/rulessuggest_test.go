@@ -128,8 +128,8 @@ func TestRulesSuggest_JSON(t *testing.T) {
 	rules, tested := p.suggest()
 	p.says(rules, "# This is a guess", "needs purpose: staging", "needs mask_key", `topics: ['app\.users']`, "!excluded", "empty: 0 records read # no rule",
 		"value.userName string name hash", "value.x string value: email address email", "key string equals value.userName hash", "equals value.age hash",
-		"value.ref string holds value.userName hash", "value.for string holds value.userName of app.users hash", "value.info string remove: free text",
-		"value.later null remove: no value seen", "value.blob string remove: encoded", "value.seen[*] integer remove: map", "key_format: long allow: - key")
+		"value.ref string holds value.userName hash", "value.for string holds value.userName of app.users hash", "value.info string hash: free text",
+		"value.later null remove: no value seen", "value.blob string hash: encoded", "value.seen[*] integer remove: map", "key_format: long allow: - key")
 	p.says(tested, `"id":7`, `"items":[{"sku":"A-1"}],"it's, #odd: a.b":1}`, `header trace: "t1"`, "value {}", "!value null")
 
 	out, _ := p.run(ui.ExitOK, "unmasked: [orders]", "rules suggest --values --topics app.users")
@@ -169,7 +169,7 @@ func TestRulesSuggest_CloudEventsKeepTheirAttributes(t *testing.T) {
 	p.topic("structured", "delete", keyed("", attributes+`,"subject":"secret","data_base64":"`+inBase64(`{"email":"secret@example.org"}`)+`"}`))
 	p.topic("binary", "delete", keyed("", `{"n":1}`, "ce_source", "/shop", "ce_id", "secret@example.com", "content-type", "application/json; charset=utf-8"))
 	_, tested := p.suggest()
-	p.says(tested, attributes+`,"data_base64":"`, "value.data_base64[base64].email 1 record", `ce_source: "/shop"`, "header ce_id", "charset=utf-8")
+	p.says(tested, attributes+`,"subject":"`, `","data_base64":"`, "value.data_base64[base64].email 1 record", `ce_source: "/shop"`, "header ce_id", "charset=utf-8")
 }
 
 func TestRulesSuggest_Schemas(t *testing.T) {
@@ -223,10 +223,10 @@ func TestRulesSuggest_RealisticMasks(t *testing.T) {
 		"salary, with: noise", "lat, with: noise", "- value.product.name", "dob, with: date", "backup_email, with: email", "mobile, with: phone")
 	p.says(tested, `@example.com"`, `"phone":"+49 1`, "!23456789", "!1990-01-31", "!cannot read")
 
-	// The key is hashed, so every address is, although the two samples share none.
+	// Every address gets the key's mask, although the two samples share none.
 	p.topic("logins", "compact", keyed("secret2@example.com", `{"email":"secret2@example.com"}`))
 	rules, _ = p.suggest()
-	p.says(rules, "!with: email", "hash: to join with key of logins", "phone, with: phone")
+	p.says(rules, "!with: email", "field: key, with: form", "form: to join with key of logins", "phone, with: phone")
 }
 
 func TestRulesTest_RealisticMasks(t *testing.T) {

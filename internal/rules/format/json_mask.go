@@ -64,6 +64,9 @@ func (w *jsonMasker) maskValue(v *JSONValue, at jsonMember) (omit bool, err erro
 		return omit, nil
 	}
 	kind := w.Kind(v)
+	if (kind == '{' || kind == '[') && w.replaceWhole(v, at) {
+		return false, nil
+	}
 	switch kind {
 	case '{':
 		at.node = w.masker.Container(at.node, t.outlined().Shape())
@@ -85,6 +88,24 @@ func (w *jsonMasker) maskValue(v *JSONValue, at jsonMember) (omit bool, err erro
 	w.doubts.leave(t, w.copied != before)
 	w.depth--
 	return false, err
+}
+
+// replaceWhole replaces an object or a list that keeps its form as a whole, and reports whether it is one.
+func (w *jsonMasker) replaceWhole(v *JSONValue, at jsonMember) bool {
+	if k := at.node.Mask(); k == nil || k.Kind != mask.KeepForm {
+		return false
+	}
+	masked := w.masker.Whole(at.node, string(w.Text(v)), at.typ != nil)
+	if masked == "" {
+		return false
+	}
+	w.cut(int(v.text.from), int(v.text.to))
+	w.out = append(w.out, masked...)
+	if at.typ != nil && !at.typ.inEnvelope {
+		w.doubts.rejected = w.doubts.rejected || !at.typ.validates([]byte(masked))
+		w.doubts.unproven = true
+	}
+	return true
 }
 
 func (at jsonMember) omitsStray() bool { return at.optional && at.node.Stray() && at.node.Removes() }

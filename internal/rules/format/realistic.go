@@ -25,6 +25,7 @@ func (t *logicalType) realisticInteger(v int64, width int, limits mask.Limits, n
 	case t.logical == logicalTimestamp, t.logical == logicalDebeziumTimestamp:
 		number = m.ShiftNumber(n, number, t.unit)
 		ok = fits(number)
+	case m.Distinct && (t.logical == logicalRange || limits.Accepts != nil): // the hash of a number that does not fit could equal a result
 	case t.name == "" && t.logical != logicalUnit:
 		number, ok = m.Realistic(n, number, mask.Limits{Step: limits.Step, Accepts: fits})
 	}
@@ -34,6 +35,9 @@ func (t *logicalType) realisticInteger(v int64, width int, limits mask.Limits, n
 
 // realistic returns the digits of a decimal's unscaled value.
 func (d decimal) realistic(unscaled *big.Int, limits mask.Limits, n *mask.Node, m *mask.Masker) (digits string, ok bool) {
+	if n.Mask().Kind == mask.KeepForm { // the hash keeps the scale
+		return "", false
+	}
 	unit := d.unit()
 	v := new(big.Rat).Mul(new(big.Rat).SetInt(unscaled), unit)
 	places, _ := v.FloatPrec()
@@ -93,6 +97,8 @@ func (t *jsonType) realisticNumber(number string, n *mask.Node, m *mask.Masker) 
 		return strconv.FormatInt(v, 10), ok
 	case limits.Accepts == nil:
 		limits.Accepts = isJSONNumber
+	case m.Distinct: // as in realisticInteger
+		return "", false
 	}
 	return m.Realistic(n, number, limits)
 }
@@ -105,7 +111,7 @@ func (t *jsonType) realisticText(s string, n *mask.Node, m *mask.Masker) (masked
 	}
 	masked, ok = m.Realistic(n, s, mask.Limits{Accepts: func(masked string) bool {
 		quoted, _ := jsontext.AppendQuote(nil, masked)
-		return (t.text == nil || t.text.valid(masked)) && (kind != mask.Noise || t.accepts(quoted))
+		return (t.text == nil || t.text.valid(masked)) && (kind != mask.Noise && kind != mask.KeepForm || t.accepts(quoted))
 	}})
 	switch {
 	case ok && kind == mask.Name:

@@ -2,7 +2,6 @@ package format
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"math/big"
 	"net/netip"
@@ -114,10 +113,7 @@ func hashAsInteger(_ *mask.Masker, _, hashed string) string {
 
 const objectIDLength = 24
 
-func hashAsObjectID(_ *mask.Masker, _, hashed string) string {
-	sum := sha256.Sum256([]byte(hashed))
-	return hex.EncodeToString(sum[:])[:objectIDLength]
-}
+func hashAsObjectID(_ *mask.Masker, _, hashed string) string { return mask.ObjectID(hashed) }
 
 const midnight = "00:00:00Z"
 

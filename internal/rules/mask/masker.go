@@ -162,7 +162,7 @@ func lastDigits(integer string, n int) string {
 
 // Float masks a floating-point number. One without a fraction is masked as that integer; Last makes any other 0.
 func (m *Masker) Float(n *Node, f float64) (float64, error) {
-	if n.mask.Kind.Realistic() {
+	if n.mask.Kind.Realistic() && !m.Distinct {
 		if number, ok := m.realisticNumber(n, strconv.FormatFloat(f, 'f', -1, 64)); ok {
 			return strconv.ParseFloat(number, 64)
 		}

@@ -36,8 +36,9 @@ func IsPhone(s string) bool {
 	return digits != ""
 }
 
-// phone permutes the digits after the prefix, so a number gets the same digits in every layout. The result is empty if s is no phone number.
-func (m *Masker) phone(s string) string {
+// permutePhone permutes the digits after the prefix, so a number gets the same digits in every layout. The result is empty if s is no
+// phone number. With mustChange, a number that would stay gets another one's result.
+func (m *Masker) permutePhone(s string, mustChange bool) string {
 	prefix, digits := splitPhone(s)
 	if digits == "" {
 		return ""
@@ -50,7 +51,7 @@ func (m *Masker) phone(s string) string {
 	for lowFourth(v) != lowFourth(original) { // it ends, at the latest at the original
 		v = m.Within(v, 0, last)
 	}
-	if v == original {
+	if v == original && mustChange {
 		v ^= 1
 	}
 	digits = fmt.Sprintf("%0*d", len(digits), v)

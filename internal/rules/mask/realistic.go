@@ -21,19 +21,19 @@ var units = map[string]time.Duration{
 
 // Realistic reports whether the kind gives a value that looks like the original. Such a mask hashes the values that it cannot read.
 func (k Kind) Realistic() bool {
-	return k == Email || k == Name || k == Phone || k == Date || k == Noise
+	return k == Email || k == Name || k == Phone || k == Date || k == Noise || k == KeepForm
 }
 
 // Hashes reports whether the kind hashes some values or all. It then needs a key.
 func (k Kind) Hashes() bool { return k == Hash || k.Realistic() }
 
 // KeepsDistinct reports whether different values can stay different, as the keys of a compacted topic must.
-func (k Kind) KeepsDistinct() bool { return k == Hash || k == Email }
+func (k Kind) KeepsDistinct() bool { return k == Hash || k == Email || k == KeepForm }
 
 // Parameters returns what a realistic mask's results depend on besides the key and the value. It is empty for other masks.
 func (m Mask) Parameters() string {
 	switch m.Kind {
-	case Email, Name:
+	case Email, Name, KeepForm:
 		return fmt.Sprintf(" words %x", words().digest)
 	case Date:
 		return fmt.Sprintf(" %d %q", cmp.Or(m.Days, defaultDays), m.Unit)
@@ -72,9 +72,11 @@ func (m *Masker) Realistic(n *Node, s string, l Limits) (masked string, ok bool)
 	case k.Kind == Name:
 		masked = m.name(s)
 	case k.Kind == Phone:
-		masked = m.phone(s)
+		masked = m.permutePhone(s, true)
 	case k.Kind == Date:
 		masked = m.shiftText(n, s)
+	case k.Kind == KeepForm:
+		masked = m.sameForm(s)
 	}
 	return masked, masked != "" && l.accept(masked)
 }

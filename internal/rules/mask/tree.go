@@ -18,6 +18,7 @@ const (
 	Phone    Kind = "phone"
 	Date     Kind = "date"
 	Noise    Kind = "noise"
+	KeepForm Kind = "form"
 )
 
 // Mask replaces the fields that its path selects.
@@ -131,7 +132,7 @@ func (m *Masker) Field(n *Node, l *Label) (*Node, error) {
 	for _, tagged := range n.tagged {
 		if slices.Contains(l.Tags, tagged.mask.Path.steps[1].name) && (found.Mask() == nil || !found.Selected()) {
 			if m.Distinct && !tagged.mask.Kind.KeepsDistinct() {
-				return nil, Unreadablef("its field %s has %s, but the key of a compacted topic can only be hashed or get an email; add a mask that hashes the field",
+				return nil, Unreadablef("its field %s has %s, but the key of a compacted topic can only be hashed, or get the mask email or form; add a mask that hashes the field",
 					l.Names[0], tagged.mask.Path)
 			}
 			return tagged, nil

@@ -60,7 +60,7 @@ func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 	personal, root := len(f.Personal()) > 0, fields.Root(f.Path)
 	switch {
 	case f.Path == mask.RootValue && t.format == "text" && !f.Encloses && (personal || f.Doubt() != ""):
-		return hashed, f.Doubt() // without its value the record would be a tombstone
+		return keptForm(f), f.Doubt() // without its value the record would be a tombstone
 	case f.Encloses && t.reaches(f) && !personal && f.Doubt() == "": // an id in place of an object; a mask would overlap those of its fields
 		return allowed, ""
 	case !t.nameable(f) && root == mask.RootKey:
@@ -68,34 +68,54 @@ func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 	case !t.nameable(f):
 		return removed, cmp.Or(f.Opaque(), "the rule cannot name it")
 	case f.JoinsWith != "" && f.Opaque() == "":
-		return hashed, "to join with " + f.JoinsWith
-	case personal && (f.InKey() || f.Opaque() == ""):
-		return cmp.Or(string(f.Realistic), hashed), ""
-	case f.Doubt() != "" && f.Path == mask.RootValue:
+		return string(f.With), "to join with " + f.JoinsWith
+	case f.Doubt() == "" && !personal:
+	case f.Path == mask.RootValue && f.With == mask.Remove:
 		return hashed, f.Doubt()
-	case f.Doubt() != "":
+	case f.With == mask.Remove && (f.Required || f.Doubt() == ""):
+		return removed, "may be an enum; if its readers need it, mask it with one of its constants"
+	case personal && (f.InKey() || f.Opaque() == ""):
+		return string(f.With), ""
+	case f.Path == mask.RootValue:
+		return keptForm(f), f.Doubt()
+	case f.Required && f.Maskable():
+		return string(f.With), f.Doubt()
+	default:
 		return removed, f.Doubt()
 	}
 	return allowed, ""
+}
+
+// keptForm returns the mask of a whole value.
+func keptForm(f *fields.Field) string {
+	if f.With == mask.KeepForm {
+		return string(f.With)
+	}
+	return hashed
 }
 
 // nameable reports whether a mask can have the field's path, and would select nothing else with it.
 func (t *topicSuggestion) nameable(f *fields.Field) bool { return !f.Encloses && t.reaches(f) }
 
 // reaches reports whether the rule can have the field's path.
-func (t *topicSuggestion) reaches(f *fields.Field) bool {
-	p, err := mask.ParsePath(f.Path)
-	if err != nil || p.EndsInDocument() || f.InMap || ui.Printable(f.Path) != f.Path {
+func (t *topicSuggestion) reaches(f *fields.Field) bool { return !f.InMap && t.hasPath(f.Path) }
+
+func (t *topicSuggestion) hasPath(path string) bool {
+	p, err := mask.ParsePath(path)
+	if err != nil || p.EndsInDocument() || ui.Printable(path) != path {
 		return false
 	}
 	format := map[string]string{mask.RootValue: t.format, mask.RootKey: t.keyFormat}[p.Root()]
 	return p.Whole() || !slices.Contains([]string{"text", "int", "long"}, format) || format == "text" && p.StartsInDocument()
 }
 
-// limit leaves no more than n fields with an action; realistic masks count as hashed.
-// The key, and the fields outside a change event's rows, come first.
+// limit leaves no more than n fields with an action; all masks count as hashed.
+// The key, and the fields outside a change event's rows, come first, and those that are masked only for a doubt last.
 func (t *topicSuggestion) limit(action string, n int) {
-	rank := func(f *suggestedField) int { return slices.Index([]bool{f.found.InKey(), f.twin == nil, true}, true) }
+	rank := func(f *suggestedField) int {
+		sure := f.Action == allowed || len(f.Personal) > 0
+		return slices.Index([]bool{f.found.InKey(), sure && f.twin == nil, sure, true}, true)
+	}
 	for _, f := range slices.SortedStableFunc(slices.Values(t.Fields), func(a, b *suggestedField) int { return rank(a) - rank(b) }) {
 		if f.Action != action && (action != hashed || !f.replaced()) || f.twin != nil && f.twin.Path < f.Path {
 			continue
@@ -122,10 +142,16 @@ func (t *topicSuggestion) rule() suggestedRule {
 			continue
 		case f.replaced() && t.nameable(f.found):
 			r.Mask = append(r.Mask, f.mask())
+			if len(f.Personal) == 0 && f.Path != mask.RootValue {
+				r.doubted = append(r.doubted, f)
+			}
 		default:
 			continue
 		}
 		hasValue = hasValue || f.root() == mask.RootValue
+	}
+	for _, path := range t.emptied(maxMasks - len(r.Mask)) {
+		r.Mask, hasValue = append(r.Mask, suggestedMask{Field: path, With: string(mask.KeepForm), Optional: true, why: "arrives empty"}), true
 	}
 	if !hasValue { // allow would remove the whole value, which makes a tombstone
 		r.Mask = append(r.Mask, suggestedMask{Field: t.anyValueField(), With: removed, Optional: true})
@@ -134,6 +160,30 @@ func (t *topicSuggestion) rule() suggestedRule {
 		r.Allow = []string{r.Mask[0].Field}
 	}
 	return r
+}
+
+// emptied returns the paths of up to n objects and lists that readers may demand, and of which no field remains.
+func (t *topicSuggestion) emptied(n int) (paths []string) {
+	remains := func(path string) bool {
+		return slices.ContainsFunc(t.Fields, func(f *suggestedField) bool {
+			return f.Action != removed && (fields.Within(f.Path, path) || fields.Within(path, f.Path))
+		})
+	}
+	for _, f := range t.Fields {
+		if f.Action != removed {
+			continue
+		}
+		i := slices.IndexFunc(f.found.Containers, func(path string) bool { return !remains(path) })
+		if i < 0 || len(paths) >= n {
+			continue
+		}
+		path := f.found.Containers[i]
+		parent := strings.Join(fields.Steps(path)[:len(fields.Steps(path))-1], "")
+		if !slices.Contains(paths, path) && t.hasPath(path) && (parent == mask.RootValue || remains(parent)) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
 
 // anyValueField returns the path of a field at the top of the value, or of Connect's payload.

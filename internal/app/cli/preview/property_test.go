@@ -172,7 +172,7 @@ func suggestAndReview(ctx context.Context, sample batch.Record, schemas registry
 	suggested := topicSuggestion{Topic: "t", format: described.Format, found: inventory.Finish()}
 	all := map[string][]*fields.Field{"t": suggested.found}
 	fields.Infer(all)
-	fields.ChooseRealistic(all)
+	fields.ChooseMasks(all)
 	suggested.choose(false)
 
 	rule := suggested.rule().config()

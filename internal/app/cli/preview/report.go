@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/rules"
@@ -45,8 +46,9 @@ type topicReport struct {
 	Warnings   []string           `json:"warnings,omitempty"`
 	Error      string             `json:"error,omitempty"` // the topic cannot be read, or its rule cannot be applied to it
 
-	Masks       []maskReport `json:"masks,omitempty"`
-	ClearFields []clearField `json:"clear_fields,omitempty"`
+	Masks        []maskReport    `json:"masks,omitempty"`
+	ClearFields  []clearField    `json:"clear_fields,omitempty"`
+	ChangedForms []fields.Change `json:"changed_forms,omitempty"` // Warnings has them too
 
 	droppable       bool     // on_error: drop would pass over a record that stops the lane
 	unsearched      []string // those of Warnings that are about content which a mask cannot search

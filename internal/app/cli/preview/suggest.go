@@ -41,7 +41,7 @@ func (s *sampler) suggest(ctx context.Context) (suggestion, error) {
 		all[t.Topic] = t.found
 	}
 	fields.Infer(all)
-	fields.ChooseRealistic(all)
+	fields.ChooseMasks(all)
 	cleanups := s.source.Cleanups(ctx, names)
 	eachTopic(ctx, r.Topics, func(ctx context.Context, t *topicSuggestion) {
 		if t.format != "" {

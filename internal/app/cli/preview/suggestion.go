@@ -19,7 +19,7 @@ import (
 
 const guessNotice = "This is a guess from recent records, and can miss personal data. Review every allowed field."
 
-// suggestion is the output of rules suggest. It holds record content only with --values.
+// suggestion is the output of rules suggest. Without --values, the only record content in it are the constants of enums.
 type suggestion struct {
 	Schema int               `json:"schema"`
 	Link   string            `json:"link"`
@@ -44,7 +44,7 @@ type topicSuggestion struct {
 
 type suggestedField struct {
 	clearField
-	Action string   `json:"action"`        // allowed, removed, hashed or a realistic mask
+	Action string   `json:"action"`        // allowed, or a mask
 	Why    string   `json:"why,omitempty"` // of Action, unless that follows from Personal
 	Values []string `json:"values,omitempty"`
 
@@ -61,7 +61,7 @@ type suggestedRule struct {
 	Allow     []string        `json:"allow"`
 	Mask      []suggestedMask `json:"mask,omitempty"`
 
-	doubted []*suggestedField // removed, although nothing personal was found
+	doubted []*suggestedField // removed or masked, although nothing personal was found
 }
 
 type suggestedMask struct {
@@ -69,12 +69,15 @@ type suggestedMask struct {
 	With     string `json:"with"`
 	Optional bool   `json:"optional"`
 	Unit     string `json:"unit,omitempty"`
+	Value    string `json:"value,omitempty"`
+
+	why string // unless the field is personal
 }
 
 func (r suggestedRule) config() config.Rule {
 	rule := config.Rule{Topics: r.Topics, Format: r.Format, KeyFormat: r.KeyFormat, Strict: r.Strict, Allow: r.Allow}
 	for _, m := range r.Mask {
-		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional, Unit: m.Unit})
+		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional, Unit: m.Unit, Value: m.Value})
 	}
 	return rule
 }
@@ -91,14 +94,22 @@ func (f *suggestedField) entry() string {
 
 func (f *suggestedField) mask() suggestedMask {
 	m := suggestedMask{Field: f.Path, With: f.Action, Optional: true}
-	if f.Action == string(mask.Date) {
+	switch mask.Kind(f.Action) {
+	case mask.Date:
 		m.Unit = f.found.Unit()
+	case mask.Constant:
+		m.Value = f.found.Constant
+	case mask.KeepForm:
+		m.Field = f.found.MaskPath()
+	}
+	if len(f.Personal) == 0 {
+		m.why = f.Why
 	}
 	return m
 }
 
-// replaced reports whether the field gets a hash or a realistic value.
-func (f *suggestedField) replaced() bool { return mask.Kind(f.Action).Hashes() }
+// replaced reports whether the field gets another value.
+func (f *suggestedField) replaced() bool { return f.Action != allowed && f.Action != removed }
 
 // set changes the action of the field and its twin.
 func (f *suggestedField) set(action, why string) {
@@ -201,7 +212,7 @@ func (r suggestedRule) write(w io.Writer) {
 		fmt.Fprintf(w, "      - %s\n", quoted(path))
 	}
 	if len(r.doubted) > 0 {
-		fmt.Fprintln(w, "      # These are removed. Allow those that can say nothing about a person:")
+		fmt.Fprintln(w, "      # These are removed or masked. Allow those that can say nothing about a person, and delete their masks:")
 	}
 	for _, f := range r.doubted {
 		fmt.Fprintf(w, "      # - %s  # %s\n", quoted(f.entry()), f.Why)
@@ -210,8 +221,11 @@ func (r suggestedRule) write(w io.Writer) {
 		fmt.Fprintln(w, "    mask:")
 	}
 	for _, m := range r.Mask {
-		unit := strings.TrimSuffix(", unit: "+m.Unit, ", unit: ")
-		fmt.Fprintf(w, "      - {field: %s, with: %s%s, optional: %t}\n", quoted(m.Field), m.With, unit, m.Optional)
+		parameter := strings.TrimSuffix(", unit: "+m.Unit, ", unit: ")
+		if m.Value != "" {
+			parameter = ", value: " + quoted(m.Value)
+		}
+		fmt.Fprintf(w, "      - {field: %s, with: %s%s, optional: %t}%s\n", quoted(m.Field), m.With, parameter, m.Optional, strings.TrimSuffix("  # "+m.why, "  # "))
 	}
 }
 

@@ -103,6 +103,7 @@ func (t *tally) finish(compacted bool) error {
 	t.checkMatches(all)
 	t.report.Warnings = append(t.report.Warnings, t.report.versionWarnings...)
 	t.checkLeaks()
+	t.checkForms(all)
 	t.checkFields(all)
 	t.checkNamesakes(all)
 	t.checkNames()

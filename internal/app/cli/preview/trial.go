@@ -61,27 +61,28 @@ func (t trial) run(ctx context.Context) error {
 }
 
 // repair tries each masked field alone on a record. It removes one whose hash is invalid, and hashes one that cannot be removed
-// or get a realistic value.
+// or get its other mask.
 func (t trial) repair(ctx context.Context, record batch.Record) {
-	fails := func(path, with string) bool {
+	failsWith := func(m suggestedMask) bool {
 		r := t.topic.emptyRule()
-		r.Mask, r.Strict = []suggestedMask{{Field: path, With: with, Optional: true}}, false
+		r.Mask, r.Strict = []suggestedMask{m}, false
 		apply, err := t.compile(r)
 		if err == nil {
 			_, _, err = apply.Apply(ctx, record)
 		}
 		return err != nil
 	}
+	fails := func(path, with string) bool { return failsWith(suggestedMask{Field: path, With: with, Optional: true}) }
 	// If a mask fails that selects nothing, the fault is the record's.
 	broken := map[string]bool{mask.RootKey: fails(`key[""]`, hashed), mask.RootValue: fails(`value[""]`, hashed)}
 	for _, f := range t.topic.Fields {
 		switch {
-		case f.Action == allowed, broken[f.root()], !t.topic.nameable(f.found), !fails(f.Path, f.Action):
+		case f.Action == allowed, broken[f.root()], !t.topic.nameable(f.found), !failsWith(f.mask()):
 		case f.root() == mask.RootKey:
 			t.topic.note(f.Path + " cannot be hashed: allow it in place of its mask if it may stay in clear, or leave the topic out")
 		case f.Action == removed && f.found.Opaque() == "" && !fails(f.Path, hashed):
 			f.set(hashed, "its schema needs a value")
-		case mask.Kind(f.Action).Realistic() && !fails(f.Path, hashed):
+		case f.replaced() && f.Action != hashed && !fails(f.Path, hashed):
 			f.set(hashed, f.Action+" does not fit every record")
 		case t.inMixedField(f):
 		case f.replaced() && !fails(f.Path, removed):

@@ -47,6 +47,16 @@ func (t *tally) checkMatches(all []*fields.Field) {
 	}
 }
 
+// checkForms names the fields that typed readers may reject.
+func (t *tally) checkForms(all []*fields.Field) {
+	for _, f := range all {
+		if c, changed := f.Change(); changed {
+			t.report.ChangedForms = append(t.report.ChangedForms, c)
+			t.warn("%s changes its form, so a typed reader may reject it: %s, such as %s, becomes %s; %s", c.Path, c.From, c.Example, c.To, f.FormAdvice())
+		}
+	}
+}
+
 func (t *tally) checkLeaks() {
 	places := map[string][]string{}
 	for leak := range t.leaks {

@@ -15,6 +15,7 @@ const (
 	noEnvelope  envelope = iota
 	changeEvent          // of Debezium, Maxwell or Canal
 	cloudEvents          // its attributes are the application's, so their values are still judged
+	typeName             // tells a deserializer which class to read, and had no other value
 )
 
 // eventRoots are the paths at which an event can start.
@@ -52,6 +53,18 @@ func (v *Inventory) envelopeOf(path string) envelope {
 		}
 	}
 	return noEnvelope
+}
+
+const className = `(\[+L)?([a-zA-Z_]\w*\.)+[A-Z][\w$+]*;?(, [\w.]+)?` // Java's or .NET's
+
+var (
+	typeField  = regexp.MustCompile(`\b(type|class)( ?(id|name|s))?$`)
+	classNames = regexp.MustCompile(`^(` + className + `|\{("[\w.-]+":"` + className + `",?)+\})$`) // Spring lists those of the headers
+)
+
+// namesType reports whether a field such as __TypeId__ or @class holds only the names of classes.
+func (f *Field) namesType() bool {
+	return f.count > 0 && typeField.MatchString(strings.Join(words(f.name()), " ")) && f.all(classNames.MatchString)
 }
 
 func (v *Inventory) isMaxwell(root string) bool {

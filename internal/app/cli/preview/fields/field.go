@@ -30,20 +30,26 @@ type Field struct {
 	Shape      mask.Shape // of its values, or else those of its declared type
 	Stray      bool       // the rule removed it from some record for its shape
 	Unsearched []string   // the masks that could not look into it in some record
+	Required   bool       // it has a value wherever its object is, so a reader may demand it
+	Containers []string   // the paths of the required objects and lists that it is in, or is, from the outside in
 
-	Realistic mask.Kind // the mask to suggest in place of hash, if any
-	JoinsWith string    // the hashed field for whose sake Realistic is empty
+	With      mask.Kind // the mask to suggest for a personal or doubtful field
+	Constant  string    // of With
+	JoinsWith string    // the field for whose sake With is no realistic mask
 	Unread    mask.Kind // a realistic mask that hashed one of its values
 
-	types, tags, kinds []string // sorted; kinds are those of personalValue
-	values             map[string]bool
-	count              int // of values that are not empty
-	shapes             shape
-	cards, cardLike    int  // numbers that pass as a card's, and all with such digits
-	paired             bool // a sibling's value is its name
-	envelope           envelope
-	repeats            []*Field // between a key's field and those that always equal it
-	inferred           string   // why other fields make it personal
+	types, tags, kinds []string       // sorted; kinds are those of personalValue
+	values             map[string]int // with how often each was seen
+	seenForms
+	declared         bool // by a schema
+	count            int  // of values that are not empty
+	shapes           shape
+	cards, cardLike  int  // numbers that pass as a card's, and all with such digits
+	paired           bool // a sibling's value is its name
+	envelope         envelope
+	repeats          []*Field // between a key's field and those that always equal it
+	inferred         string   // why other fields make it personal
+	holdsIdentifiers bool     // it shares a value with a field that identifies persons
 }
 
 func union(sorted []string, more ...string) []string {
@@ -70,7 +76,7 @@ func (f *Field) add(seen rules.Field) {
 	f.types, f.tags = union(f.types, seen.Type), union(f.tags, seen.Tags...)
 	f.Clear, f.Masked, f.InMap = f.Clear || seen.With == "", f.Masked || seen.Mask != "", f.InMap || seen.InMap
 	f.Replaced = f.Replaced || seen.With != "" && seen.With != mask.Remove
-	f.Unread = cmp.Or(f.Unread, seen.Unread)
+	f.Unread, f.declared = cmp.Or(f.Unread, seen.Unread), f.declared || seen.Declared
 	f.Unsearched = union(f.Unsearched, seen.Unsearched...)
 	if seen.Value != "" && f.count == 0 {
 		f.Shape = 0
@@ -88,18 +94,19 @@ func (f *Field) add(seen rules.Field) {
 		}
 	}
 	f.count++
-	if !plainTypes[seen.Type] && !f.values[seen.Value] {
+	if !plainTypes[seen.Type] && f.values[seen.Value] == 0 {
 		f.shapes, f.kinds = f.shapes|shapeOf(seen.Value), union(f.kinds, personalValue(seen.Value))
 	}
-	f.remember(seen.Value)
+	f.addForm(seen)
+	f.remember(seen.Value, f.values[seen.Value]+1)
 }
 
-func (f *Field) remember(value string) {
+func (f *Field) remember(value string, times int) {
 	if f.values == nil {
-		f.values = map[string]bool{}
+		f.values = map[string]int{}
 	}
-	if len(f.values) < maxValues {
-		f.values[strings.Clone(value[:min(len(value), maxValueBytes)])] = true
+	if value = value[:min(len(value), maxValueBytes)]; len(f.values) < maxValues || f.values[value] > 0 {
+		f.values[strings.Clone(value)] = max(times, f.values[value])
 	}
 }
 
@@ -115,8 +122,9 @@ func (f *Field) learn(o *Field) {
 	f.cards, f.cardLike, f.paired = max(f.cards, o.cards), max(f.cardLike, o.cardLike), f.paired || o.paired
 	f.count, f.shapes, f.InMap = max(f.count, o.count), f.shapes|o.shapes, f.InMap || o.InMap
 	for _, value := range o.Values() {
-		f.remember(value)
+		f.remember(value, o.values[value])
 	}
+	f.learnForms(o)
 }
 
 // Values returns some of the field's distinct values, sorted. Long ones are cut.
@@ -150,16 +158,13 @@ func (f *Field) most(is func(string) bool) bool {
 	return 2*len(xslices.Filter(f.Values(), is)) > len(f.values)
 }
 
+// all reports whether each of the field's distinct values is of a kind.
+func (f *Field) all(is func(string) bool) bool {
+	return len(xslices.Filter(f.Values(), is)) == len(f.values)
+}
+
 // Word returns the field's name without its case and separators. Of a dotted name it takes the last part.
 func (f *Field) Word() string {
 	name := f.name()
 	return strings.Join(words(name[strings.LastIndexByte(name, '.')+1:]), "")
-}
-
-// Unit returns what the date mask needs to read the field, if it is a number.
-func (f *Field) Unit() string {
-	if strings.HasSuffix(strings.TrimSuffix(f.Path, ".$numberLong"), ".$date") { // MongoDB's
-		return "millis"
-	}
-	return ""
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/mask"
 )
 
@@ -47,10 +46,13 @@ var (
 	serialID = regexp.MustCompile(`^(\pL+[_-]|\pL{1,4})\d+$`)
 )
 
-// holdsUserNames reports whether the id of a user or the like is one that people choose, unlike cus_17.
+// rowWords lead to a record's own fields, so an id after them may be anyone's.
+var rowWords = set(`key value headers payload before after data old`)
+
+// holdsUserNames reports whether the id of a user, or of the record itself, is one that people choose, unlike cus_17.
 func (f *Field) holdsUserNames() bool {
-	w := words(f.name())
-	if len(w) < 2 || w[len(w)-1] != "id" || !has(roles, w[len(w)-2]) || !f.most(userName.MatchString) {
+	w := words(Root(f.Path) + " " + strings.Join(names(f.Path), " "))
+	if len(w) < 2 || w[len(w)-1] != "id" || !has(roles, w[len(w)-2]) && !rowWords[w[len(w)-2]] || f.envelope != noEnvelope || !f.most(userName.MatchString) {
 		return false
 	}
 	stems := map[string]bool{}
@@ -77,6 +79,12 @@ func (f *Field) Opaque() string {
 		return "encoded content"
 	}
 	return ""
+}
+
+// Maskable reports whether a mask can give a doubtful field a value of its form.
+func (f *Field) Maskable() bool {
+	brokenJSON := slices.ContainsFunc(f.Values(), func(s string) bool { return s[0] == '{' || s[0] == '[' })
+	return f.With != mask.Remove && !brokenJSON
 }
 
 // minVaried is from how many different values text is not taken for a fixed set of choices.
@@ -113,13 +121,11 @@ var (
 
 // isLabel reports whether text with spaces is a product's name, or one of a few choices such as "In Progress".
 func (f *Field) isLabel() bool {
-	values := f.Values()
-	all := func(is func(string) bool) bool { return len(xslices.Filter(values, is)) == len(values) }
-	if f.shapes&shapeFree == 0 || !all(shortText.MatchString) {
+	if f.shapes&shapeFree == 0 || !f.all(shortText.MatchString) {
 		return false
 	}
 	return productName.MatchString(strings.Join(words(strings.Join(names(f.Path), " ")), " ")) ||
-		endsIn(choices, f.name()) && (3*len(values) <= min(f.count, maxValues) || all(familiar))
+		endsIn(choices, f.name()) && (f.repeatsValues() || f.all(familiar))
 }
 
 var (
@@ -134,11 +140,12 @@ var (
 	oldDate     = regexp.MustCompile(`^(19\d\d|200\d)-?(0[1-9]|1[0-2])-?([0-2]\d|3[01])(T00:00:00Z)?$`)
 )
 
-// valueDoubt judges the numbers and dates of a field whose name does not explain them.
+// valueDoubt judges the numbers and dates of a field whose name does not explain them. A key has the name of the field that it repeats.
 func (f *Field) valueDoubt() string {
+	explains := func(w string) bool { return len(w) > 1 && !has(vagueWords, w) }
 	switch {
-	case f.Path == Root(f.Path), endsIn(idWords, f.name()) && !endsInParty.MatchString(f.Word()),
-		slices.ContainsFunc(words(f.name()), func(w string) bool { return len(w) > 1 && !has(vagueWords, w) }):
+	case f.Path == mask.RootValue, f.isWholeKey() && len(f.repeats) > 0:
+	case !f.isWholeKey() && (endsIn(idWords, f.name()) && !endsInParty.MatchString(f.Word()) || slices.ContainsFunc(words(f.name()), explains)):
 	case f.most(func(v string) bool { return longNumber.MatchString(v) && !epochTime.MatchString(v) }):
 		return "long numbers, as of a phone or an account"
 	case f.most(coordinate.MatchString):

@@ -13,6 +13,7 @@ type Inventory struct {
 	root    node
 	records int
 	equal   map[keyPair]int // in how many records
+	types   []string        // of the records, as recordType returns them
 }
 
 // node is one step of the paths that were seen.
@@ -24,6 +25,7 @@ type node struct {
 
 	record        int // the last one that had it
 	width, widest int // its children in that record, and the most in any
+	presence
 }
 
 func (n *node) child(step string) *node {
@@ -63,11 +65,12 @@ func (v *Inventory) Add(record []rules.Field) {
 		n.field.add(f)
 	}
 	v.compareWithKey(record)
+	v.countPresent(record)
 }
 
 // Finish returns the fields, sorted by path. Call it once, after the last Add.
 func (v *Inventory) Finish() []*Field {
-	personal := map[string]bool{}
+	personal := map[string]int{}
 	for _, f := range v.list() {
 		if len(f.Personal()) > 0 {
 			maps.Copy(personal, f.values)
@@ -81,6 +84,7 @@ func (v *Inventory) Finish() []*Field {
 	v.pairRows()
 	all := v.list()
 	v.linkKey()
+	v.markRequired(all)
 	return all
 }
 
@@ -90,6 +94,9 @@ func (v *Inventory) list() (out []*Field) {
 	visit = func(n *node, path string, inMap bool) {
 		if f := n.field; f != nil && (len(n.children) == 0 || f.Stray || !f.Empty() && (f.count > 0 || !n.onlyDocuments())) {
 			f.Path, f.InMap, f.Encloses, f.envelope = path, f.InMap || inMap, len(n.children) > 0, v.envelopeOf(path)
+			if f.envelope == noEnvelope && f.namesType() {
+				f.envelope = typeName
+			}
 			out = append(out, f)
 		}
 		for step, c := range n.children {

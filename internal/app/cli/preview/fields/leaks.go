@@ -31,8 +31,11 @@ func Leaks(trace rules.Trace) map[Leak]bool {
 			}
 		}
 	}
-	for _, f := range trace.Realistic { // a made-up value can equal another field's original by chance
-		for value := range masked.in(f.Value) {
+	for _, f := range trace.Fields { // a made-up value can equal another field's original by chance, and a constant its own
+		if f.Result == nil || !f.With.Realistic() && f.With != mask.Constant {
+			continue
+		}
+		for value := range masked.in(f.Result.Value) {
 			found[place{value, Root(f.Path)}] = true
 		}
 	}

@@ -19,7 +19,7 @@ const (
 func (n *node) undeclared(step string) bool { return !n.children[step].declared }
 
 // collapseData replaces with Every the names in and below n that are data. personal has the values of personal fields.
-func (n *node) collapseData(path string, rows map[*node]bool, personal map[string]bool) {
+func (n *node) collapseData(path string, rows map[*node]bool, personal map[string]int) {
 	steps := Steps(path)
 	row := len(steps) == 1 || rows[n] || IsDocument(steps[len(steps)-1])
 	isData := func(step string) bool {
@@ -30,7 +30,7 @@ func (n *node) collapseData(path string, rows map[*node]bool, personal map[strin
 		if !n.undeclared(step) {
 			return DeclaredData(name)
 		}
-		return dataName(name) || path != mask.RootHeaders && dottedName(name) || personal[name] && !personalName("", name) && !familiar(name)
+		return dataName(name) || path != mask.RootHeaders && dottedName(name) || personal[name] > 0 && !personalName("", name) && !familiar(name)
 	}
 	data := len(xslices.Filter(n.steps(), isData))
 	switch names := len(n.children); {

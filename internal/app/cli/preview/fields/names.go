@@ -29,7 +29,7 @@ var (
 	personalParts = regexp.MustCompile(`email|phone|address|street|zipcode|postcode|postalcode|birth|passport|password|latitude|longitude|` +
 		`creditcard|cardn|cardholder|(first|last|full|given|family|middle|maiden|sur|fore|nick|user|display|customer|contact)name`)
 	// personalIDs match the end of a name, and win over qualifiers.
-	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login|anonymous|visitor|distinct|browser|tracking|personal|social|medicare|voter|resident|caller)id$|^device$|maritalstatus$|bloodtype$|bornat$`)
+	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login|anonymous|visitor|distinct|browser|tracking|personal|social|medicare|voter|resident|caller|auth|principal)id$|^device$|maritalstatus$|bloodtype$|bornat$`)
 	// qualifiers end a name that is about a personal field, such as address_id or email_verified.
 	qualifiers = set(`id uuid type kind status count verified confirmed enabled format version at in optin consent`)
 	// entities are the personal words that also name a table or a channel, so that a qualifier makes them harmless.
@@ -44,6 +44,12 @@ var (
 	// choices end the names of fields that have one of a few values.
 	choices = set(`status state type kind category method event stage tier plan priority mode channel level phase brand color colour size currency
 		country region carrier department warehouse platform action`)
+	// codeLists and traits end the names of fields that typed readers usually hold in an enum, as do choices. A trait describes a person.
+	codeLists = set(`use usage system label language locale timezone zone role unit group class band bracket relationship network scheme`)
+	traits    = set(`gender sex race ethnicity religion nationality citizenship marital disability diagnosis allergy blood orientation salutation`)
+	// identifying words are in the names of fields whose every value may single out a person or be a secret, however often it repeats.
+	identifying = set(`name login username nick nickname surname alias handle initials given family street line password pwd passwd secret token key
+		credential signature authorization cookie pin otp id uuid number no num plate vin iban passport zip postal postcode zipcode`)
 	// roles name a person if their value is text.
 	roles = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by
 		account viewer reader follower friend voter participant attendee reviewer actor operator agent player client partner guest driver creator

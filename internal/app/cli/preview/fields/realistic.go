@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -18,10 +19,9 @@ var (
 	amountName = regexp.MustCompile(`\b(salary|income|wage|age|lat|lon|lng|latitude|longitude|coordinates)( amount| cents| units)?$`)
 )
 
-var (
-	wholeEmail = regexp.MustCompile(`^[^\s@/:]+@[^\s@/:]+\.\pL{2,}$`)
-	wholeName  = regexp.MustCompile(`^\pL[\pL\pM .,'’-]*$`)
-)
+var wholeName = regexp.MustCompile(`^\pL[\pL\pM .,'’-]*$`)
+
+func (f *Field) isAmount() bool { return amountName.MatchString(strings.Join(words(f.name()), " ")) }
 
 // realistic returns the realistic mask that suits a personal field, or "".
 func (f *Field) realistic() mask.Kind {
@@ -35,13 +35,13 @@ func (f *Field) realistic() mask.Kind {
 	switch {
 	case only("date", "timestamp"), f.Unit() != "", only("string") && len(values) > 0 && most(mask.IsDate):
 		return mask.Date
-	case slices.ContainsFunc(values, wholeEmail.MatchString), only("string", "email") && len(values) == 0 && emailName.MatchString(name):
+	case slices.ContainsFunc(values, mask.IsAddress), only("string", "email") && len(values) == 0 && emailName.MatchString(name):
 		return mask.Email
 	case only("string", "integer") && most(mask.IsPhone) && (phoneName.MatchString(name) || slices.Equal(f.kinds, []string{"phone number"})):
 		return mask.Phone
 	case only("string") && most(wholeName.MatchString) && personName.MatchString(name) && personalPath(f.Path):
 		return mask.Name
-	case amountName.MatchString(name) && (only("integer", "number", "decimal") || only("string") && most(mask.IsNumber)):
+	case f.isAmount() && (only("integer", "number", "decimal") || only("string") && most(mask.IsNumber)):
 		return mask.Noise
 	}
 	return ""
@@ -68,40 +68,123 @@ func (f *Field) joinKeys(kind mask.Kind) []joinKey {
 	return keys
 }
 
-// ChooseRealistic sets Realistic for the personal fields, after Infer. Keys and the identifiers that repeat other fields are hashed. A
-// field that may be joined with one of those must be hashed too, and gets JoinsWith.
-func ChooseRealistic(topics map[string][]*Field) {
-	hashed := map[joinKey]string{}
+// ChooseMasks sets With for the personal and the doubtful fields, after Infer. Keys and the identifiers that repeat other fields get
+// no realistic value, and nor does a field that may be joined with one of those: it gets JoinsWith.
+func ChooseMasks(topics map[string][]*Field) {
+	names := slices.Sorted(maps.Keys(topics))
+	var all []*Field
+	for _, topic := range names {
+		all = append(all, topics[topic]...)
+	}
+	markIdentifiers(all)
+	joined := map[joinKey]joinedField{}
 	var candidates []*Field
-	for _, topic := range slices.Sorted(maps.Keys(topics)) {
+	for _, topic := range names {
 		for _, f := range topics[topic] {
-			if len(f.Personal()) == 0 {
-				continue
-			}
 			switch kind := f.realistic(); {
-			case f.InKey(), kind == "" && f.inferred != "":
+			case len(f.Personal()) == 0:
+				f.keepForm(mask.Hash)
+				f.hideDoubtful()
+			case f.InKey(), kind == "" && f.inferred != "" && !f.holdsConstants():
+				f.With = f.joinable()
 				for _, key := range f.joinKeys(kind) {
-					if hashed[key] == "" {
-						hashed[key] = f.Path + " of " + topic
-					}
+					joined[key] = cmp.Or(joined[key], joinedField{f.Path + " of " + topic, f.With})
 				}
-			case kind != "":
-				f.Realistic, candidates = kind, append(candidates, f)
+			default:
+				f.keepForm(cmp.Or(kind, mask.Hash))
+				if kind != "" {
+					candidates = append(candidates, f)
+				}
 			}
 		}
 	}
+	join(candidates, joined)
+	agreeOnDates(all)
+}
+
+// joinedField is a field whose mask others need too.
+type joinedField struct {
+	name string
+	with mask.Kind
+}
+
+func join(candidates []*Field, joined map[joinKey]joinedField) {
 	for again := true; again; {
 		again = false
 		for _, f := range candidates {
-			keys := f.joinKeys(f.Realistic)
-			i := slices.IndexFunc(keys, func(key joinKey) bool { return hashed[key] != "" })
-			if f.Realistic == "" || i < 0 {
+			keys := f.joinKeys(f.realistic())
+			i := slices.IndexFunc(keys, func(key joinKey) bool { return joined[key].name != "" })
+			if f.JoinsWith != "" || i < 0 {
 				continue
 			}
-			f.Realistic, f.JoinsWith, again = "", hashed[keys[i]], true
+			other := joined[keys[i]]
+			f.With, f.JoinsWith, again = f.joinable(), other.name, true
+			if other.with == mask.KeepForm {
+				f.With = mask.KeepForm
+			}
 			for _, key := range keys {
-				hashed[key] = f.JoinsWith
+				joined[key] = other
 			}
 		}
 	}
+}
+
+// joinable returns the mask of a field that is joined. KeepForm equals the hash for text, integers and UUIDs.
+func (f *Field) joinable() mask.Kind {
+	if slices.ContainsFunc(f.Forms(), func(form mask.Form) bool { return form.Distinct() && !form.KeptBy(mask.Hash) }) {
+		return mask.KeepForm
+	}
+	return mask.Hash
+}
+
+// keepForm gives the field a mask that keeps its forms: kind, if that does.
+func (f *Field) keepForm(kind mask.Kind) {
+	forms := f.Forms()
+	switch is := func(name string) bool { return len(forms) > 0 && forms[0].Name == name }; {
+	case kind == mask.Noise, kind == mask.Name, !slices.ContainsFunc(forms, func(form mask.Form) bool { return !form.KeptBy(kind) }):
+		f.With = kind
+	case is(formConstants):
+		f.With, f.Constant = mask.Constant, f.constant()
+		if f.Constant == "" {
+			f.With = mask.Remove
+		}
+	case is(formSmall), is(formEpoch): // 1 is a month, a rank, a byte and an enum's ordinal
+		f.With, f.Constant = mask.Constant, "1"
+	default:
+		f.With = mask.KeepForm
+	}
+}
+
+// hideDoubtful changes the mask of a field that is not known to be personal. Its readers may accept only some values of its form.
+func (f *Field) hideDoubtful() {
+	switch {
+	case f.Shape == mask.Number && f.With == mask.Hash:
+		f.With, f.Constant = mask.Constant, "1"
+	case f.With == mask.Hash && f.mayBeEnum():
+		f.With = mask.Remove
+	}
+}
+
+// agreeOnDates gives KeepForm to the dates in text that have the name of a date with that mask, so that equal days stay equal.
+func agreeOnDates(all []*Field) {
+	isDate := func(f *Field) bool {
+		return slices.ContainsFunc(f.Forms(), func(form mask.Form) bool { return form.Name == mask.FormDate })
+	}
+	spelled := map[string]bool{}
+	for _, f := range all {
+		spelled[f.Word()] = spelled[f.Word()] || f.With == mask.KeepForm && isDate(f)
+	}
+	for _, f := range all {
+		if spelled[f.Word()] && isDate(f) {
+			f.With = mask.KeepForm
+		}
+	}
+}
+
+// MaskPath returns the path that the field's mask needs.
+func (f *Field) MaskPath() string {
+	if f.With == mask.KeepForm && f.inDateList() {
+		return strings.TrimSuffix(f.Path, Every)
+	}
+	return f.Path
 }

@@ -58,6 +58,9 @@ func (f *Field) InKey() bool {
 	return Root(f.Path) == mask.RootKey || len(f.repeats) > 0 || f.Twin != nil && len(f.Twin.repeats) > 0
 }
 
+// isWholeKey reports whether the field is a key without a name.
+func (f *Field) isWholeKey() bool { return f.Path == mask.RootKey || f.Path == "key.payload" }
+
 // origin is a field of a topic.
 type origin struct{ topic, path string }
 
@@ -116,7 +119,7 @@ func (f *Field) doubtfulKey() string {
 	switch {
 	case f.InKey() && f.Doubt() != "":
 		return "in the key: " + f.Doubt()
-	case (f.Path == mask.RootKey || f.Path == "key.payload") && f.shapes&^shapeID != 0 && len(f.repeats) == 0:
+	case f.isWholeKey() && f.shapes&^shapeID != 0 && len(f.repeats) == 0:
 		return "text without a name to judge by"
 	}
 	return ""

@@ -1,0 +1,137 @@
+package mask
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// dateLayouts are the usual spellings of a date. Where a text fits several, the first that writes it exactly counts.
+var dateLayouts = []string{
+	time.DateOnly, "2006/01/02", "2006.01.02", "20060102", "02.01.2006", "2.1.2006", "02.01.06", "02-01-2006", "01-02-2006",
+	"02/01/2006", "01/02/2006", "2/1/2006", "1/2/2006", "02/01/06", "01/02/06", "2/1/06", "1/2/06",
+	"02 Jan 2006", "2 Jan 2006", "02-Jan-2006", "Jan 2, 2006", "Jan 02, 2006", "2 January 2006", "January 2, 2006", "Mon, 02 Jan 2006", "Mon, 2 Jan 2006",
+	"[2006,1,2]", "--01-02", "[2006,1]", "2006-01", "01/2006", "01/06", "2006",
+}
+
+// What may follow a date or a time's minutes stays in clear, so these patterns admit nothing else.
+const (
+	afterMinutes     = `(?::\d\d)?(?:[.,]\d{1,9})?(?:[ \x{202f}][AP]M)?(?: ?(?:Z|UTC|GMT|[+-]\d\d(?::?\d\d)?))?(?:\[(?:UTC|[A-Z]\w+(?:/[A-Z][\w+-]+){1,2})\])?`
+	afterListMinutes = `(?:,\s*[1-5]?\d(?:,\s*\d{1,9})?)?\s*\]`
+)
+
+var (
+	datedText = regexp.MustCompile(`^([\w ,./-]{4,18}?)((?:T|,? )\d\d?:\d\d` + afterMinutes + `|T\d{6}Z?|Z)?$`)
+	datedList = regexp.MustCompile(`^(\[\s*\d{4}(?:,\s*\d\d?){1,2})(\s*\]|,\s*(?:1?\d|2[0-3]),\s*[1-5]?\d` + afterListMinutes + `)$`)
+	clock     = regexp.MustCompile(`^([01]\d|2[0-3]):([0-5]\d)(?::[0-5]\d(?:\.\d{1,9})?)?(?:Z|[+-]\d\d:\d\d)?$`)
+	clockList = regexp.MustCompile(`^\[\s*(1?\d|2[0-3]),\s*([1-5]?\d)` + afterListMinutes + `$`)
+	digitRuns = regexp.MustCompile(`\d+`)
+	separator = regexp.MustCompile(`[./-]\d|[A-Za-z]`)
+)
+
+// spelledDate is a date in one of dateLayouts.
+type spelledDate struct {
+	day      time.Time
+	layout   string
+	readings uint64 // has a bit for each layout that can parse it, as both d/m/y and m/d/y can 01/02/1990
+	rest     string // the time of day and the zone, or the end of a list
+}
+
+func readDate(s string) (d spelledDate, ok bool) {
+	var text string
+	if parts := datedList.FindStringSubmatch(s); parts != nil {
+		text, d.rest = strings.Join(strings.Fields(parts[1]), "")+"]", parts[2]
+	} else if parts := datedText.FindStringSubmatch(s); parts != nil && strings.ContainsAny(parts[1], "0123456789") {
+		text, d.rest = parts[1], parts[2]
+	} else {
+		return d, false
+	}
+	for i, layout := range dateLayouts {
+		day, err := time.Parse(layout, text)
+		if err != nil {
+			continue
+		}
+		d.readings |= 1 << i
+		if d.layout == "" && day.Format(layout) == text {
+			d.day, d.layout = day, layout
+		}
+	}
+	// Mere numbers are dates only in the years that records usually have.
+	plausible := 1900 <= d.day.Year() && d.day.Year() < 2100 || len(text) > len("2006-01") && separator.MatchString(text) || d.layout == "--01-02"
+	return d, d.layout != "" && plausible
+}
+
+func (d spelledDate) hasTime() bool { return strings.ContainsAny(d.rest, "0123456789") }
+
+func (d spelledDate) form(s string) Form {
+	f := Form{Name: FormDate, Example: time.Date(1990, 1, 31, 0, 0, 0, 0, time.UTC).Format(d.layout), replace: (*Masker).otherDate}
+	switch {
+	case d.hasTime() && s[0] == '[':
+		f.Example = strings.TrimSuffix(f.Example, "]") + ",12,0]"
+	case d.hasTime() && d.rest[0] == 'T':
+		f.Example += "T12:00:00"
+	case d.hasTime():
+		f.Example += " 12:00"
+	}
+	if IsDate(s) {
+		f.Masks = byHash
+	}
+	f.Fits = func(s string) bool {
+		other, _ := readDate(s)
+		return other.readings&(1<<slices.Index(dateLayouts, d.layout)) != 0 && other.hasTime() == d.hasTime()
+	}
+	return f
+}
+
+// otherDate moves a day or a month within its year, and a year within its decade. The result has the same readings as s, so it
+// is valid whichever one its readers use, and no other text has the same result.
+func (m *Masker) otherDate(s string) string {
+	d, _ := readDate(s)
+	year := d.day.Year()
+	start, at, n := year, d.day.YearDay()-1, time.Date(year, 12, 31, 0, 0, 0, 0, time.UTC).YearDay()
+	nth := func(i int) time.Time { return time.Date(year, 1, 1+i, 0, 0, 0, 0, time.UTC) }
+	switch {
+	case d.layout == "2006":
+		start, at, n = year-year%10, year%10, 10
+		nth = func(i int) time.Time { return d.day.AddDate(i-year%10, 0, 0) }
+	case !strings.Contains(strings.Replace(d.layout, "2006", "", 1), "2"):
+		at, n = int(d.day.Month())-1, 12
+		nth = func(i int) time.Time { return time.Date(year, time.Month(1+i), 1, 0, 0, 0, 0, time.UTC) }
+	}
+	next := m.cycle(fmt.Sprint(n, " dates from ", start), n)
+	for i := next[at]; ; i = next[i] { // it ends, at the latest at the original
+		text := nth(i).Format(d.layout)
+		if s[0] == '[' {
+			text = withNumbers(s, digitRuns.FindAllString(text, -1)...)
+		} else {
+			text += d.rest
+		}
+		if other, _ := readDate(text); other.layout == d.layout && other.readings == d.readings {
+			return text
+		}
+	}
+}
+
+// otherTime replaces the hour and the minute.
+func (m *Masker) otherTime(s string) string {
+	parts, layout := clock.FindStringSubmatch(s), "%02d"
+	if parts == nil {
+		parts, layout = clockList.FindStringSubmatch(s), "%d"
+	}
+	hour, _ := strconv.Atoi(parts[1])
+	minute, _ := strconv.Atoi(parts[2])
+	return withNumbers(s, fmt.Sprintf(layout, m.cycle("hours", 24)[hour]), fmt.Sprintf(layout, m.cycle("minutes of "+strconv.Itoa(hour), 60)[minute]))
+}
+
+// withNumbers replaces the first numbers in s.
+func withNumbers(s string, numbers ...string) string {
+	return digitRuns.ReplaceAllStringFunc(s, func(number string) string {
+		if len(numbers) > 0 {
+			number, numbers = numbers[0], numbers[1:]
+		}
+		return number
+	})
+}
