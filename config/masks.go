@@ -2,6 +2,8 @@ package config
 
 import (
 	"reflect"
+	"slices"
+	"strings"
 
 	"lockstep/internal/rules/mask"
 )
@@ -16,7 +18,7 @@ type Mask struct {
 	// Unset, these are left out of the JSON, so that Config.Digest agrees with versions that lack them.
 	Tag      string  `yaml:"tag,omitempty" json:"tag,omitempty"`           // in place of Field: the fields that have this tag in their schema
 	Optional bool    `yaml:"optional,omitempty" json:"optional,omitempty"` // a schema may lack Field
-	Days     int     `yaml:"days,omitempty" json:"days,omitempty"`         // for date: the largest shift; 0 is 30
+	Days     int     `yaml:"days,omitempty" json:"days,omitempty"`         // for date and form: the largest shift; for date, 0 is 30
 	Unit     string  `yaml:"unit,omitempty" json:"unit,omitempty"`         // for date: what a number without a logical type counts
 	Fraction float64 `yaml:"fraction,omitempty" json:"fraction,omitempty"` // for noise: the largest change; 0 is 0.1
 }
@@ -49,7 +51,7 @@ func maskKeys() []Key {
 			Advice: "Turn it on if only some versions of the schema have it; after a rename, mask both names."},
 		{Path: mask + ".days", Type: TypeInt, Default: "0", Min: 0, Max: 3650, Allowed: "1 to 3650, or 0 for 30",
 			Help:   "Largest number of days by which the date mask moves a date, earlier or later; 0 means 30.",
-			Advice: "Raise it to hide more; dates that are joined need the same number."},
+			Advice: "Raise it to hide more; dates that are joined need the same number. With it, form moves dates in other spellings alike."},
 		{Path: mask + ".unit", Type: TypeText, Allowed: "days, seconds, millis, micros, nanos, or empty",
 			check:  oneOf("days", "seconds", "millis", "micros", "nanos"),
 			Help:   "What a number counts since 1970, for the date mask on a field whose schema does not say.",
@@ -85,8 +87,8 @@ func (l *loader) checkMask(at path, m Mask) {
 	for _, p := range []struct {
 		key, with string
 		set       bool
-	}{{"days", "date", m.Days != 0}, {"unit", "date", m.Unit != ""}, {"fraction", "noise", m.Fraction != 0}} {
-		if p.set && m.With != p.with {
+	}{{"days", "date or form", m.Days != 0}, {"unit", "date", m.Unit != ""}, {"fraction", "noise", m.Fraction != 0}} {
+		if p.set && !slices.Contains(strings.Split(p.with, " or "), m.With) {
 			l.reject(at.add(p.key), "has no effect with "+m.With, "only with "+p.with)
 		}
 	}

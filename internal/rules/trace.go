@@ -45,7 +45,7 @@ func (t *Topic) Trace(ctx context.Context, r batch.Record) (Trace, error) {
 		trace.Key, trace.Value = key.decoded(ctx, out.Key), value.decoded(ctx, out.Value)
 		trace.Unchecked = t.unchecked(key, r.Headers) || t.unchecked(value, r.Headers)
 		trace.Fields, err = t.fields(ctx, r, t.masksKey(r.Key, out.Key), outcome)
-		if err != nil {
+		if err != nil || !slices.ContainsFunc(trace.Fields, func(f Field) bool { return f.With != "" }) {
 			return trace, err
 		}
 		results, err := t.fields(ctx, out, false, outcome)

@@ -77,6 +77,9 @@ var plainText = Form{Name: FormText, Example: "abc", Fits: func(string) bool { r
 
 // FormOf returns the form of a text, or of a number or a list of integers as JSON writes them.
 func FormOf(s string) Form {
+	if s == "" {
+		return plainText
+	}
 	if d, ok := readDate(s); ok {
 		return d.form(s)
 	}
@@ -87,7 +90,10 @@ func FormOf(s string) Form {
 }
 
 // sameForm returns another value of s's form, or "" if s is to be hashed.
-func (m *Masker) sameForm(s string) string {
+func (m *Masker) sameForm(n *Node, s string) string {
+	if shifted := m.shiftSpelled(n, s); shifted != "" {
+		return shifted
+	}
 	switch f := FormOf(s); {
 	case f.Name == FormText, m.Distinct && !f.Distinct():
 		return ""
@@ -101,7 +107,7 @@ func (m *Masker) sameForm(s string) string {
 // Whole returns what KeepForm makes of a JSON object or list as a whole, or "". It replaces a list that is a date or a time, and
 // empties any other that a strict rule would remove, unless a schema may need its content.
 func (m *Masker) Whole(n *Node, raw string, declared bool) string {
-	if masked := m.sameForm(raw); masked != "" || declared || !n.strict || !n.stray.Removes() {
+	if masked := m.sameForm(n, raw); masked != "" || declared || !n.strict || !n.stray.Removes() {
 		return masked
 	}
 	return raw[:1] + raw[len(raw)-1:]

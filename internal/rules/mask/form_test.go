@@ -89,6 +89,9 @@ func TestKeepForm_ResultHasTheForm(t *testing.T) {
 			if out == in || !s.reads(out) || !form.Fits(out) || form.Name == FormText {
 				t.Fatalf("%q is %s, and becomes %q", in, form.Name, out)
 			}
+			if shifted := m.Text(masked(&Mask{Kind: KeepForm, Days: 30}, nil), in); shifted == in || !s.reads(shifted) || !form.Fits(shifted) {
+				t.Fatalf("with days, %q becomes %q", in, shifted)
+			}
 			if hashed := m.Text(with(Hash), in); form.KeptBy(Hash) && !form.Fits(hashed) {
 				t.Fatalf("the hash of %q is %q, which is not %s", in, hashed, form.Name)
 			}
@@ -173,6 +176,20 @@ func TestKeepForm_AgreesWithOtherMasks(t *testing.T) {
 	}
 }
 
+func TestKeepForm_WithDaysMovesEachSpellingAsDateDoes(t *testing.T) {
+	t.Parallel()
+	m, n := realisticMasker(t), masked(&Mask{Kind: KeepForm, Days: DefaultDays}, nil)
+	for day := range 366 {
+		in := time.Date(2004, 1, 1+day, 0, 0, 0, 0, time.UTC)
+		want, _ := time.Parse(time.DateOnly, m.Text(with(Date), in.Format(time.DateOnly)))
+		for _, layout := range []string{time.RFC3339, "02.01.2006", "[2006,1,2]", "20060102"} {
+			if got := m.Text(n, in.Format(layout)); got != want.Format(layout) {
+				t.Fatalf("%s becomes %s, want %s", in.Format(layout), got, want.Format(layout))
+			}
+		}
+	}
+}
+
 func FuzzKeepForm(f *testing.F) {
 	for _, form := range forms {
 		f.Add(form.Example)
@@ -181,7 +198,7 @@ func FuzzKeepForm(f *testing.F) {
 		f.Add(layout)
 	}
 	f.Fuzz(func(t *testing.T, in string) {
-		form, out := FormOf(in), realisticMasker(t).sameForm(in)
+		form, out := FormOf(in), realisticMasker(t).sameForm(with(KeepForm), in)
 		if out != "" && (!form.Fits(out) || form.Distinct() && FormOf(out).Example != form.Example) {
 			t.Errorf("%q is %s, and becomes %q", in, form.Name, out)
 		}

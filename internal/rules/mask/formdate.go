@@ -29,7 +29,6 @@ var (
 	clock     = regexp.MustCompile(`^([01]\d|2[0-3]):([0-5]\d)(?::[0-5]\d(?:\.\d{1,9})?)?(?:Z|[+-]\d\d:\d\d)?$`)
 	clockList = regexp.MustCompile(`^\[\s*(1?\d|2[0-3]),\s*([1-5]?\d)` + afterListMinutes + `$`)
 	digitRuns = regexp.MustCompile(`\d+`)
-	separator = regexp.MustCompile(`[./-]\d|[A-Za-z]`)
 )
 
 // spelledDate is a date in one of dateLayouts.
@@ -41,15 +40,22 @@ type spelledDate struct {
 }
 
 func readDate(s string) (d spelledDate, ok bool) {
+	const longest = 100
 	var text string
-	if parts := datedList.FindStringSubmatch(s); parts != nil {
+	if len(s) > longest || !strings.ContainsAny(s, "0123456789") {
+		return d, false
+	} else if parts := datedList.FindStringSubmatch(s); parts != nil {
 		text, d.rest = strings.Join(strings.Fields(parts[1]), "")+"]", parts[2]
-	} else if parts := datedText.FindStringSubmatch(s); parts != nil && strings.ContainsAny(parts[1], "0123456789") {
+	} else if parts := datedText.FindStringSubmatch(s); parts != nil {
 		text, d.rest = parts[1], parts[2]
 	} else {
 		return d, false
 	}
+	marks := punctuation(text)
 	for i, layout := range dateLayouts {
+		if punctuation(layout) != marks { // which saves most of the parsing
+			continue
+		}
 		day, err := time.Parse(layout, text)
 		if err != nil {
 			continue
@@ -60,8 +66,22 @@ func readDate(s string) (d spelledDate, ok bool) {
 		}
 	}
 	// Mere numbers are dates only in the years that records usually have.
-	plausible := 1900 <= d.day.Year() && d.day.Year() < 2100 || len(text) > len("2006-01") && separator.MatchString(text) || d.layout == "--01-02"
+	plausible := 1900 <= d.day.Year() && d.day.Year() < 2100 || d.hasDay() && marks != 0 && s[0] != '['
 	return d, d.layout != "" && plausible
+}
+
+// punctuation returns the last eight bytes of s that are neither letters nor digits.
+func punctuation(s string) (marks uint64) {
+	for _, c := range []byte(s) {
+		if c < '0' || c == '[' || c == ']' {
+			marks = marks<<8 | uint64(c)
+		}
+	}
+	return marks
+}
+
+func (d spelledDate) hasDay() bool {
+	return strings.Contains(strings.Replace(d.layout, "2006", "", 1), "2")
 }
 
 func (d spelledDate) hasTime() bool { return strings.ContainsAny(d.rest, "0123456789") }
@@ -97,22 +117,42 @@ func (m *Masker) otherDate(s string) string {
 	case d.layout == "2006":
 		start, at, n = year-year%10, year%10, 10
 		nth = func(i int) time.Time { return d.day.AddDate(i-year%10, 0, 0) }
-	case !strings.Contains(strings.Replace(d.layout, "2006", "", 1), "2"):
+	case !d.hasDay():
 		at, n = int(d.day.Month())-1, 12
 		nth = func(i int) time.Time { return time.Date(year, time.Month(1+i), 1, 0, 0, 0, 0, time.UTC) }
 	}
 	next := m.cycle(fmt.Sprint(n, " dates from ", start), n)
 	for i := next[at]; ; i = next[i] { // it ends, at the latest at the original
-		text := nth(i).Format(d.layout)
-		if s[0] == '[' {
-			text = withNumbers(s, digitRuns.FindAllString(text, -1)...)
-		} else {
-			text += d.rest
-		}
+		text := d.respell(s, nth(i))
 		if other, _ := readDate(text); other.layout == d.layout && other.readings == d.readings {
 			return text
 		}
 	}
+}
+
+// shiftSpelled gives a date the day that the date mask would, or returns "" if the mask has no days or that day does not fit.
+func (m *Masker) shiftSpelled(n *Node, s string) string {
+	if n.mask.Days == 0 || m.Distinct {
+		return ""
+	}
+	d, ok := readDate(s)
+	if !ok || IsDate(s) {
+		return m.shiftText(n, s)
+	}
+	days, ok := m.Shift(n, d.day)
+	text := d.respell(s, d.day.AddDate(0, 0, int(days)))
+	if other, _ := readDate(text); !ok || !d.hasDay() || other.readings&d.readings != d.readings {
+		return ""
+	}
+	return text
+}
+
+// respell returns s, which d was read from, with another day.
+func (d spelledDate) respell(s string, day time.Time) string {
+	if s[0] == '[' {
+		return withNumbers(s, digitRuns.FindAllString(day.Format(d.layout), -1)...)
+	}
+	return day.Format(d.layout) + d.rest
 }
 
 // otherTime replaces the hour and the minute.

@@ -10,7 +10,7 @@ import (
 
 // The defaults of a mask's parameters.
 const (
-	defaultDays     = 30
+	DefaultDays     = 30
 	defaultFraction = 0.1
 )
 
@@ -33,10 +33,12 @@ func (k Kind) KeepsDistinct() bool { return k == Hash || k == Email || k == Keep
 // Parameters returns what a realistic mask's results depend on besides the key and the value. It is empty for other masks.
 func (m Mask) Parameters() string {
 	switch m.Kind {
-	case Email, Name, KeepForm:
+	case Email, Name:
 		return fmt.Sprintf(" words %x", words().digest)
+	case KeepForm:
+		return fmt.Sprintf(" words %x %d", words().digest, m.Days)
 	case Date:
-		return fmt.Sprintf(" %d %q", cmp.Or(m.Days, defaultDays), m.Unit)
+		return fmt.Sprintf(" %d %q", cmp.Or(m.Days, DefaultDays), m.Unit)
 	case Noise:
 		return fmt.Sprint(" ", cmp.Or(m.Fraction, defaultFraction))
 	}
@@ -76,7 +78,7 @@ func (m *Masker) Realistic(n *Node, s string, l Limits) (masked string, ok bool)
 	case k.Kind == Date:
 		masked = m.shiftText(n, s)
 	case k.Kind == KeepForm:
-		masked = m.sameForm(s)
+		masked = m.sameForm(n, s)
 	}
 	return masked, masked != "" && l.accept(masked)
 }

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// Shift returns by how many days a date mask moves a time: the same for a whole day in UTC, and never 0. The time stays in its era. ok is
+// Shift returns by how many days a mask with Days moves a time: the same for a whole day in UTC, and never 0. The time stays in its era. ok is
 // false for other masks, and outside the years 1 to 9999.
 func (m *Masker) Shift(n *Node, t time.Time) (days int64, ok bool) {
-	if n.mask.Kind != Date {
+	if n.mask.Kind != Date && (n.mask.Days == 0 || m.Distinct) {
 		return 0, false
 	}
 	day := t.Truncate(secondsPerDay*time.Second).Unix() / secondsPerDay
 	r := m.draw(Date, strconv.FormatInt(day, 10))
-	if days = 1 + int64(r[0]%uint64(cmp.Or(n.mask.Days, defaultDays))); r[1]&1 == 1 {
+	if days = 1 + int64(r[0]%uint64(cmp.Or(n.mask.Days, DefaultDays))); r[1]&1 == 1 {
 		days = -days
 	}
 	for i := range len(eras) - 1 {

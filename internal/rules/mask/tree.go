@@ -27,7 +27,7 @@ type Mask struct {
 	Kind     Kind
 	Value    string  // for Constant
 	N        int     // for Last
-	Days     int     // for Date: the largest shift; 0 is defaultDays
+	Days     int     // for Date: the largest shift; 0 is DefaultDays. With it, KeepForm shifts dates too
 	Unit     string  // for Date: one of units, for numbers without a logical type
 	Fraction float64 // for Noise: the largest change; 0 is defaultFraction
 	// Optional lets a schema lack the path.

@@ -44,9 +44,10 @@ func suggestCommand(e *command.Env) *cobra.Command {
 		Short: "List the topics' fields and guess rules for them",
 		Long: `List the fields of recent records, mark those that look personal by name, value or schema tag,
 and print rules to start from, as YAML. They allow a field only in the shape that it has now, and
-remove those with unknown names. This is a guess: review every allowed field. It only reads the
-source, and shows no value without --values. Exit code 1: a topic cannot be read, a suggested rule
-would stop a lane, or there is no rule to suggest.`,
+mask or remove the others so that typed readers can still parse the copies. This is a guess: review
+every allowed field. It only reads the source. Without --values, the only values that it shows are
+an enum's constants. Exit code 1: a topic cannot be read, a suggested rule would stop a lane, or
+there is no rule to suggest.`,
 		Example: `  lockstep rules suggest staging > rules.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withSampler(e, cmd, o, func(s *sampler) error {
@@ -68,9 +69,9 @@ func testCommand(e *command.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test [LINK]",
 		Short: "Show what the rules make of recent records",
-		Long: `Apply the rules to recent records, and show what would arrive and which fields stay in clear. It
-only reads the source, and needs no service. Exit code 1: a lane would stop, a mask matches
-nothing, a topic cannot be read, or a topic or clear field is not in the --reviewed file.`,
+		Long: `Apply the rules to recent records, and show what would arrive, which fields stay in clear, and which
+change their form. It only reads the source, and needs no service. Exit code 1: a lane would stop, a
+mask matches nothing, a topic cannot be read, or a topic or clear field is not in the --reviewed file.`,
 		Example: `  lockstep rules test staging --topics users
   lockstep rules test staging --fields -o json > reviewed.json
   lockstep rules test staging --fields --reviewed reviewed.json`,

@@ -70,6 +70,7 @@ type suggestedMask struct {
 	Optional bool   `json:"optional"`
 	Unit     string `json:"unit,omitempty"`
 	Value    string `json:"value,omitempty"`
+	Days     int    `json:"days,omitempty"`
 
 	why string // unless the field is personal
 }
@@ -77,7 +78,7 @@ type suggestedMask struct {
 func (r suggestedRule) config() config.Rule {
 	rule := config.Rule{Topics: r.Topics, Format: r.Format, KeyFormat: r.KeyFormat, Strict: r.Strict, Allow: r.Allow}
 	for _, m := range r.Mask {
-		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional, Unit: m.Unit, Value: m.Value})
+		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional, Unit: m.Unit, Value: m.Value, Days: m.Days})
 	}
 	return rule
 }
@@ -100,7 +101,7 @@ func (f *suggestedField) mask() suggestedMask {
 	case mask.Constant:
 		m.Value = f.found.Constant
 	case mask.KeepForm:
-		m.Field = f.found.MaskPath()
+		m.Field, m.Days = f.found.MaskPath(), f.found.Days()
 	}
 	if len(f.Personal) == 0 {
 		m.why = f.Why
@@ -221,12 +222,20 @@ func (r suggestedRule) write(w io.Writer) {
 		fmt.Fprintln(w, "    mask:")
 	}
 	for _, m := range r.Mask {
-		parameter := strings.TrimSuffix(", unit: "+m.Unit, ", unit: ")
-		if m.Value != "" {
-			parameter = ", value: " + quoted(m.Value)
-		}
-		fmt.Fprintf(w, "      - {field: %s, with: %s%s, optional: %t}%s\n", quoted(m.Field), m.With, parameter, m.Optional, strings.TrimSuffix("  # "+m.why, "  # "))
+		fmt.Fprintf(w, "      - {field: %s, with: %s%s, optional: %t}%s\n", quoted(m.Field), m.With, m.parameter(), m.Optional, strings.TrimSuffix("  # "+m.why, "  # "))
 	}
+}
+
+func (m suggestedMask) parameter() string {
+	switch {
+	case m.Unit != "":
+		return ", unit: " + m.Unit
+	case m.Value != "":
+		return ", value: " + quoted(m.Value)
+	case m.Days != 0:
+		return fmt.Sprint(", days: ", m.Days)
+	}
+	return ""
 }
 
 var plainPath = regexp.MustCompile(`^(key|value|headers)[\w.-]*( [a-z]+)*$`)

@@ -13,7 +13,7 @@ import (
 const maxConstants, minRepeats = 20, 3
 
 var (
-	constantText = regexp.MustCompile(`^\pL[\pL\d_ +./-]{0,39}$`)
+	constantText = regexp.MustCompile(`^\pL[\pL_ +./-]{0,39}(\d\d?[\pL_ +./-]{0,20})?$`) // more digits may be an id
 	upperCase    = regexp.MustCompile(`^[A-Z][A-Z\d_+-]*$`)
 	bareWords    = regexp.MustCompile(`^\pL[\pL_+./-]{0,39}$`)
 	neutral      = regexp.MustCompile(`(?i)(^|_)(unknown|unspecified|undisclosed|other|none)$`)
@@ -43,8 +43,14 @@ func (f *Field) holdsConstants() bool {
 		return false
 	}
 	few := f.repeatsValues() && len(f.values) <= maxConstants
-	return f.namedLikeEnum() && (few || f.all(bareWords.MatchString)) ||
-		few && !endsIn(freeText, f.name()) && (len(f.values) > 1 && f.all(upperCase.MatchString) || f.all(bareWords.MatchString) && f.all(commonWords))
+	switch {
+	case f.namedLikeEnum():
+		return few || f.all(bareWords.MatchString)
+	case !few, endsIn(freeText, f.name()):
+		return false
+	}
+	shared := len(f.values) > 1 && minRepeats*len(f.values) <= f.persons // in the records of a few persons, their names repeat too
+	return shared && f.all(upperCase.MatchString) || f.all(bareWords.MatchString) && f.all(commonWords)
 }
 
 // commonWords reports whether a value is one such as IN_STOCK, which names no person.
@@ -65,6 +71,19 @@ func (f *Field) constant() string {
 	return slices.MaxFunc(safe, func(a, b string) int {
 		return cmp.Or(rank[neutral.MatchString(a)]-rank[neutral.MatchString(b)], f.values[a]-f.values[b])
 	})
+}
+
+// countPersons sets persons in the fields of one topic.
+func countPersons(all []*Field) {
+	persons := 0
+	for _, f := range all {
+		if len(f.Personal()) > 0 && f.identifies() && !slices.Contains(f.kinds, "network address") {
+			persons = max(persons, len(f.values))
+		}
+	}
+	for _, f := range all {
+		f.persons = persons
+	}
 }
 
 // markIdentifiers finds the fields that hold a value of one that identifies persons, whatever their own names are.

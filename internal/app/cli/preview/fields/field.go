@@ -49,6 +49,8 @@ type Field struct {
 	envelope         envelope
 	repeats          []*Field // between a key's field and those that always equal it
 	inferred         string   // why other fields make it personal
+	joined           bool     // its mask must give the same results as that of a key
+	persons          int      // how many the topic's sample is about, at least
 	holdsIdentifiers bool     // it shares a value with a field that identifies persons
 }
 

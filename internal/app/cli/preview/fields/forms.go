@@ -34,7 +34,7 @@ const (
 	formConstants = "one of a few constants"
 	formSmall     = "a small integer"
 	formEpoch     = "a time since 1970"
-	formContainer = "part of an object or a list"
+	formContainer = "an object or a list around it"
 )
 
 // formedTypes say nothing of a value's form.
@@ -48,6 +48,12 @@ func (s *seenForms) addForm(seen rules.Field) {
 		s.forms, s.lists, s.changes = map[string]mask.Form{}, map[string]mask.Form{}, map[string]Change{}
 	}
 	form, list := mask.FormOf(seen.Value), mask.FormOf(seen.List)
+	if seen.Type != "string" && form.Name != mask.FormDate { // a hash keeps the type of a number or a boolean
+		form.Masks = []mask.Kind{mask.Hash}
+	}
+	if other, known := s.forms[form.Example]; known && !other.KeptBy(mask.Hash) {
+		form = other
+	}
 	s.forms[form.Example] = form
 	if list.Name == mask.FormText {
 		s.unlisted = true
@@ -61,15 +67,17 @@ func (s *seenForms) addForm(seen rules.Field) {
 	if !list.Fits(r.List) && (r.Path == seen.Path || r.Type == "list") {
 		s.changes[list.Example] = Change{To: "another list"}
 	}
-	switch to := mask.FormOf(r.Value).Name; {
-	case r.Path != seen.Path && r.Value != "":
-		s.changes[""] = Change{From: formContainer, Example: `{"a":1}`, To: to + " in its place"}
-	case r.Path != seen.Path:
-	case !form.Fits(r.Value):
-		s.changes[form.Example] = Change{To: to}
-		fallthrough
-	case len(s.results) < maxValues:
-		s.results = union(s.results, cmp.Or(r.Value, `""`))
+	if r.Path != seen.Path {
+		if r.Value != "" {
+			s.changes[""] = Change{From: formContainer, Example: `{"a":1}`, To: "a single value"}
+		}
+		return
+	}
+	if !form.Fits(r.Value) {
+		s.changes[form.Example] = Change{To: mask.FormOf(r.Value).Name}
+	}
+	if len(s.results) < maxValues {
+		s.results = union(s.results, cmp.Or(r.Value[:min(len(r.Value), maxValueBytes)], `""`))
 	}
 }
 
@@ -97,9 +105,10 @@ func (f *Field) Forms() []mask.Form {
 	case f.holdsConstants():
 		return []mask.Form{{Name: formConstants, Example: "ACTIVE", Fits: func(s string) bool { return f.values[s] > 0 }}}
 	case f.all(smallInteger.MatchString) && !f.identifies():
-		return []mask.Form{{Name: formSmall, Example: "7", Fits: within(math.MaxInt8)}}
+		return []mask.Form{{Name: formSmall, Example: "12", Fits: within(math.MaxInt8)}}
 	case unit != "":
-		return []mask.Form{{Name: formEpoch, Example: "1700000000", Fits: within(lastTime * perSecond[unit]), Masks: []mask.Kind{mask.Date}}}
+		example := strconv.FormatFloat(17e8*perSecond[unit], 'f', 0, 64)
+		return []mask.Form{{Name: formEpoch, Example: example, Fits: within(lastTime * perSecond[unit]), Masks: []mask.Kind{mask.Date}}}
 	}
 	all := sortedForms(f.forms)
 	has := func(name string) bool {
@@ -107,13 +116,9 @@ func (f *Field) Forms() []mask.Form {
 	}
 	byChance := has(mask.FormInteger) || has(mask.FormDecimal) || f.identifies() || f.isAmount()
 	return slices.DeleteFunc(all, func(form mask.Form) bool {
-		return form.Name == mask.FormText || form.Name == mask.FormDate && byChance && number.MatchString(form.Example) ||
-			form.Name != mask.FormDate && !slices.Contains(f.types, "string") && form.Name != mask.FormInteger && !f.misfits(form)
+		return form.Name == mask.FormText || form.Name == mask.FormDate && byChance && number.MatchString(form.Example)
 	})
 }
-
-// misfits reports whether a mask's result lacked a form. A hash keeps the type of a number or a boolean, but a constant need not.
-func (f *Field) misfits(form mask.Form) bool { return f.changes[form.Example].To != "" }
 
 func sortedForms(byExample map[string]mask.Form) []mask.Form {
 	return slices.SortedFunc(maps.Values(byExample), func(a, b mask.Form) int { return strings.Compare(a.Example, b.Example) })
@@ -132,8 +137,8 @@ func (f *Field) Change() (Change, bool) {
 	for _, form := range f.Forms() {
 		to := f.changes[form.Example].To
 		ofField := form.Name == formConstants || form.Name == formSmall || form.Name == formEpoch
-		if i := slices.IndexFunc(f.results, func(s string) bool { return !form.Fits(s) }); ofField && i >= 0 {
-			to = mask.FormOf(f.results[i]).Name + " that is none"
+		if ofField && slices.ContainsFunc(f.results, func(s string) bool { return !form.Fits(s) }) {
+			to = "another kind of value"
 		}
 		if to != "" && c.To == "" {
 			c = Change{From: form.Name, Example: form.Example, To: to}

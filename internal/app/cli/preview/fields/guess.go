@@ -42,7 +42,7 @@ func (f *Field) Personal() (why []string) {
 }
 
 var (
-	userName = regexp.MustCompile(`^\pL\p{Ll}+([._-]?\pL\p{Ll}*){0,2}[._-]?\d{0,4}$`)
+	userName = regexp.MustCompile(`^\pL[._]?\p{Ll}+([._-]?\pL\p{Ll}*){0,2}[._-]?\d{0,4}$`)
 	serialID = regexp.MustCompile(`^(\pL+[_-]|\pL{1,4})\d+$`)
 )
 
@@ -135,6 +135,7 @@ var (
 	idWords     = set(`id uuid`)
 	endsInParty = regexp.MustCompile(`(sender|recipient|from|to)id$`) // messengers know their users by phone number
 	longNumber  = regexp.MustCompile(`^\d{9,}$`)
+	generatedID = regexp.MustCompile(`^\d{17,}$`)                                          // longer than any phone or card number
 	epochTime   = regexp.MustCompile(`^1[4-9]\d{8}(\d{3}){0,3}$|^2[01]\d{8}(\d{3}){0,3}$`) // from 2014 to 2039
 	coordinate  = regexp.MustCompile(`^-?([1-9]\d?|1[0-7]\d)\.\d{4,8}$`)
 	oldDate     = regexp.MustCompile(`^(19\d\d|200\d)-?(0[1-9]|1[0-2])-?([0-2]\d|3[01])(T00:00:00Z)?$`)
@@ -144,7 +145,7 @@ var (
 func (f *Field) valueDoubt() string {
 	explains := func(w string) bool { return len(w) > 1 && !has(vagueWords, w) }
 	switch {
-	case f.Path == mask.RootValue, f.isWholeKey() && len(f.repeats) > 0:
+	case f.Path == mask.RootValue, f.isWholeKey() && (len(f.repeats) > 0 || f.most(generatedID.MatchString)):
 	case !f.isWholeKey() && (endsIn(idWords, f.name()) && !endsInParty.MatchString(f.Word()) || slices.ContainsFunc(words(f.name()), explains)):
 	case f.most(func(v string) bool { return longNumber.MatchString(v) && !epochTime.MatchString(v) }):
 		return "long numbers, as of a phone or an account"

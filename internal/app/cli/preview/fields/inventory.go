@@ -85,6 +85,7 @@ func (v *Inventory) Finish() []*Field {
 	all := v.list()
 	v.linkKey()
 	v.markRequired(all)
+	countPersons(all)
 	return all
 }
 

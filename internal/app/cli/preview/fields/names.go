@@ -45,10 +45,10 @@ var (
 	choices = set(`status state type kind category method event stage tier plan priority mode channel level phase brand color colour size currency
 		country region carrier department warehouse platform action`)
 	// codeLists and traits end the names of fields that typed readers usually hold in an enum, as do choices. A trait describes a person.
-	codeLists = set(`use usage system label language locale timezone zone role unit group class band bracket relationship network scheme`)
-	traits    = set(`gender sex race ethnicity religion nationality citizenship marital disability diagnosis allergy blood orientation salutation`)
+	codeLists = set(`use usage system language locale timezone zone role unit group class band bracket relationship network scheme`)
+	traits    = set(`gender sex race ethnicity religion nationality citizenship marital disability blood orientation salutation`)
 	// identifying words are in the names of fields whose every value may single out a person or be a secret, however often it repeats.
-	identifying = set(`name login username nick nickname surname alias handle initials given family street line password pwd passwd secret token key
+	identifying = set(`name login username nick nickname surname alias handle initial given family street line password pwd passwd secret token key
 		credential signature authorization cookie pin otp id uuid number no num plate vin iban passport zip postal postcode zipcode`)
 	// roles name a person if their value is text.
 	roles = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by

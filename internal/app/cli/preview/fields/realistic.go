@@ -86,7 +86,7 @@ func ChooseMasks(topics map[string][]*Field) {
 				f.keepForm(mask.Hash)
 				f.hideDoubtful()
 			case f.InKey(), kind == "" && f.inferred != "" && !f.holdsConstants():
-				f.With = f.joinable()
+				f.With, f.joined = f.joinable(), true
 				for _, key := range f.joinKeys(kind) {
 					joined[key] = cmp.Or(joined[key], joinedField{f.Path + " of " + topic, f.With})
 				}
@@ -99,7 +99,6 @@ func ChooseMasks(topics map[string][]*Field) {
 		}
 	}
 	join(candidates, joined)
-	agreeOnDates(all)
 }
 
 // joinedField is a field whose mask others need too.
@@ -118,7 +117,7 @@ func join(candidates []*Field, joined map[joinKey]joinedField) {
 				continue
 			}
 			other := joined[keys[i]]
-			f.With, f.JoinsWith, again = f.joinable(), other.name, true
+			f.With, f.JoinsWith, f.joined, again = f.joinable(), other.name, true, true
 			if other.with == mask.KeepForm {
 				f.With = mask.KeepForm
 			}
@@ -148,8 +147,10 @@ func (f *Field) keepForm(kind mask.Kind) {
 		if f.Constant == "" {
 			f.With = mask.Remove
 		}
-	case is(formSmall), is(formEpoch): // 1 is a month, a rank, a byte and an enum's ordinal
+	case is(formSmall): // 1 is a month, a rank, a byte and an enum's ordinal
 		f.With, f.Constant = mask.Constant, "1"
+	case is(formEpoch):
+		f.With, f.Constant = mask.Constant, forms[0].Example
 	default:
 		f.With = mask.KeepForm
 	}
@@ -165,20 +166,13 @@ func (f *Field) hideDoubtful() {
 	}
 }
 
-// agreeOnDates gives KeepForm to the dates in text that have the name of a date with that mask, so that equal days stay equal.
-func agreeOnDates(all []*Field) {
-	isDate := func(f *Field) bool {
-		return slices.ContainsFunc(f.Forms(), func(form mask.Form) bool { return form.Name == mask.FormDate })
+// Days returns the parameter with which KeepForm moves a personal date as the date mask does. That would not keep keys distinct.
+func (f *Field) Days() int {
+	isDate := func(form mask.Form) bool { return form.Name == mask.FormDate }
+	if f.joined || len(f.Personal()) == 0 || !slices.ContainsFunc(f.Forms(), isDate) {
+		return 0
 	}
-	spelled := map[string]bool{}
-	for _, f := range all {
-		spelled[f.Word()] = spelled[f.Word()] || f.With == mask.KeepForm && isDate(f)
-	}
-	for _, f := range all {
-		if spelled[f.Word()] && isDate(f) {
-			f.With = mask.KeepForm
-		}
-	}
+	return mask.DefaultDays
 }
 
 // MaskPath returns the path that the field's mask needs.
