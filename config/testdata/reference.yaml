@@ -1073,9 +1073,9 @@ links:
           # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__FIELD.
           # # Reload: immediately.
           # - field: value.email
-            # # What the field becomes: removed, a constant, its last n characters, a keyed hash of the same type, or a realistic value.
-            # # Use hash for identifiers, and a realistic value where staging checks the format; both need mask_key.
-            # # Allowed: remove, constant, last, hash, email, name, phone, date, noise.
+            # # What the field becomes: removed, a constant, its last n characters, a keyed hash of the same type, a realistic value, or another value of the same form.
+            # # Use hash for identifiers, and form or a realistic value where staging parses the field; these need mask_key.
+            # # Allowed: remove, constant, last, hash, email, name, phone, date, noise, form.
             # # Required. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__WITH.
             # # Reload: immediately.
             # with: remove
@@ -1104,7 +1104,7 @@ links:
             # # Reload: immediately.
             # optional: false
             # # Largest number of days by which the date mask moves a date, earlier or later; 0 means 30.
-            # # Raise it to hide more; dates that are joined need the same number.
+            # # Raise it to hide more; dates that are joined need the same number. With it, form moves dates in other spellings alike.
             # # Allowed: 1 to 3650, or 0 for 30.
             # # Default: 0. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__DAYS.
             # # Reload: immediately.
