@@ -134,7 +134,7 @@ func drawRule(t *rapid.T, root string, values []planted) (rule config.Rule, stay
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "masks") {
 		m := rapid.SampledFrom([]config.Mask{{Field: root + path()}, {Field: "value.**" + path()}, {Tag: "PII"}}).Draw(t, "mask")
-		m.With, m.N = rapid.SampledFrom([]string{"hash", "remove", "last"}).Draw(t, "with"), 2
+		m.With, m.N = rapid.SampledFrom([]string{"hash", "remove", "last", "form"}).Draw(t, "with"), 2
 		rule.Mask = append(rule.Mask, m)
 	}
 	return rule, func(v planted) bool {

@@ -243,7 +243,7 @@ func TestRealistic_ParametersAreInTheFingerprint(t *testing.T) {
 		return must(setOf(t, key, config.Rule{Mask: []config.Mask{m}}).For("t", false)).Fingerprint()
 	}
 	seen := map[uint64]bool{}
-	for _, m := range []config.Mask{{With: "name"}, {With: "date"}, {With: "date", Days: 7}, {With: "date", Unit: "days"}, {With: "noise"}, {With: "noise", Fraction: 0.5}} {
+	for _, m := range []config.Mask{{With: "name"}, {With: "date"}, {With: "date", Days: 7}, {With: "date", Unit: "days"}, {With: "form"}, {With: "form", Days: 7}, {With: "noise"}, {With: "noise", Fraction: 0.5}} {
 		for _, key := range []string{testKey, testKey + "2"} {
 			if seen[of(key, m)] {
 				t.Errorf("%+v repeats a fingerprint", m)

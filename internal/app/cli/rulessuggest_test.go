@@ -120,7 +120,7 @@ func TestRulesSuggest_JSON(t *testing.T) {
 		"client-ip", "secrethost", "trace", "t1"))
 	p.topic("orders", "delete", keyed("\x00\x00\x00\x00\x00\x00\x00\x2a", `{"no":42,"for":"secret7"}`))
 	p.topic("true", "delete", keyed("secretkey", "a secret line"))
-	p.topic("notes", "delete", keyed("", `{"note":"secretive"}`))
+	p.topic("notes", "delete", keyed("", `{"note":"secretive"}`), keyed("", `{"note":null}`))
 	p.topic("mixed", "delete", keyed("", `{"n":1,"to":"secretary"}`), keyed("", `{"n":2,"to":{"phone":"secrets"}}`))
 	p.topic("ages", "delete", keyed("31", `{"age":31}`))
 	p.topic("empty", "delete")

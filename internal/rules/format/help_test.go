@@ -107,7 +107,7 @@ func drawRule(t *rapid.T, fields []string) (rule []string, untouched map[string]
 		rule = append(rule, "key allow")
 	}
 	for _, name := range fields {
-		with := rapid.SampledFrom([]string{"", "", "", "remove", "hash", "last 2", "allow", "email", "name", "phone", "date", "noise"}).Draw(t, name)
+		with := rapid.SampledFrom([]string{"", "", "", "remove", "hash", "last 2", "allow", "email", "name", "phone", "date", "noise", "form"}).Draw(t, name)
 		if with == "allow" && !allowing {
 			with = ""
 		}

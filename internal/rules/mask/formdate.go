@@ -20,13 +20,13 @@ var dateLayouts = []string{
 // What may follow a date or a time's minutes stays in clear, so these patterns admit nothing else.
 const (
 	afterMinutes     = `(?::\d\d)?(?:[.,]\d{1,9})?(?:[ \x{202f}][AP]M)?(?: ?(?:Z|UTC|GMT|[+-]\d\d(?::?\d\d)?))?(?:\[(?:UTC|[A-Z]\w+(?:/[A-Z][\w+-]+){1,2})\])?`
-	afterListMinutes = `(?:,\s*[1-5]?\d(?:,\s*\d{1,9})?)?\s*\]`
+	afterListMinutes = `(?:,\s*[1-5]?\d(?:,\s*(?:0|[1-9]\d{0,8}))?)?\s*\]`
 )
 
 var (
 	datedText = regexp.MustCompile(`^([\w ,./-]{4,18}?)((?:T|,? )\d\d?:\d\d` + afterMinutes + `|T\d{6}Z?|Z)?$`)
 	datedList = regexp.MustCompile(`^(\[\s*\d{4}(?:,\s*\d\d?){1,2})(\s*\]|,\s*(?:1?\d|2[0-3]),\s*[1-5]?\d` + afterListMinutes + `)$`)
-	clock     = regexp.MustCompile(`^([01]\d|2[0-3]):([0-5]\d)(?::[0-5]\d(?:\.\d{1,9})?)?(?:Z|[+-]\d\d:\d\d)?$`)
+	clock     = regexp.MustCompile(`^((?:[01]\d|2[0-3])(?::[0-5]\d){1,2})(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)?$`)
 	clockList = regexp.MustCompile(`^\[\s*(1?\d|2[0-3]),\s*([1-5]?\d)` + afterListMinutes + `$`)
 	digitRuns = regexp.MustCompile(`\d+`)
 )
@@ -155,15 +155,23 @@ func (d spelledDate) respell(s string, day time.Time) string {
 	return day.Format(d.layout) + d.rest
 }
 
-// otherTime replaces the hour and the minute.
+// otherTime replaces the hour, the minute and the second. In a list, which may hold other numbers by chance, it replaces the nanoseconds too.
 func (m *Masker) otherTime(s string) string {
-	parts, layout := clock.FindStringSubmatch(s), "%02d"
-	if parts == nil {
-		parts, layout = clockList.FindStringSubmatch(s), "%d"
+	numbers, layout := digitRuns.FindAllString(s, -1), "%d"
+	if s[0] != '[' {
+		numbers, layout = strings.Split(clock.FindStringSubmatch(s)[1], ":"), "%02d"
 	}
-	hour, _ := strconv.Atoi(parts[1])
-	minute, _ := strconv.Atoi(parts[2])
-	return withNumbers(s, fmt.Sprintf(layout, m.cycle("hours", 24)[hour]), fmt.Sprintf(layout, m.cycle("minutes of "+strconv.Itoa(hour), 60)[minute]))
+	before := "time"
+	for i, number := range numbers {
+		v, _ := strconv.Atoi(number)
+		if sizes := [...]int{24, 60, 60}; i < len(sizes) {
+			numbers[i] = fmt.Sprintf(layout, m.cycle(before, sizes[i])[v])
+		} else {
+			numbers[i] = fmt.Sprint(m.Within(int64(v), 0, int64(time.Second)-1))
+		}
+		before += " " + number
+	}
+	return withNumbers(s, numbers...)
 }
 
 // withNumbers replaces the first numbers in s.

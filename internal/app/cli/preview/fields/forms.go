@@ -40,13 +40,17 @@ const (
 // formedTypes say nothing of a value's form.
 var formedTypes = set(`string integer number boolean`)
 
+func (s *seenForms) prepare() {
+	if s.forms == nil {
+		s.forms, s.lists, s.changes = map[string]mask.Form{}, map[string]mask.Form{}, map[string]Change{}
+	}
+}
+
 func (s *seenForms) addForm(seen rules.Field) {
 	if !formedTypes[seen.Type] {
 		return
 	}
-	if s.forms == nil {
-		s.forms, s.lists, s.changes = map[string]mask.Form{}, map[string]mask.Form{}, map[string]Change{}
-	}
+	s.prepare()
 	form, list := mask.FormOf(seen.Value), mask.FormOf(seen.List)
 	if seen.Type != "string" && form.Name != mask.FormDate { // a hash keeps the type of a number or a boolean
 		form.Masks = []mask.Kind{mask.Hash}
@@ -82,9 +86,7 @@ func (s *seenForms) addForm(seen rules.Field) {
 }
 
 func (s *seenForms) learnForms(o *Field) {
-	if s.forms == nil {
-		s.forms, s.lists, s.changes = map[string]mask.Form{}, map[string]mask.Form{}, map[string]Change{}
-	}
+	s.prepare()
 	maps.Copy(s.forms, o.forms)
 	maps.Copy(s.lists, o.lists)
 	s.unlisted = s.unlisted || o.unlisted
@@ -163,25 +165,26 @@ func (f *Field) FormAdvice() string {
 	return "the mask form keeps it"
 }
 
-// lastTime is the start of the year 2100, in seconds.
-const lastTime = 4102444800
+// The largest time of a field lies between these numbers of seconds from 1970: three years, and the year 2100. Smaller numbers
+// may be dates such as 31011950, which the date mask would hardly hide.
+const nearestTime, lastTime = 1e8, 4102444800
 
 var (
 	perSecond = map[string]float64{"days": 1.0 / (24 * 60 * 60), "seconds": 1, "millis": 1e3, "micros": 1e6, "nanos": 1e9}
 	timeName  = regexp.MustCompile(`(date|dob|birthday|\bbirth|born|time|timestamp|\bts|\bat|since|until|expires|expiry|created|updated|last login|last seen)$`)
 )
 
-// Unit returns what the date mask needs to read the field, if it is a number. The largest value tells.
+// Unit returns what the date mask needs to read the field, if it is a number.
 func (f *Field) Unit() string {
 	if strings.HasSuffix(strings.TrimSuffix(f.Path, ".$numberLong"), ".$date") { // MongoDB's
 		return "millis"
 	}
-	spelled := func(s string) bool { return mask.FormOf(s).Name == mask.FormDate }
-	if len(f.forms) == 0 || f.inDateList() || !timeName.MatchString(strings.Join(words(f.name()), " ")) || !f.all(number.MatchString) || f.all(spelled) || f.all(smallInteger.MatchString) {
+	spelled := func(s string) bool { return mask.FormOf(s[:min(len(s), len("19900131"))]).Name == mask.FormDate }
+	if len(f.forms) == 0 || f.inDateList() || !timeName.MatchString(strings.Join(words(f.name()), " ")) || !f.all(number.MatchString) || f.most(spelled) {
 		return ""
 	}
-	for _, unit := range []string{"days", "seconds", "millis", "micros", "nanos"} {
-		if f.all(within(lastTime * perSecond[unit])) {
+	for unit, n := range perSecond { // their ranges do not overlap
+		if f.all(within(lastTime*n)) && !f.all(within(nearestTime*n)) {
 			return unit
 		}
 	}

@@ -92,7 +92,7 @@ func ChooseMasks(topics map[string][]*Field) {
 				}
 			default:
 				f.keepForm(cmp.Or(kind, mask.Hash))
-				if kind != "" {
+				if kind != "" || f.Days() > 0 {
 					candidates = append(candidates, f)
 				}
 			}
