@@ -60,18 +60,32 @@ func TestRulesSuggest_KeepsForms(t *testing.T) {
 		"dates in digits that count nothing since 1970": {
 			dozen("", `{"dob":31011950,"born":"500131","birth_time":195001311230}`), []string{"!with: date"}, nil,
 		},
+		"a date in digits beside a placeholder": {
+			append(dozen("", `{"dob":19721201}|{"dob":19660423}`), keyed("", `{"dob":0}`)), []string{"value.dob, with: form"}, []string{"!19721201", `"dob":1972`},
+		},
 		"small numbers in a list": {dozen("", `{"ages":[3,7,12,14]}`), nil, []string{"!,12,14]", "!,14]"}},
 		"enums": {
 			dozen("", either(`"gender":"FEMALE","insurance":"AOK","address":{"country":"DE"}`, `"gender":"UNKNOWN","insurance":"TK","address":{"country":"DE"}`)),
 			[]string{"value.gender, with: constant, value: 'UNKNOWN'", "value.insurance, with: constant", "value.address.country, with: constant, value: 'DE'"}, []string{"!FEMALE"},
 		},
-		"one person's trait": {dozen("", `{"n":1,"religion":"SECRETISM"}`), []string{"value.religion string name remove: may be an enum", "!SECRET"}, []string{`{"n":1}`}},
+		"one person's trait": {dozen("", `{"n":1,"religion":"SECRETISM"}`), []string{"value.religion string name remove: no mask is known", "!SECRET"}, []string{`{"n":1}`}},
 		"two persons' names and ids": {
 			dozen("", `{"email":"secret1@mail.test","contact":"SECRETA","nino":"QQ123456C","lastName":"Long"}|{"email":"secret2@mail.test","contact":"SECRETB","nino":"QQ654321C","lastName":"Day"}`),
 			[]string{"!constant"}, []string{"!SECRET", "!QQ", `!"Long"`},
 		},
+		"two persons' traits and common words": {
+			dozen("1|2", `{"ethnicity":"SECRETA","nachname":"Page"}|{"ethnicity":"SECRETB","nachname":"Price"}`), []string{"!with: constant", "!SECRET"}, []string{"!Page", "!Price"},
+		},
+		"one person's events": {
+			dozen("event-#", `{"userId":7,"religion":"SECRETA"}|{"userId":7,"religion":"SECRETB"}`), []string{"!with: constant", "!SECRET"}, nil,
+		},
+		"a town that is a common word": {dozen("", either(`"city":"Reading"`, `"city":"Reading"`)), []string{"value.city string name hash"}, nil},
+		"digits in spellings of their own": {
+			dozen("", `{"n":1,"saldo":"+000292.78","zeit":"2026-12-08-10.15.59.123456"}`), []string{"value.zeit string remove"}, []string{`"saldo":"+000`, "!292.78"},
+		},
+		"XML": {dozen("", `{"profile_xml":"<secret#>a secret</secret#>"}`), nil, []string{`"profile_xml":"<masked>`}},
 		"staff under an unknown name": {
-			dozen("", either(`"pruefer":"SECRETA"`, `"pruefer":"SECRETB"`)), []string{"value.pruefer string remove: may be an enum", "!SECRET"}, []string{"!pruefer"},
+			dozen("", either(`"pruefer":"SECRETA"`, `"pruefer":"SECRETB"`)), []string{"value.pruefer string remove: no mask is known", "!SECRET"}, []string{"!pruefer"},
 		},
 		"doubtful fields that every record has": {
 			dozen("", `{"n":1,"note":"a secret #","parole":true,"bmx":31.5,"attributes":{"secret#@mail.test":1},"tags":[]}`),
@@ -84,8 +98,8 @@ func TestRulesSuggest_KeepsForms(t *testing.T) {
 			dozen("", `{"n":1,"note":"a secret #"}|{"n":1}`, "__TypeId__", "shop.Events$Noted|shop.Events$Counted"), nil, []string{`"note":"`, `__TypeId__: "shop.Events$Noted"`},
 		},
 		"classes": {
-			dozen("", `{"address":{"@class":"shop.Model$Home"}}`, "spring_json_header_types", `{"n":"java.lang.Integer"}`, "__KeyTypeId__", "shop.Model$Key|a secret", "x-user", "secret.Lovelace"),
-			nil, []string{`"@class":"shop.Model$Home"`, "java.lang.Integer", "!__KeyTypeId__"},
+			dozen("", `{"address":{"@class":"shop.Model$Home"}}`, "class", "de.secret#.Lovelace", "__KeyTypeId__", "shop.Model$Key|a secret", "x-user", "secret.Lovelace"),
+			nil, []string{`"@class":"shop.Model$Home"`, "!__KeyTypeId__"},
 		},
 		"a phone number as the key": {dozen("447700900123|447700900456", `{"n":1}`), []string{"key string in the key: long numbers"}, []string{"!4477009"}},
 		"long ids as the key": {
@@ -110,13 +124,14 @@ func TestRulesSuggest_KeepsForms(t *testing.T) {
 	}
 }
 
-func TestRulesSuggest_ADateJoinsTheKeyOfAnotherTopic(t *testing.T) {
+func TestRulesSuggest_FieldsJoinTheKeyOfAnotherTopic(t *testing.T) {
 	t.Parallel()
 	p := newProduction(t)
-	p.topic("persons", "compact", dozen(`{"name":"secret#","dob":"24.12.1950"}`, `{"n":1}`)...)
-	p.topic("visits", "delete", dozen("", `{"dob":"24.12.1950"}`)...)
+	p.topic("persons", "compact", dozen(`{"name":"secret#","dob":"24.12.1950","mac":"00:1a:2b:3c:4d:27","kunde":7}`, `{"n":1}`)...)
+	p.topic("visits", "delete", dozen("", `{"dob":"24.12.1950","device":"00:1a:2b:3c:4d:27","kunde":8}`)...)
 	rules, _ := p.suggest()
-	p.says(rules, "{field: key.dob, with: form, optional", "{field: value.dob, with: form, optional")
+	p.says(rules, "{field: key.dob, with: form, optional", "{field: value.dob, with: form, optional", "{field: key.mac, with: hash", "{field: value.device, with: hash",
+		"{field: key.kunde, with: hash", "{field: value.kunde, with: hash")
 }
 
 func TestRulesTest_NamesEachChangedForm(t *testing.T) {
@@ -124,7 +139,7 @@ func TestRulesTest_NamesEachChangedForm(t *testing.T) {
 	p := newProduction(t)
 	const members = `"born":[1950,1,1],"since":"2002","day":"24.12.1971","site":"https://secret.test/","dob":631152000123,"floor":3,"n":123456,"home":{"a":1},` +
 		`"left":[1999,1,1],"iso":"1950-01-01","id":7,"nick":"secret#","gender":`
-	p.topic("t", "delete", dozen("", either(members+`"SECRETA"`, members+`"SECRETB"`), "ip", "192.0.2.77")...)
+	p.topic("t", "delete", dozen("", either(members+`"SECRETX"`, members+`"SECRETY"`), "ip", "192.0.2.77")...)
 	rule := `rules: [{topics: [t], format: json, mask: [{field: value.n, with: constant, value: x}, {field: value.home, with: constant, value: x}, ` +
 		`{field: "value.left[*]", with: remove}, {field: headers.ip, with: hash}`
 	for field := range strings.FieldsSeq("email born since day site dob floor iso id nick gender") {

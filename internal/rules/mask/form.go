@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math"
+	"math/big"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -35,26 +36,24 @@ func (f Form) KeptBy(k Kind) bool {
 // Distinct reports whether KeepForm gives different values of the form different results.
 func (f Form) Distinct() bool { return f.replace != nil && !f.collides }
 
-// The names of the forms that a field's other values or its name can rule out.
+// The names of some forms.
 const (
 	FormText    = "text"
-	FormInteger = "an integer"
-	FormDecimal = "a decimal number"
 	FormDate    = "a date"
+	formDecimal = "a decimal number"
 )
 
 func matching(pattern string) func(string) bool { return regexp.MustCompile(pattern).MatchString }
 
 var (
 	uriScheme = regexp.MustCompile(`^(?:(?:https?|ftps?|wss?|s3|gs|file)://|urn:|mailto:)`)
-	xmlRoot   = regexp.MustCompile(`^(?:<\?xml[^>]*>\s*)?<(\w{1,32})( xmlns="http://www\.w3\.org/[\w/]+")?[\s/>]`)
 	byHash    = []Kind{Hash}
 )
 
 // forms are tried in order, after the dates. Masked records are stored, so a release must not change which form a value has.
 var forms = []Form{
-	{Name: FormInteger, Example: "1234", Fits: isInteger, Masks: byHash, replace: (*Masker).otherInteger},
-	{Name: FormDecimal, Example: "12.50", Fits: IsNumber, collides: true, replace: (*Masker).otherDecimal},
+	{Name: "an integer", Example: "1234", Fits: isInteger, Masks: byHash, replace: (*Masker).otherInteger},
+	{Name: formDecimal, Example: "12.50", Fits: func(s string) bool { return IsNumber(strings.TrimPrefix(s, "+")) }, collides: true, replace: (*Masker).otherDecimal},
 	{Name: "a boolean", Example: "false", Fits: matching(`^(true|false)$`)},
 	{Name: "a UUID", Example: "00000000-0000-4000-8000-000000000000", Fits: func(s string) bool { return isUUID([]byte(s)) }, Masks: byHash, replace: (*Masker).hashText},
 	{Name: "an ObjectId", Example: "0123456789abcdef01234567", Fits: matching(`^[\da-f]{24}$`), replace: func(m *Masker, s string) string { return ObjectID(m.hashText(s)) }},
@@ -68,9 +67,9 @@ var forms = []Form{
 	{Name: "a network", Example: "10.0.0.0/8", Fits: func(s string) bool { return parseNetwork(s).Is4() }},
 	{Name: "a network", Example: "fd00::/8", Fits: func(s string) bool { return parseNetwork(s).Is6() }},
 	{Name: "a MAC address", Example: "02:00:00:00:00:01", Fits: matching(`^([[:xdigit:]]{2}[:-]){5}[[:xdigit:]]{2}$`), collides: true, replace: (*Masker).otherMAC},
-	{Name: "a phone number or the like", Example: "+1 202 555 0100", Fits: isLongPhone, Masks: []Kind{Phone}, replace: (*Masker).otherPhone},
+	{Name: "grouped digits", Example: "+1 202 555 0100", Fits: isLongPhone, Masks: []Kind{Phone}, replace: (*Masker).otherPhone},
 	{Name: "a URI", Example: "https://example.com/", Fits: func(s string) bool { return uriScheme.MatchString(s) && !strings.ContainsAny(s, " \n") }, replace: (*Masker).otherURI},
-	{Name: "XML", Example: "<a/>", Fits: func(s string) bool { return strings.HasSuffix(s, ">") && xmlRoot.MatchString(s) }, replace: (*Masker).otherXML},
+	{Name: "XML", Example: "<a/>", Fits: matching(`(?s)^<(\?xml|[\w:]+[\s/>]).*>\s*$`), replace: (*Masker).otherXML},
 }
 
 var plainText = Form{Name: FormText, Example: "abc", Fits: func(string) bool { return true }, Masks: byHash}
@@ -83,7 +82,7 @@ func FormOf(s string) Form {
 	if d, ok := readDate(s); ok {
 		return d.form(s)
 	}
-	if i := slices.IndexFunc(forms, func(f Form) bool { return f.Fits(s) && (f.Name != FormDecimal || isFraction(s)) }); i >= 0 {
+	if i := slices.IndexFunc(forms, func(f Form) bool { return f.Fits(s) && (f.Name != formDecimal || isFraction(s)) }); i >= 0 {
 		return forms[i]
 	}
 	return plainText
@@ -151,20 +150,20 @@ func (m *Masker) otherInteger(s string) string {
 	}
 }
 
-var isFraction = matching(`^-?(0|[1-9]\d{0,39})\.\d{1,40}$`)
+var isFraction = matching(`^[+-]?\d{1,40}\.\d{1,40}$`)
 
-// otherDecimal keeps the sign, the number of digits on each side of the point, and a zero before it.
+// otherDecimal keeps the sign, the number of digits on each side of the point, and the zeros before them.
 func (m *Masker) otherDecimal(s string) string {
-	v, _ := parseDecimal(s)
-	first := len(s) - len(strings.TrimPrefix(s, "-"))
+	v, _ := new(big.Rat).SetString(s)
+	first := len(s) - len(strings.TrimLeft(s, "+-0"))
 	for digits, random := []byte(s), m.stream(s); ; {
 		for i := first; i < len(s); i++ {
 			if s[i] != '.' {
 				digits[i] = '0' + byte(random.Uint64()%10)
 			}
 		}
-		other, _ := parseDecimal(string(digits))
-		if string(digits) != s && (digits[first] == '0') == (s[first] == '0') && (v.Sign() == 0 || staysInRange(v, other)) {
+		other, _ := new(big.Rat).SetString(string(digits))
+		if string(digits) != s && digits[first] != '0' && (v.Sign() == 0 || staysInRange(v, other)) {
 			return string(digits)
 		}
 	}
@@ -237,7 +236,11 @@ func (m *Masker) otherURI(s string) string {
 	}
 }
 
+// otherXML keeps only the root that FHIR demands of a narrative. Other names may be personal data.
 func (m *Masker) otherXML(s string) string {
-	root := xmlRoot.FindStringSubmatch(s)
-	return "<" + root[1] + root[2] + ">" + m.hashText(s) + "</" + root[1] + ">"
+	const xhtml = `<div xmlns="http://www.w3.org/1999/xhtml">`
+	if strings.HasPrefix(s, xhtml) {
+		return xhtml + m.hashText(s) + "</div>"
+	}
+	return "<masked>" + m.hashText(s) + "</masked>"
 }

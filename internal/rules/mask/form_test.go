@@ -50,7 +50,7 @@ func spellings() map[string]spelling {
 	}
 	all := map[string]spelling{
 		"integer":   {rapid.Map(rapid.Int32(), func(v int32) string { return fmt.Sprint(v) }), matching(`^-?\d{1,10}$`)},
-		"decimal":   spelledAs(`-?[1-9]\d{3}\.\d\d`),
+		"decimal":   spelledAs(`[+-]?(00)?[1-9]\d{3}\.\d\d|0\.\d`),
 		"latitude":  {rapid.StringMatching(`[1-8]\d\.\d{6}`), matching(`^[1-8]\d\.\d{6}$`)},
 		"boolean":   {rapid.Just("true"), matching(`^(true|false)$`)},
 		"UUID":      {rapid.StringMatching(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`), parsedBy(uuid.Parse)},
@@ -133,7 +133,7 @@ func TestKeepForm_ResultsNeverChange(t *testing.T) {
 	t.Parallel()
 	m := realisticMasker(t)
 	for in, want := range map[string]string{
-		"0.0":                      "0.8",
+		"0.0":                      "0.6",
 		"01.01.1950":               "15.09.1950",
 		"0a:1b:2c:3d:4e:5f":        "02:31:00:1b:2e:b4",
 		"10:15:30":                 "08:07:56",
@@ -145,7 +145,7 @@ func TestKeepForm_ResultsNeverChange(t *testing.T) {
 		"2002":                     "2005",
 		"2002-06":                  "2002-10",
 		"507f1f77bcf86cd799439011": "11713eddd1f9100f24954811",
-		"<p>Ada</p>":               "<p>188f0bfd8c2f31ebddf0738d76d56160</p>",
+		"<p>Ada</p>":               "<masked>188f0bfd8c2f31ebddf0738d76d56160</masked>",
 		"PT5M":                     "P1D",
 		"[1950,1,1]":               "[1950,9,15]",
 		"https://lovelace.org/ada": "https://example.com/1107adf3a439519429e8aa275bb0c298",
@@ -165,7 +165,7 @@ func TestKeepForm_AgreesWithOtherMasks(t *testing.T) {
 		Hash: {
 			"ada", "42", "-7", "4915123456789", "0a1b2c3d-aaaa-4bbb-8ccc-abcdefabcdef",
 			// These only start like a form, so none of their content may stay.
-			"31.01.1990 Ada", "1990-01-31T10:15 Ada", "1990-01-31T10:15[Ada]", "31 Feb 1990", "[1990,1,31,4915123456]", "10:15 Ada", "<ada@lovelace.org>", "ada://x",
+			"31.01.1990 Ada", "1990-01-31T10:15 Ada", "1990-01-31T10:15[Ada/Lovelace]", "31 Feb 1990", "[1990,1,31,4915123456]", "10:15 Ada", "<ada@lovelace.org>", "ada://x",
 		},
 	} {
 		for _, in := range values {

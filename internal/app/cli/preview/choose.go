@@ -73,7 +73,7 @@ func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 	case f.Path == mask.RootValue && f.With == mask.Remove:
 		return hashed, f.Doubt()
 	case f.With == mask.Remove && (f.Required || f.Doubt() == ""):
-		return removed, "may be an enum; if its readers need it, mask it with one of its constants"
+		return removed, "no mask is known to keep its form, as of an enum; if its readers need it, give it a constant"
 	case personal && (f.InKey() || f.Opaque() == ""):
 		return string(f.With), ""
 	case f.Path == mask.RootValue:

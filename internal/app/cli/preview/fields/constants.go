@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"lockstep/internal/rules"
 	"lockstep/internal/rules/mask"
 )
 
@@ -46,23 +48,24 @@ func (f *Field) holdsConstants() bool {
 	switch {
 	case f.namedLikeEnum():
 		return few || f.all(bareWords.MatchString)
-	case !few, endsIn(freeText, f.name()):
+	case !few, endsIn(freeText, f.name()), !f.most(f.shared): // in the records of a few persons, their names repeat too
+		return false
+	case len(f.values) == 1 && personalName("", f.name()):
 		return false
 	}
-	shared := len(f.values) > 1 && minRepeats*len(f.values) <= f.persons // in the records of a few persons, their names repeat too
-	return shared && f.all(upperCase.MatchString) || f.all(bareWords.MatchString) && f.all(commonWords)
+	return len(f.values) > 1 && f.all(upperCase.MatchString) || f.all(bareWords.MatchString) && f.all(commonWords)
 }
 
 // commonWords reports whether a value is one such as IN_STOCK, which names no person.
 func commonWords(value string) bool { return familiar(value) || neutral.MatchString(value) }
 
 // constant returns a value that the field's readers accept and that says nothing about any person, or "". It must be one that
-// several records share, and not the only one of a personal field.
+// several persons share, and not the only one of a personal field.
 func (f *Field) constant() string {
 	known := f.namedLikeEnum() || len(f.Personal()) > 0
 	onlyOne := len(f.values) == 1 && (personalName("", f.name()) || !known)
 	safe := slices.DeleteFunc(f.Values(), func(value string) bool {
-		return !neutral.MatchString(value) && (f.values[value] < minRepeats || onlyOne || !known && !familiar(value))
+		return !neutral.MatchString(value) && (!f.shared(value) || onlyOne || !known && !familiar(value))
 	})
 	if len(safe) == 0 {
 		return ""
@@ -73,18 +76,35 @@ func (f *Field) constant() string {
 	})
 }
 
-// countPersons sets persons in the fields of one topic.
-func countPersons(all []*Field) {
-	persons := 0
-	for _, f := range all {
-		if len(f.Personal()) > 0 && f.identifies() && !slices.Contains(f.kinds, "network address") {
-			persons = max(persons, len(f.values))
+var personID = regexp.MustCompile(`\b(user|customer|patient|person|member|employee|account|client)( ?(id|uuid|no|number|name))?$`)
+
+// namesPerson reports whether a field's name says that it tells whom a record is about.
+func namesPerson(path string) bool {
+	all := names(path)
+	name := strings.Join(words(strings.Join(all[max(0, len(all)-2):], " ")), " ")
+	return personID.MatchString(name) || emailName.MatchString(name) || personName.MatchString(name) && personalPath(path)
+}
+
+// addHolder notes for each value of a record whom the record is about: the person that it names, or else its key, or else itself.
+func (v *Inventory) addHolder(record []rules.Field, found []*Field) {
+	var person, key string
+	for i, f := range record {
+		if found[i].namesPerson {
+			person += f.Value
+		} else if Root(f.Path) == mask.RootKey {
+			key += f.Value
 		}
 	}
-	for _, f := range all {
-		f.persons = persons
+	holder := cmp.Or(person, key, strconv.Itoa(v.records))
+	for i, f := range found {
+		if value := record[i].Value; f.values[value] > 0 && len(f.holders[value]) < minRepeats {
+			f.holders[value] = union(f.holders[value], holder)
+		}
 	}
 }
+
+// shared reports whether several persons have a value, so that it singles out none.
+func (f *Field) shared(value string) bool { return len(f.holders[value]) >= minRepeats }
 
 // markIdentifiers finds the fields that hold a value of one that identifies persons, whatever their own names are.
 func markIdentifiers(all []*Field) {
@@ -97,12 +117,11 @@ func markIdentifiers(all []*Field) {
 		}
 	}
 	for _, f := range all {
-		f.holdsIdentifiers = slices.ContainsFunc(f.Values(), func(value string) bool { return taken[strings.ToLower(value)] })
+		f.holdsIdentifiers = f.holdsIdentifiers || slices.ContainsFunc(f.Values(), func(value string) bool { return taken[strings.ToLower(value)] })
 	}
 }
 
-// mayBeEnum reports whether a doubtful field holds words that a reader may or may not take for constants. Removing it then is safer
-// than hashing it.
+// mayBeEnum reports whether a doubtful field holds words that a reader may or may not take for constants.
 func (f *Field) mayBeEnum() bool {
 	return f.Shape == mask.String && len(f.Forms()) == 0 && !f.identifies() && !endsIn(freeText, f.name()) && f.all(constantText.MatchString) &&
 		len(f.values) <= maxConstants && (f.repeatsValues() || f.all(bareWords.MatchString))

@@ -55,16 +55,15 @@ func (v *Inventory) envelopeOf(path string) envelope {
 	return noEnvelope
 }
 
-const className = `(\[+L)?([a-zA-Z_]\w*\.)+[A-Z][\w$+]*;?(, [\w.]+)?` // Java's or .NET's
-
 var (
-	typeField  = regexp.MustCompile(`\b(type|class)( ?(id|name|s))?$`)
-	classNames = regexp.MustCompile(`^(` + className + `|\{("[\w.-]+":"` + className + `",?)+\})$`) // Spring lists those of the headers
+	typeField = regexp.MustCompile(`\b(type|class)( ?(id|name|s))?$`)
+	className = regexp.MustCompile(`^(\[+L)?([a-zA-Z_]\w*\.)+[A-Z][\w$+]*;?(, [\w.]+)?$`) // Java's or .NET's
 )
 
-// namesType reports whether a field such as __TypeId__ or @class holds only the names of classes.
+// namesType reports whether a field such as __TypeId__ or @class holds only the names of a few classes.
 func (f *Field) namesType() bool {
-	return f.count > 0 && typeField.MatchString(strings.Join(words(f.name()), " ")) && f.all(classNames.MatchString)
+	return f.count > 0 && typeField.MatchString(strings.Join(words(f.name()), " ")) && f.all(className.MatchString) &&
+		(len(f.values) < minVaried || f.repeatsValues())
 }
 
 func (v *Inventory) isMaxwell(root string) bool {

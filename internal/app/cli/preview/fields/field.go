@@ -47,11 +47,12 @@ type Field struct {
 	cards, cardLike  int  // numbers that pass as a card's, and all with such digits
 	paired           bool // a sibling's value is its name
 	envelope         envelope
-	repeats          []*Field // between a key's field and those that always equal it
-	inferred         string   // why other fields make it personal
-	joined           bool     // its mask must give the same results as that of a key
-	persons          int      // how many the topic's sample is about, at least
-	holdsIdentifiers bool     // it shares a value with a field that identifies persons
+	repeats          []*Field            // between a key's field and those that always equal it
+	inferred         string              // why other fields make it personal
+	joined           bool                // its mask must give the same results as that of a key
+	namesPerson      bool                // it tells whom a record is about
+	holders          map[string][]string // a few of the persons that have each value
+	holdsIdentifiers bool                // it shares a value with a field that identifies persons
 }
 
 func union(sorted []string, more ...string) []string {
@@ -105,7 +106,7 @@ func (f *Field) add(seen rules.Field) {
 
 func (f *Field) remember(value string, times int) {
 	if f.values == nil {
-		f.values = map[string]int{}
+		f.values, f.holders = map[string]int{}, map[string][]string{}
 	}
 	if value = value[:min(len(value), maxValueBytes)]; len(f.values) < maxValues || f.values[value] > 0 {
 		f.values[strings.Clone(value)] = max(times, f.values[value])
@@ -125,6 +126,7 @@ func (f *Field) learn(o *Field) {
 	f.count, f.shapes, f.InMap = max(f.count, o.count), f.shapes|o.shapes, f.InMap || o.InMap
 	for _, value := range o.Values() {
 		f.remember(value, o.values[value])
+		f.holders[value] = union(f.holders[value], o.holders[value]...)
 	}
 	f.learnForms(o)
 }

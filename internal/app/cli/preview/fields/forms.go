@@ -113,14 +113,13 @@ func (f *Field) Forms() []mask.Form {
 		return []mask.Form{{Name: formEpoch, Example: example, Fits: within(lastTime * perSecond[unit]), Masks: []mask.Kind{mask.Date}}}
 	}
 	all := sortedForms(f.forms)
-	has := func(name string) bool {
-		return slices.ContainsFunc(all, func(o mask.Form) bool { return o.Name == name })
-	}
-	byChance := has(mask.FormInteger) || has(mask.FormDecimal) || f.identifies() || f.isAmount()
+	byChance := !f.most(isDate) || f.identifies() || f.isAmount()
 	return slices.DeleteFunc(all, func(form mask.Form) bool {
 		return form.Name == mask.FormText || form.Name == mask.FormDate && byChance && number.MatchString(form.Example)
 	})
 }
+
+func isDate(s string) bool { return mask.FormOf(s).Name == mask.FormDate }
 
 func sortedForms(byExample map[string]mask.Form) []mask.Form {
 	return slices.SortedFunc(maps.Values(byExample), func(a, b mask.Form) int { return strings.Compare(a.Example, b.Example) })
@@ -155,6 +154,8 @@ func (f *Field) FormAdvice() string {
 	switch forms := f.Forms(); {
 	case f.changes[""].To != "":
 		return "mask its values one by one"
+	case f.InKey() && f.joinable() == mask.Hash:
+		return "no mask keeps it and also keeps all keys distinct"
 	case forms[0].Name == formEpoch:
 		return "the mask date with unit: " + f.Unit() + " keeps it"
 	case forms[0].Name == formConstants, forms[0].Name == formSmall:
@@ -179,7 +180,7 @@ func (f *Field) Unit() string {
 	if strings.HasSuffix(strings.TrimSuffix(f.Path, ".$numberLong"), ".$date") { // MongoDB's
 		return "millis"
 	}
-	spelled := func(s string) bool { return mask.FormOf(s[:min(len(s), len("19900131"))]).Name == mask.FormDate }
+	spelled := func(s string) bool { return isDate(s[:min(len(s), len("19900131"))]) }
 	if len(f.forms) == 0 || f.inDateList() || !timeName.MatchString(strings.Join(words(f.name()), " ")) || !f.all(number.MatchString) || f.most(spelled) {
 		return ""
 	}

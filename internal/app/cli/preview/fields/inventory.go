@@ -48,6 +48,7 @@ func (n *node) onlyDocuments() bool {
 // Add adds the fields of one record.
 func (v *Inventory) Add(record []rules.Field) {
 	v.records++
+	found := make([]*Field, 0, len(record))
 	for _, f := range record {
 		n := &v.root
 		for _, step := range Steps(f.Path) {
@@ -60,12 +61,14 @@ func (v *Inventory) Add(record []rules.Field) {
 			n, next.declared = next, next.declared || f.Declared
 		}
 		if n.field == nil {
-			n.field = &Field{}
+			n.field = &Field{namesPerson: namesPerson(f.Path)}
 		}
 		n.field.add(f)
+		found = append(found, n.field)
 	}
 	v.compareWithKey(record)
 	v.countPresent(record)
+	v.addHolder(record, found)
 }
 
 // Finish returns the fields, sorted by path. Call it once, after the last Add.
@@ -85,7 +88,7 @@ func (v *Inventory) Finish() []*Field {
 	all := v.list()
 	v.linkKey()
 	v.markRequired(all)
-	countPersons(all)
+	markIdentifiers(all)
 	return all
 }
 

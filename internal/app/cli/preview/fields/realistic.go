@@ -21,6 +21,9 @@ var (
 
 var wholeName = regexp.MustCompile(`^\pL[\pL\pM .,'’-]*$`)
 
+// unknownDigits may be a number or a time in a spelling that is no known form.
+var unknownDigits = regexp.MustCompile(`^[\d\pP+ TZ]+$`)
+
 func (f *Field) isAmount() bool { return amountName.MatchString(strings.Join(words(f.name()), " ")) }
 
 // realistic returns the realistic mask that suits a personal field, or "".
@@ -85,6 +88,9 @@ func ChooseMasks(topics map[string][]*Field) {
 			case len(f.Personal()) == 0:
 				f.keepForm(mask.Hash)
 				f.hideDoubtful()
+				if f.Required && f.Doubt() != "" {
+					candidates = append(candidates, f)
+				}
 			case f.InKey(), kind == "" && f.inferred != "" && !f.holdsConstants():
 				f.With, f.joined = f.joinable(), true
 				for _, key := range f.joinKeys(kind) {
@@ -92,7 +98,7 @@ func ChooseMasks(topics map[string][]*Field) {
 				}
 			default:
 				f.keepForm(cmp.Or(kind, mask.Hash))
-				if kind != "" || f.Days() > 0 {
+				if kind != "" || f.With == mask.KeepForm {
 					candidates = append(candidates, f)
 				}
 			}
@@ -156,20 +162,21 @@ func (f *Field) keepForm(kind mask.Kind) {
 	}
 }
 
-// hideDoubtful changes the mask of a field that is not known to be personal. Its readers may accept only some values of its form.
+// hideDoubtful changes the mask of a field that is not known to be personal. Its readers may accept only some values,
+// and may accept its absence.
 func (f *Field) hideDoubtful() {
 	switch {
 	case f.Shape == mask.Number && f.With == mask.Hash:
 		f.With, f.Constant = mask.Constant, "1"
-	case f.With == mask.Hash && f.mayBeEnum():
+	case f.With == mask.Hash && (f.mayBeEnum() || len(f.Forms()) == 0 && f.most(unknownDigits.MatchString)):
 		f.With = mask.Remove
 	}
 }
 
 // Days returns the parameter with which KeepForm moves a personal date as the date mask does. That would not keep keys distinct.
 func (f *Field) Days() int {
-	isDate := func(form mask.Form) bool { return form.Name == mask.FormDate }
-	if f.joined || len(f.Personal()) == 0 || !slices.ContainsFunc(f.Forms(), isDate) {
+	dated := func(form mask.Form) bool { return form.Name == mask.FormDate }
+	if f.joined || len(f.Personal()) == 0 || !slices.ContainsFunc(f.Forms(), dated) {
 		return 0
 	}
 	return mask.DefaultDays
