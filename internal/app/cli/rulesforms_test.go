@@ -79,6 +79,9 @@ func TestRulesSuggest_KeepsForms(t *testing.T) {
 		"one person's events": {
 			dozen("event-#", `{"userId":7,"religion":"SECRETA"}|{"userId":7,"religion":"SECRETB"}`), []string{"!with: constant", "!SECRET"}, nil,
 		},
+		"one owner's events": {
+			dozen("event-#", `{"owner":"secret","religion":"SECRETA"}|{"owner":"secret","religion":"SECRETB"}`), []string{"!with: constant", "!SECRET"}, nil,
+		},
 		"a town that is a common word": {dozen("", either(`"city":"Reading"`, `"city":"Reading"`)), []string{"value.city string name hash"}, nil},
 		"digits in spellings of their own": {
 			dozen("", `{"n":1,"saldo":"+000292.78","zeit":"2026-12-08-10.15.59.123456"}`), []string{"value.zeit string remove"}, []string{`"saldo":"+000`, "!292.78"},
@@ -127,8 +130,8 @@ func TestRulesSuggest_KeepsForms(t *testing.T) {
 func TestRulesSuggest_FieldsJoinTheKeyOfAnotherTopic(t *testing.T) {
 	t.Parallel()
 	p := newProduction(t)
-	p.topic("persons", "compact", dozen(`{"name":"secret#","dob":"24.12.1950","mac":"00:1a:2b:3c:4d:27","kunde":7}`, `{"n":1}`)...)
-	p.topic("visits", "delete", dozen("", `{"dob":"24.12.1950","device":"00:1a:2b:3c:4d:27","kunde":8}`)...)
+	p.topic("persons", "compact", dozen(`{"name":"secret#","dob":"24.12.1950","mac":"00:1a:2b:3c:4d:27","kunde":2007}`, `{"n":1}`)...)
+	p.topic("visits", "delete", dozen("", `{"dob":"24.12.1950","device":"00:1a:2b:3c:4d:27","kunde":2008}`)...)
 	rules, _ := p.suggest()
 	p.says(rules, "{field: key.dob, with: form, optional", "{field: value.dob, with: form, optional", "{field: key.mac, with: hash", "{field: value.device, with: hash",
 		"{field: key.kunde, with: hash", "{field: value.kunde, with: hash")

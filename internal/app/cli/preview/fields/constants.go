@@ -36,7 +36,7 @@ func (f *Field) namedLikeEnum() bool {
 func (f *Field) identifies() bool {
 	byName := slices.ContainsFunc(words(f.name()), func(w string) bool { return has(identifying, w) }) || endsIn(roles, f.name()) ||
 		personName.MatchString(strings.Join(words(f.name()), " "))
-	return f.InKey() || f.holdsIdentifiers || len(f.kinds) > 0 || byName && !f.namedLikeEnum()
+	return f.InKey() || f.joined || f.holdsIdentifiers || len(f.kinds) > 0 || byName && !f.namedLikeEnum()
 }
 
 // holdsConstants reports whether a reader probably takes the field for an enum, and rejects any other text.
@@ -76,7 +76,8 @@ func (f *Field) constant() string {
 	})
 }
 
-var personID = regexp.MustCompile(`\b(user|customer|patient|person|member|employee|account|client)( ?(id|uuid|no|number|name))?$`)
+var personID = regexp.MustCompile(`\b(user|customer|patient|person|member|employee|account|client|owner|author|buyer|holder|sender|` +
+	`recipient|subscriber|visitor|guest|player|driver|login|auth|principal)( ?(id|uuid|no|number|name))?$`)
 
 // namesPerson reports whether a field's name says that it tells whom a record is about.
 func namesPerson(path string) bool {

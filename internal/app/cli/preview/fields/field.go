@@ -51,6 +51,7 @@ type Field struct {
 	inferred         string              // why other fields make it personal
 	joined           bool                // its mask must give the same results as that of a key
 	namesPerson      bool                // it tells whom a record is about
+	tellsType        bool                // it tells which class a record is
 	holders          map[string][]string // a few of the persons that have each value
 	holdsIdentifiers bool                // it shares a value with a field that identifies persons
 }
@@ -100,7 +101,9 @@ func (f *Field) add(seen rules.Field) {
 	if !plainTypes[seen.Type] && f.values[seen.Value] == 0 {
 		f.shapes, f.kinds = f.shapes|shapeOf(seen.Value), union(f.kinds, personalValue(seen.Value))
 	}
-	f.addForm(seen)
+	if f.values[seen.Value] == 0 || seen.Result != nil || seen.List != "" || len(f.lists) > 0 {
+		f.addForm(seen)
+	}
 	f.remember(seen.Value, f.values[seen.Value]+1)
 }
 

@@ -61,13 +61,13 @@ func (v *Inventory) Add(record []rules.Field) {
 			n, next.declared = next, next.declared || f.Declared
 		}
 		if n.field == nil {
-			n.field = &Field{namesPerson: namesPerson(f.Path)}
+			n.field = &Field{namesPerson: namesPerson(f.Path), tellsType: tellsType(f.Path)}
 		}
 		n.field.add(f)
 		found = append(found, n.field)
 	}
 	v.compareWithKey(record)
-	v.countPresent(record)
+	v.countPresent(record, found)
 	v.addHolder(record, found)
 }
 

@@ -92,7 +92,7 @@ func ChooseMasks(topics map[string][]*Field) {
 					candidates = append(candidates, f)
 				}
 			case f.InKey(), kind == "" && f.inferred != "" && !f.holdsConstants():
-				f.With, f.joined = f.joinable(), true
+				f.joinWith(mask.Hash)
 				for _, key := range f.joinKeys(kind) {
 					joined[key] = cmp.Or(joined[key], joinedField{f.Path + " of " + topic, f.With})
 				}
@@ -114,23 +114,33 @@ type joinedField struct {
 }
 
 func join(candidates []*Field, joined map[joinKey]joinedField) {
+	keysOf := map[*Field][]joinKey{}
+	for _, f := range candidates {
+		keysOf[f] = f.joinKeys(f.realistic())
+	}
 	for again := true; again; {
 		again = false
 		for _, f := range candidates {
-			keys := f.joinKeys(f.realistic())
+			keys := keysOf[f]
 			i := slices.IndexFunc(keys, func(key joinKey) bool { return joined[key].name != "" })
-			if f.JoinsWith != "" || i < 0 {
+			if f.joined || i < 0 {
 				continue
 			}
 			other := joined[keys[i]]
-			f.With, f.JoinsWith, f.joined, again = f.joinable(), other.name, true, true
-			if other.with == mask.KeepForm {
-				f.With = mask.KeepForm
-			}
+			f.joinWith(other.with)
+			f.JoinsWith, again = other.name, true
 			for _, key := range keys {
 				joined[key] = other
 			}
 		}
+	}
+}
+
+// joinWith gives the field a mask whose results equal those of another, which is Hash or KeepForm.
+func (f *Field) joinWith(other mask.Kind) {
+	f.joined, f.With = true, other // a year may then be an id
+	if other == mask.Hash {
+		f.With = f.joinable()
 	}
 }
 

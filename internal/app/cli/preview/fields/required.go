@@ -18,10 +18,16 @@ type presence struct {
 	null    bool           // in some record
 }
 
-// recordType joins the values that say which class a record is, such as those of __TypeId__ and event_type.
-func (v *Inventory) recordType(record []rules.Field) (name string) {
-	for _, f := range record {
-		if len(names(f.Path)) == 1 && Root(f.Path) != mask.RootKey && typeField.MatchString(strings.Join(words(f.Name), " ")) {
+// tellsType reports whether a path is one such as headers.__TypeId__ or value.event_type.
+func tellsType(path string) bool {
+	all := names(path)
+	return len(all) == 1 && Root(path) != mask.RootKey && typeField.MatchString(strings.Join(words(all[0]), " "))
+}
+
+// recordType joins the values that say which class a record is.
+func (v *Inventory) recordType(record []rules.Field, found []*Field) (name string) {
+	for i, f := range record {
+		if found[i].tellsType {
 			name += " " + f.Value
 		}
 	}
@@ -34,8 +40,8 @@ func (v *Inventory) recordType(record []rules.Field) (name string) {
 	return name
 }
 
-func (v *Inventory) countPresent(record []rules.Field) {
-	of := v.recordType(record)
+func (v *Inventory) countPresent(record []rules.Field, found []*Field) {
+	of := v.recordType(record, found)
 	for _, f := range record {
 		n, steps := &v.root, Steps(f.Path)
 		for i, step := range steps {
