@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,6 +83,20 @@ func TestRulesSuggest_KeepsForms(t *testing.T) {
 		"one owner's events": {
 			dozen("event-#", `{"owner":"secret","religion":"SECRETA"}|{"owner":"secret","religion":"SECRETB"}`), []string{"!with: constant", "!SECRET"}, nil,
 		},
+		"codes that a reader may parse": {
+			slices.Concat(dozen("", `{"seatRow":"#","uhr":[8,1,"+01:00"],"office":"Europe/B#","moneda":"X#"}`), dozen("", `{"seatRow":"z","uhr":[9,1,"Z"],"office":"Asia/B#","moneda":"Y#"}`)),
+			[]string{"value.seatRow string form", "value.uhr[*] integer|string remove", "value.office string form", "value.moneda string remove"}, []string{`"uhr":[]`},
+		},
+		"a name in capitals inside another field": {
+			dozen("", either(`"lastName":"Secretx","heir":"JOHN_SECRETX"`, `"lastName":"Secrety","heir":"MARY_SECRETY"`)), []string{"value.heir string holds value.lastName hash"}, []string{"!SECRET"},
+		},
+		"a short":                    {dozen("", `{"cvv":513}`), nil, []string{`"cvv":1}`}},
+		"a reference to another row": {dozen("", `{"custRef":7}|{"custRef":8}`), []string{"value.custRef integer hash"}, nil},
+		"contacts in capitals":       {dozen("", either(`"emergencyContact":"SECRETX"`, `"emergencyContact":"SECRETY"`)), []string{"!with: constant", "!SECRET"}, nil},
+		"one constant for everyone":  {dozen("", either(`"diagnosis":"SECRETX"`, `"diagnosis":"SECRETX"`)), []string{"value.diagnosis string name remove", "!SECRET"}, nil},
+		"names of subclasses": {
+			dozen("", `{"contact":{"@type":"App$Mail"},"pet":{"@type":"Dog"}}|{"contact":{"@type":"App$Call"},"pet":{"@type":"Cat"}}`), nil, []string{"App$Mail", "App$Call", "Dog", "Cat"},
+		},
 		"a town that is a common word": {dozen("", either(`"city":"Reading"`, `"city":"Reading"`)), []string{"value.city string name hash"}, nil},
 		"digits in spellings of their own": {
 			dozen("", `{"n":1,"saldo":"+000292.78","zeit":"2026-12-08-10.15.59.123456"}`), []string{"value.zeit string remove"}, []string{`"saldo":"+000`, "!292.78"},
@@ -142,9 +157,9 @@ func TestRulesTest_NamesEachChangedForm(t *testing.T) {
 	p := newProduction(t)
 	const members = `"born":[1950,1,1],"since":"2002","day":"24.12.1971","site":"https://secret.test/","dob":631152000123,"floor":3,"n":123456,"home":{"a":1},` +
 		`"left":[1999,1,1],"iso":"1950-01-01","id":7,"nick":"secret#","gender":`
-	p.topic("t", "delete", dozen("", either(members+`"SECRETX"`, members+`"SECRETY"`), "ip", "192.0.2.77")...)
+	p.topic("t", "delete", dozen("", either(members+`"SECRETX"`, members+`"SECRETY"`), "ip", "192.0.2.77", "__TypeId__", "shop.Customer")...)
 	rule := `rules: [{topics: [t], format: json, mask: [{field: value.n, with: constant, value: x}, {field: value.home, with: constant, value: x}, ` +
-		`{field: "value.left[*]", with: remove}, {field: headers.ip, with: hash}`
+		`{field: "value.left[*]", with: remove}, {field: headers.ip, with: hash}, {field: headers.__TypeId__, with: hash}`
 	for field := range strings.FieldsSeq("email born since day site dob floor iso id nick gender") {
 		rule += fmt.Sprintf(", {field: value.%s, with: hash}", field)
 	}
@@ -166,7 +181,7 @@ func TestRulesTest_NamesEachChangedForm(t *testing.T) {
 		got[c.Path] = c.Example
 	}
 	want := map[string]string{
-		"headers.ip": "192.0.2.1", "value.born[*]": "[1990,1,31]", "value.day": "31.01.1990", "value.dob": "1700000000000", "value.email": "name@example.com",
+		"headers.__TypeId__": "com.example.Order", "headers.ip": "192.0.2.1", "value.born[*]": "[1990,1,31]", "value.day": "31.01.1990", "value.dob": "1700000000000", "value.email": "name@example.com",
 		"value.floor": "12", "value.gender": "ACTIVE", "value.home.a": `{"a":1}`, "value.left[*]": "[1990,1,31]", "value.n": "1234", "value.since": "1990",
 		"value.site": "https://example.com/",
 	}

@@ -40,6 +40,7 @@ func (f Form) Distinct() bool { return f.replace != nil && !f.collides }
 const (
 	FormText    = "text"
 	FormDate    = "a date"
+	FormLetter  = "a single letter"
 	formDecimal = "a decimal number"
 )
 
@@ -55,10 +56,13 @@ var forms = []Form{
 	{Name: "an integer", Example: "1234", Fits: isInteger, Masks: byHash, replace: (*Masker).otherInteger},
 	{Name: formDecimal, Example: "12.50", Fits: func(s string) bool { return IsNumber(strings.TrimPrefix(s, "+")) }, collides: true, replace: (*Masker).otherDecimal},
 	{Name: "a boolean", Example: "false", Fits: matching(`^(true|false)$`)},
+	{Name: FormLetter, Example: "A", Fits: matching(`^[A-Za-z]$`), replace: (*Masker).otherLetter},
 	{Name: "a UUID", Example: "00000000-0000-4000-8000-000000000000", Fits: func(s string) bool { return isUUID([]byte(s)) }, Masks: byHash, replace: (*Masker).hashText},
 	{Name: "an ObjectId", Example: "0123456789abcdef01234567", Fits: matching(`^[\da-f]{24}$`), replace: func(m *Masker, s string) string { return ObjectID(m.hashText(s)) }},
 	{Name: "a time of day", Example: "12:00", Fits: clock.MatchString, replace: (*Masker).otherTime},
 	{Name: "a time of day", Example: "[12,0]", Fits: clockList.MatchString, replace: (*Masker).otherTime},
+	{Name: "a time zone", Example: "Etc/UTC", Fits: matching("^" + zoneName + "$")},
+	{Name: "a time zone", Example: "+00:00", Fits: matching(`^[+-][01]\d:[0-5]\d$`)},
 	{Name: "a duration", Example: "P1D", Fits: matching(`^-?P(-?\d+[YMWD])*(-?\d+[YMWD]|T(-?\d+(\.\d+)?[HMS])+)$`)},
 	{Name: "a duration", Example: "1s", Fits: matching(`^-?\d+(\.\d{1,9})?s$`)},
 	{Name: "an email address", Example: "name@example.com", Fits: IsAddress, Masks: []Kind{Email}, replace: (*Masker).email},
@@ -148,6 +152,11 @@ func (m *Masker) otherInteger(s string) string {
 			return s
 		}
 	}
+}
+
+func (m *Masker) otherLetter(s string) string {
+	first := s[0]&0x20 | 'A' // of its case
+	return string(rune(first) + rune(m.cycle("letters", 26)[s[0]-first]))
 }
 
 var isFraction = matching(`^[+-]?\d{1,40}\.\d{1,40}$`)

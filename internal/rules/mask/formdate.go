@@ -19,7 +19,8 @@ var dateLayouts = []string{
 
 // What may follow a date or a time's minutes stays in clear, so these patterns admit nothing else.
 const (
-	afterMinutes     = `(?::\d\d)?(?:[.,]\d{1,9})?(?:[ \x{202f}][AP]M)?(?: ?(?:Z|UTC|GMT|[+-]\d\d(?::?\d\d)?))?(?:\[(?:UTC|(?:Africa|America|Asia|Atlantic|Australia|Etc|Europe|Indian|Pacific)(?:/[A-Z][\w+-]+){1,2})\])?`
+	zoneName         = `(?:Africa|America|Asia|Atlantic|Australia|Etc|Europe|Indian|Pacific)(?:/[A-Z][\w+-]+){1,2}`
+	afterMinutes     = `(?::\d\d)?(?:[.,]\d{1,9})?(?:[ \x{202f}][AP]M)?(?: ?(?:Z|UTC|GMT|[+-]\d\d(?::?\d\d)?))?(?:\[(?:UTC|` + zoneName + `)\])?`
 	afterListMinutes = `(?:,\s*[1-5]?\d(?:,\s*(?:0|[1-9]\d{0,8}))?)?\s*\]`
 )
 

@@ -72,7 +72,7 @@ type suggestedMask struct {
 	Value    string `json:"value,omitempty"`
 	Days     int    `json:"days,omitempty"`
 
-	why string // unless the field is personal
+	why string
 }
 
 func (r suggestedRule) config() config.Rule {
@@ -100,6 +100,9 @@ func (f *suggestedField) mask() suggestedMask {
 		m.Unit = f.found.Unit()
 	case mask.Constant:
 		m.Value = f.found.Constant
+		if f.found.Type() == "string" && !mask.IsNumber(m.Value) {
+			m.why = "from the sample; any other value of its enum will do"
+		}
 	case mask.KeepForm:
 		m.Field, m.Days = f.found.MaskPath(), f.found.Days()
 	}

@@ -18,6 +18,7 @@ var (
 	constantText = regexp.MustCompile(`^\pL[\pL_ +./-]{0,39}(\d\d?[\pL_ +./-]{0,20})?$`) // more digits may be an id
 	upperCase    = regexp.MustCompile(`^[A-Z][A-Z\d_+-]*$`)
 	bareWords    = regexp.MustCompile(`^\pL[\pL_+./-]{0,39}$`)
+	spokenWord   = regexp.MustCompile(`^\pL\p{Ll}{3,}$`) // unlike the codes of long lists, such as EUR and de_CH
 	neutral      = regexp.MustCompile(`(?i)(^|_)(unknown|unspecified|undisclosed|other|none)$`)
 )
 
@@ -50,10 +51,12 @@ func (f *Field) holdsConstants() bool {
 		return few || f.all(bareWords.MatchString)
 	case !few, endsIn(freeText, f.name()), !f.most(f.shared): // in the records of a few persons, their names repeat too
 		return false
+	case f.all(upperCase.MatchString) && !endsIn(entities, f.name()): // unlike a town or a contact from a mainframe
+		return true
 	case len(f.values) == 1 && personalName("", f.name()):
 		return false
 	}
-	return len(f.values) > 1 && f.all(upperCase.MatchString) || f.all(bareWords.MatchString) && f.all(commonWords)
+	return f.all(bareWords.MatchString) && f.all(commonWords)
 }
 
 // commonWords reports whether a value is one such as IN_STOCK, which names no person.
@@ -62,7 +65,7 @@ func commonWords(value string) bool { return familiar(value) || neutral.MatchStr
 // constant returns a value that the field's readers accept and that says nothing about any person, or "". It must be one that
 // several persons share, and not the only one of a personal field.
 func (f *Field) constant() string {
-	known := f.namedLikeEnum() || len(f.Personal()) > 0
+	known := f.namedLikeEnum() || len(f.Personal()) > 0 && f.inferred == ""
 	onlyOne := len(f.values) == 1 && (personalName("", f.name()) || !known)
 	safe := slices.DeleteFunc(f.Values(), func(value string) bool {
 		return !neutral.MatchString(value) && (!f.shared(value) || onlyOne || !known && !familiar(value))
@@ -109,21 +112,29 @@ func (f *Field) shared(value string) bool { return len(f.holders[value]) >= minR
 
 // markIdentifiers finds the fields that hold a value of one that identifies persons, whatever their own names are.
 func markIdentifiers(all []*Field) {
-	taken := map[string]bool{}
+	taken := newIndex[bool]()
 	for _, f := range all {
 		if f.identifies() && len(f.Personal()) > 0 {
 			for value := range f.values {
-				taken[strings.ToLower(value)] = !trivial(value) && !commonWord(value)
+				if !commonWord(value) {
+					taken.add(value, true)
+				}
 			}
 		}
 	}
+	holds := func(value string) bool {
+		for range taken.in(value) {
+			return true
+		}
+		return false
+	}
 	for _, f := range all {
-		f.holdsIdentifiers = f.holdsIdentifiers || slices.ContainsFunc(f.Values(), func(value string) bool { return taken[strings.ToLower(value)] })
+		f.holdsIdentifiers = f.holdsIdentifiers || f.all(constantText.MatchString) && slices.ContainsFunc(f.Values(), holds)
 	}
 }
 
 // mayBeEnum reports whether a doubtful field holds words that a reader may or may not take for constants.
 func (f *Field) mayBeEnum() bool {
 	return f.Shape == mask.String && len(f.Forms()) == 0 && !f.identifies() && !endsIn(freeText, f.name()) && f.all(constantText.MatchString) &&
-		len(f.values) <= maxConstants && (f.repeatsValues() || f.all(bareWords.MatchString))
+		(len(f.values) <= maxConstants && f.repeatsValues() || f.all(bareWords.MatchString) && (len(f.values) <= maxConstants || !f.most(spokenWord.MatchString)))
 }

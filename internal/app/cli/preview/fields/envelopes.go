@@ -57,12 +57,16 @@ func (v *Inventory) envelopeOf(path string) envelope {
 
 var (
 	typeField = regexp.MustCompile(`\b(type|class)( ?(id|name|s))?$`)
-	className = regexp.MustCompile(`^(\[+L)?([a-zA-Z_]\w*\.)+[A-Z][\w$+]*;?(, [\w.]+)?$`) // Java's or .NET's
+	className = regexp.MustCompile(`^(\[+L)?([a-zA-Z_]\w*[.$])+[A-Z][\w$+]*;?(, [\w.]+)?$`) // Java's or .NET's
+	// A name such as @type or __typename is a serializer's own, so its classes need no package.
+	serializerField = regexp.MustCompile(`^[@$_]`)
+	simpleClassName = regexp.MustCompile(`^[A-Za-z][\w$.]{0,99}$`)
 )
 
 // namesType reports whether a field such as __TypeId__ or @class holds only the names of a few classes.
 func (f *Field) namesType() bool {
-	return f.count > 0 && typeField.MatchString(strings.Join(words(f.name()), " ")) && f.all(className.MatchString) &&
+	classes := f.all(className.MatchString) || serializerField.MatchString(f.name()) && f.all(simpleClassName.MatchString)
+	return f.count > 0 && classes && typeField.MatchString(strings.Join(words(f.name()), " ")) &&
 		(len(f.values) < minVaried || f.repeatsValues())
 }
 

@@ -95,7 +95,7 @@ func (s *seenForms) learnForms(o *Field) {
 // inDateList reports whether the field's values are the parts of dates or times, as in [1990,1,31].
 func (f *Field) inDateList() bool { return len(f.lists) > 0 && !f.unlisted }
 
-var smallInteger = regexp.MustCompile(`^-?\d\d?$`)
+var smallInteger = regexp.MustCompile(`^-?\d{1,3}$`)
 
 // Forms returns what a typed reader would parse the field as. Plain text is no form.
 func (f *Field) Forms() []mask.Form {
@@ -104,10 +104,12 @@ func (f *Field) Forms() []mask.Form {
 		return nil
 	case f.inDateList():
 		return sortedForms(f.lists)
+	case f.envelope == typeName:
+		return []mask.Form{{Name: formConstants, Example: "com.example.Order", Fits: f.hasValue}}
 	case f.holdsConstants():
-		return []mask.Form{{Name: formConstants, Example: "ACTIVE", Fits: func(s string) bool { return f.values[s] > 0 }}}
+		return []mask.Form{{Name: formConstants, Example: "ACTIVE", Fits: f.hasValue}}
 	case f.all(smallInteger.MatchString) && !f.identifies():
-		return []mask.Form{{Name: formSmall, Example: "12", Fits: within(math.MaxInt8)}}
+		return []mask.Form{{Name: formSmall, Example: "12", Fits: within(math.MaxInt16)}}
 	case unit != "":
 		example := strconv.FormatFloat(17e8*perSecond[unit], 'f', 0, 64)
 		return []mask.Form{{Name: formEpoch, Example: example, Fits: within(lastTime * perSecond[unit]), Masks: []mask.Kind{mask.Date}}}
@@ -115,9 +117,12 @@ func (f *Field) Forms() []mask.Form {
 	all := sortedForms(f.forms)
 	byChance := !f.most(isDate) || f.identifies() || f.isAmount()
 	return slices.DeleteFunc(all, func(form mask.Form) bool {
-		return form.Name == mask.FormText || form.Name == mask.FormDate && byChance && number.MatchString(form.Example)
+		return form.Name == mask.FormText || form.Name == mask.FormLetter && (len(all) > 1 || f.InKey() || f.joined) ||
+			form.Name == mask.FormDate && byChance && number.MatchString(form.Example)
 	})
 }
+
+func (f *Field) hasValue(s string) bool { return f.values[s] > 0 }
 
 func isDate(s string) bool { return mask.FormOf(s).Name == mask.FormDate }
 
@@ -158,8 +163,10 @@ func (f *Field) FormAdvice() string {
 		return "no mask keeps it and also keeps all keys distinct"
 	case forms[0].Name == formEpoch:
 		return "the mask date with unit: " + f.Unit() + " keeps it"
+	case f.envelope == typeName:
+		return "deserializers need it unmasked"
 	case forms[0].Name == formConstants, forms[0].Name == formSmall:
-		return "the mask constant with one of its values keeps it"
+		return "the mask constant keeps it, with a value that its readers accept and that names no person"
 	case f.inDateList():
 		return "the mask form on " + strings.TrimSuffix(f.Path, Every) + " keeps it"
 	}

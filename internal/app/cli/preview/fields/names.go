@@ -49,7 +49,7 @@ var (
 	traits    = set(`gender sex race ethnicity religion nationality citizenship marital disability blood orientation salutation`)
 	// identifying words are in the names of fields whose every value may single out a person or be a secret, however often it repeats.
 	identifying = set(`name login username nick nickname surname alias handle initial given family street line password pwd passwd secret token key
-		credential signature authorization cookie pin otp id uuid number no num plate vin iban passport zip postal postcode zipcode`)
+		credential signature authorization cookie pin otp id uuid number no num nr ref reference fk plate vin iban passport zip postal postcode zipcode`)
 	// roles name a person if their value is text.
 	roles = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by
 		account viewer reader follower friend voter participant attendee reviewer actor operator agent player client partner guest driver creator

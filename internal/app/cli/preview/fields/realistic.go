@@ -176,7 +176,9 @@ func (f *Field) keepForm(kind mask.Kind) {
 // and may accept its absence.
 func (f *Field) hideDoubtful() {
 	switch {
-	case f.Shape == mask.Number && f.With == mask.Hash:
+	case f.Shape&mask.Number != 0 && f.Shape != mask.Number: // as in the list [8,1,"+01:00"]
+		f.With = mask.Remove
+	case f.Shape == mask.Number && f.With == mask.Hash && !f.identifies(): // a constant in place of an id would join the wrong record
 		f.With, f.Constant = mask.Constant, "1"
 	case f.With == mask.Hash && (f.mayBeEnum() || len(f.Forms()) == 0 && f.most(unknownDigits.MatchString)):
 		f.With = mask.Remove
