@@ -88,11 +88,11 @@ func TestRulesSuggest_KeepsForms(t *testing.T) {
 			[]string{"value.seatRow string form", "value.uhr[*] integer|string remove", "value.office string form", "value.moneda string remove"}, []string{`"uhr":[]`},
 		},
 		"a name in capitals inside another field": {
-			dozen("", either(`"lastName":"Secretx","heir":"JOHN_SECRETX"`, `"lastName":"Secrety","heir":"MARY_SECRETY"`)), []string{"value.heir string holds value.lastName hash"}, []string{"!SECRET"},
+			dozen("", either(`"lastName":"Secretx","heir":"JOHN_SECRETX"`, `"lastName":"Secretq","heir":"MARY_SECRETQ"`)), []string{"value.heir string holds value.lastName hash"}, []string{"!SECRET"},
 		},
 		"a short":                    {dozen("", `{"cvv":513}`), nil, []string{`"cvv":1}`}},
 		"a reference to another row": {dozen("", `{"custRef":7}|{"custRef":8}`), []string{"value.custRef integer hash"}, nil},
-		"contacts in capitals":       {dozen("", either(`"emergencyContact":"SECRETX"`, `"emergencyContact":"SECRETY"`)), []string{"!with: constant", "!SECRET"}, nil},
+		"contacts in capitals":       {dozen("", either(`"emergencyContact":"SECRETX"`, `"emergencyContact":"SECRETQ"`)), []string{"!with: constant", "!SECRET"}, nil},
 		"one constant for everyone":  {dozen("", either(`"diagnosis":"SECRETX"`, `"diagnosis":"SECRETX"`)), []string{"value.diagnosis string name remove", "!SECRET"}, nil},
 		"names of subclasses": {
 			dozen("", `{"contact":{"@type":"App$Mail"},"pet":{"@type":"Dog"}}|{"contact":{"@type":"App$Call"},"pet":{"@type":"Cat"}}`), nil, []string{"App$Mail", "App$Call", "Dog", "Cat"},
@@ -157,7 +157,7 @@ func TestRulesTest_NamesEachChangedForm(t *testing.T) {
 	p := newProduction(t)
 	const members = `"born":[1950,1,1],"since":"2002","day":"24.12.1971","site":"https://secret.test/","dob":631152000123,"floor":3,"n":123456,"home":{"a":1},` +
 		`"left":[1999,1,1],"iso":"1950-01-01","id":7,"nick":"secret#","gender":`
-	p.topic("t", "delete", dozen("", either(members+`"SECRETX"`, members+`"SECRETY"`), "ip", "192.0.2.77", "__TypeId__", "shop.Customer")...)
+	p.topic("t", "delete", dozen("", either(members+`"SECRETX"`, members+`"SECRETQ"`), "ip", "192.0.2.77", "__TypeId__", "shop.Customer")...)
 	rule := `rules: [{topics: [t], format: json, mask: [{field: value.n, with: constant, value: x}, {field: value.home, with: constant, value: x}, ` +
 		`{field: "value.left[*]", with: remove}, {field: headers.ip, with: hash}, {field: headers.__TypeId__, with: hash}`
 	for field := range strings.FieldsSeq("email born since day site dob floor iso id nick gender") {
