@@ -59,10 +59,13 @@ func (c *Cluster) endSilent(ctx context.Context, cancel context.CancelCauseFunc,
 	}
 }
 
+// closingTime lets the client discard a broken connection. It reports the error first, so a request that follows at once may get the same one.
+const closingTime = 20 * time.Millisecond
+
 // twice runs a read-only request, and repeats it once after a retriable error: brokers close idle connections.
 func twice[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 	t, err := ask()
-	if action, _ := Classify(err); ctx.Err() == nil && (action == Refresh || action == Retry) {
+	if action, _ := Classify(err); (action == Refresh || action == Retry) && pause.For(ctx, closingTime) {
 		t, err = ask()
 	}
 	if err != nil {
