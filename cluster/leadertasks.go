@@ -112,8 +112,8 @@ func (n *Node) leadWhenElected(ctx context.Context) error {
 // leadOnce runs the leader tasks until leadership changes, they are suspended, one fails or ctx ends. It returns after all
 // tasks have, and after a suspension is over.
 func (n *Node) leadOnce(ctx context.Context) {
-	n.reports.reset(n.raft.CurrentTerm(), time.Now())
 	previous := n.takePreviousLeader()
+	n.reports.reset(n.raft.CurrentTerm(), time.Now(), previous)
 	if err := n.await(n.raft.Barrier(raftTimeout)); err != nil {
 		n.log.Debug("cannot start as leader yet", "error", err)
 		pause.For(ctx, n.o.Timing.Look)

@@ -20,8 +20,10 @@ type MemberStatus struct {
 	Leader bool
 	Voter  bool
 	// Heard is the age of the member's last report. It is negative if there is none, or if this node is not the leader.
-	Heard          time.Duration
-	Alive          bool
+	Heard time.Duration
+	Alive bool
+	// Unknown says that the member may be alive all the same: this node does not lead, or has been elected too recently to tell.
+	Unknown        bool
 	Lanes          int
 	BytesPerSecond float64
 	Conflict       []string // the keys in which the member's file differs from the active configuration
@@ -31,25 +33,42 @@ type MemberStatus struct {
 func (n *Node) Status(now time.Time) []MemberStatus {
 	v, _ := n.fsm.View()
 	leads := n.checkLeader() == nil
-	reports := n.reports.latest()
 	lanes := v.laneCounts()
 	voters := n.voters()
+	leader := n.Leader().ID
+	var reports map[string]receivedReport
+	var previous leaderContact
+	var ledFor time.Duration
+	if leads {
+		leader = n.ID() // watchLeader may not have noticed the election yet
+		reports, previous, ledFor = n.reports.ofTerm(n.raft.CurrentTerm(), now)
+	}
 	var out []MemberStatus
 	for _, id := range v.sortedMembers() {
 		m := v.Members[id]
-		s := MemberStatus{Member: m, Leader: id == n.Leader().ID, Voter: slices.Contains(voters, id), Heard: -1, Lanes: lanes[id], Conflict: v.Conflict(m)}
-		if h, ok := reports[id]; ok && leads {
+		s := MemberStatus{Member: m, Leader: id == leader, Voter: slices.Contains(voters, id), Heard: -1, Lanes: lanes[id], Conflict: v.Conflict(m)}
+		switch h, reported := reports[id]; {
+		case !leads:
+			s.Unknown = true
+		case reported:
 			s.Heard = now.Sub(h.at)
 			s.Alive = s.Heard <= n.o.Timing.Lease
 			for _, r := range h.Rates {
 				s.BytesPerSecond += r.BytesPerSecond
 			}
+		case s.Leader:
+			s.Alive = true
+		case id == previous.id:
+			s.Heard = now.Sub(previous.at)
+			s.Unknown = s.Heard <= n.o.Timing.Lease
+		default:
+			s.Unknown = ledFor <= n.o.Timing.Lease
 		}
 		out = append(out, s)
 	}
 	for _, id := range voters { // a peer that has never started is in Raft's configuration only
 		if _, joined := v.Members[id]; !joined {
-			out = append(out, MemberStatus{Member: Member{ID: id, Raft: n.o.Peers[id]}, Leader: id == n.Leader().ID, Voter: true, Heard: -1})
+			out = append(out, MemberStatus{Member: Member{ID: id, Raft: n.o.Peers[id]}, Leader: id == leader, Voter: true, Heard: -1, Unknown: !leads})
 		}
 	}
 	slices.SortFunc(out, func(a, b MemberStatus) int { return cmp.Compare(a.ID, b.ID) })
@@ -68,12 +87,12 @@ func (v *View) laneCounts() map[string]int {
 	return out
 }
 
-// Unassigned counts the offered lanes without a live owner. A follower assumes that all members are alive.
+// Unassigned counts the offered lanes that have no owner, or one that is known to be silent.
 func (n *Node) Unassigned(now time.Time) (lanes int) {
 	v, _ := n.fsm.View()
 	alive := make(map[string]bool)
 	for _, s := range n.Status(now) {
-		alive[s.ID] = s.Alive || n.checkLeader() != nil
+		alive[s.ID] = s.Alive || s.Unknown
 	}
 	for _, t := range v.Topics {
 		for _, l := range t.Lanes {
@@ -168,7 +187,8 @@ func (n *Node) removeAsLeader(ctx context.Context, id string) error {
 // respondsAfterElection reports whether a member responds during the first lease of this node's leadership, when a live
 // member may not have reported yet. Later it is false, and the reports alone decide.
 func (n *Node) respondsAfterElection(ctx context.Context, id string) bool {
-	remaining := n.o.Timing.Lease - n.reports.age(n.raft.CurrentTerm(), time.Now())
+	_, _, ledFor := n.reports.ofTerm(n.raft.CurrentTerm(), time.Now())
+	remaining := n.o.Timing.Lease - ledFor
 	if remaining <= 0 {
 		return false
 	}

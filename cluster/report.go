@@ -97,6 +97,7 @@ type reportTable struct {
 	byMember map[string]receivedReport
 	term     uint64 // the Raft term at the last reset
 	resetAt  time.Time
+	previous leaderContact // at the last reset
 	changed  chan struct{} // wakes the planner when a report has ready or released lanes
 }
 
@@ -126,20 +127,21 @@ func (r *reportTable) latest() map[string]receivedReport {
 }
 
 // reset drops the reports of this node's earlier leadership.
-func (r *reportTable) reset(term uint64, now time.Time) {
+func (r *reportTable) reset(term uint64, now time.Time, previous leaderContact) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	clear(r.byMember)
 	r.term = term
 	r.resetAt = now
+	r.previous = previous
 }
 
-// age returns for how long the table has collected reports in a Raft term.
-func (r *reportTable) age(term uint64, now time.Time) time.Duration {
+// ofTerm returns the reports of a Raft term, the last contact with the leader before it, and for how long reports were collected.
+func (r *reportTable) ofTerm(term uint64, now time.Time) (map[string]receivedReport, leaderContact, time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.term != term {
-		return 0
+		return nil, leaderContact{}, 0
 	}
-	return now.Sub(r.resetAt)
+	return maps.Clone(r.byMember), r.previous, now.Sub(r.resetAt)
 }

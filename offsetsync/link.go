@@ -34,9 +34,14 @@ type Beat struct {
 	Node  string    `json:"node"`
 	Seq   uint64    `json:"seq"` // grows with each beat of the node's process
 	At    time.Time `json:"at"`  // by the node's clock; for display only
+	// Idle says that the node copies nothing, although the link may have lanes.
+	Idle bool `json:"idle,omitempty"`
 	// Seen is when this process read the beat, by its own clock. Liveness checks use Seen, because machines' clocks differ.
 	Seen time.Time `json:"-"`
 }
+
+// follows reports whether b was read after o. Beats that were read together are ordered by their own times.
+func (b Beat) follows(o Beat) bool { return cmp.Or(b.Seen.Compare(o.Seen), b.At.Compare(o.At)) > 0 }
 
 // Seal records that a lane's older terms are fenced, or are about to be, by a transaction marker of Term.
 type Seal struct {
@@ -140,6 +145,7 @@ func (c *claims) newest() (Claim, bool) {
 type linkState struct {
 	claims claims
 	beats  map[string]Beat // by key
+	busy   map[string]Beat // by key: the last beat that was not Idle
 	terms  map[string]model.Term
 	stops  map[string]Stop
 	pauses map[string]model.Pause
@@ -149,7 +155,7 @@ type linkState struct {
 func newLinkState() linkState {
 	return linkState{
 		claims: claims{released: map[string]bool{}},
-		beats:  map[string]Beat{}, terms: map[string]model.Term{}, stops: map[string]Stop{}, pauses: map[string]model.Pause{}, lifted: map[string]bool{},
+		beats:  map[string]Beat{}, busy: map[string]Beat{}, terms: map[string]model.Term{}, stops: map[string]Stop{}, pauses: map[string]model.Pause{}, lifted: map[string]bool{},
 	}
 }
 
@@ -166,9 +172,16 @@ func (s *linkState) apply(key string, parts []string, value []byte, now time.Tim
 		set := func() error {
 			v.Beat.Seen = now
 			s.beats[key] = v.Beat
+			if !v.Idle {
+				s.busy[key] = v.Beat
+			}
 			return nil
 		}
-		return true, applyValue(key, value, &v, set, func() { delete(s.beats, key) })
+		remove := func() {
+			delete(s.beats, key)
+			delete(s.busy, key)
+		}
+		return true, applyValue(key, value, &v, set, remove)
 	case parts[0] == kindTerm && len(parts) == 3:
 		var v termValue
 		return true, applyValue(key, value, &v, func() error { s.terms[key] = v.Term; return nil }, func() { delete(s.terms, key) })
@@ -214,7 +227,7 @@ func (s *linkState) lastBeat() (Beat, bool) {
 	var last Beat
 	found := false
 	for _, b := range s.beats {
-		if !ok || b.Claim != claim.ID || found && !b.Seen.After(last.Seen) {
+		if !ok || b.Claim != claim.ID || found && !b.follows(last) {
 			continue
 		}
 		last, found = b, true

@@ -356,6 +356,19 @@ func (v *View) LastBeat() (Beat, bool) {
 	return v.state.lastBeat()
 }
 
+// LastCopying returns the most recently read heartbeat that was not idle, under any claim. It ignores the process except, and
+// returns the zero value if there is none.
+func (v *View) LastCopying(except string) (last Beat) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for _, b := range v.state.busy {
+		if b.Node != except && b.follows(last) {
+			last = b
+		}
+	}
+	return last
+}
+
 // Stops returns the link's stops, the newest last.
 func (v *View) Stops() []Stop {
 	v.mu.RLock()

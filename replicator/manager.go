@@ -56,6 +56,11 @@ type Options struct {
 	// Cuts holds back transactional batches: see held.go. Optional.
 	Cuts Cuts
 
+	// MayClaim reports whether this process could copy the link now. Until then it leaves the link to other instances. Optional.
+	MayClaim func() bool
+	// Idle reports whether this process copies nothing although the link may have lanes, for its heartbeats. Optional.
+	Idle func() bool
+
 	Adopting Adopting
 
 	TakeOver bool // claim the link at once, even from an owner that is alive

@@ -1,6 +1,7 @@
 package replicator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,6 +21,7 @@ const (
 	heartbeatEvery   = 3 * time.Second
 	heartbeatTimeout = 30 * time.Second
 	statePollEvery   = 100 * time.Millisecond
+	mayClaimEvery    = 250 * time.Millisecond
 )
 
 // OwnedError says that the link may not be run here, and why.
@@ -67,16 +69,25 @@ func (ow *ownership) own(ctx context.Context) error {
 		}
 		if won {
 			ow.standby.Store(nil)
-			if r := ow.source.replacement(); r != nil {
-				ow.source.showStoppedLanes()
-			}
+			ow.checkSource(ctx)
 			close(ow.owned)
 			return nil
 		}
 	}
 }
 
-// tryOwn claims the link if its owner is gone. It returns false if the claim has changed meanwhile, and must be read again.
+// checkSource stops the link if its source is not the claim's. It reads the cluster's id again, since the wait for the claim may
+// have taken months. A source that does not respond is checked later, as under any running link.
+func (ow *ownership) checkSource(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, restoreCheckTimeout)
+	defer cancel()
+	_ = ow.source.compareID(ctx)
+	if ow.source.replacement() != nil {
+		ow.source.showStoppedLanes()
+	}
+}
+
+// tryOwn claims the link if its owner is gone. It returns false if the claim must be read again.
 func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, error) {
 	if err := ow.view.Barrier(ctx); err != nil {
 		return false, err
@@ -85,30 +96,28 @@ func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, e
 		return false, err
 	}
 	held, found := ow.view.Claim()
-	other := found && otherSource(held, ours.SourceCluster)
-	if other {
-		// The claim keeps naming the old source cluster until an operator accepts the new one.
-		ow.source.stopForOtherCluster(otherSourceText(ow.src.Name(), held, ours.SourceCluster))
-		ours.SourceCluster = held.SourceCluster
-	}
 	if found && !held.Released {
 		switch {
 		case held.Owner == ow.opt.Owner:
 			return true, nil
-		case ow.opt.TakeOver && ow.opt.Source.IsArchive(): // a restore that is run again
-		case ow.opt.TakeOver:
-			ow.log.Warn("taking the link over without waiting for its owner's heartbeats to stop", "owner", held.Owner)
-		default:
+		case !ow.opt.TakeOver:
 			if gone, err := ow.awaitOwnerGone(ctx, held); err != nil || !gone {
 				return false, err
 			}
-			if err := ow.stopError(); err != nil { // a failover may have stopped the link during the wait
-				return false, err
-			}
+			return ow.claim(ctx, held, ours)
+		case ow.mayClaim() && !ow.opt.Source.IsArchive(): // with an archive, it is a restore that is run again
+			ow.log.Warn("taking the link over without waiting for its owner's heartbeats to stop", "owner", held.Owner)
 		}
+	}
+	if !ow.mayClaim() {
+		ow.standby.Store(nil)
+		ow.pause(ctx, mayClaimEvery)
+		return false, ctx.Err()
 	}
 	return ow.claim(ctx, held, ours)
 }
+
+func (ow *ownership) mayClaim() bool { return ow.opt.MayClaim == nil || ow.opt.MayClaim() }
 
 // claim writes the successor of a claim. Of several successors the first in the log is valid.
 func (ow *ownership) claim(ctx context.Context, held, ours offsetsync.Claim) (bool, error) {
@@ -116,6 +125,7 @@ func (ow *ownership) claim(ctx context.Context, held, ours offsetsync.Claim) (bo
 	ours.Prev = held.ID
 	ours.At = ow.now()
 	ours.AcceptedTerm = held.AcceptedTerm
+	ours.SourceCluster = cmp.Or(held.SourceCluster, ours.SourceCluster) // until an operator accepts another source
 	if err := ow.store.PutClaim(ctx, ours); err != nil {
 		return false, fmt.Errorf("claim link: %w", err)
 	}
@@ -134,7 +144,7 @@ func (ow *ownership) claim(ctx context.Context, held, ours offsetsync.Claim) (bo
 }
 
 // awaitOwnerGone watches the heartbeats of a claim's owner. It returns true after heartbeatTimeout without one, and false if
-// the claim is replaced or released. On a heartbeat it returns an OwnedError, or keeps waiting with Options.Wait.
+// the claim is replaced or released, or the link is stopped. On a heartbeat it returns an OwnedError, or keeps waiting with Options.Wait.
 func (ow *ownership) awaitOwnerGone(ctx context.Context, held offsetsync.Claim) (gone bool, err error) {
 	ow.log.Info("another instance owns the link; checking whether it is alive", "owner", held.Owner, "seconds", heartbeatTimeout.Seconds())
 	if ow.opt.Wait {
@@ -143,20 +153,21 @@ func (ow *ownership) awaitOwnerGone(ctx context.Context, held offsetsync.Claim) 
 	lastBeat, _ := ow.view.LastBeat()
 	alive := false
 	for since := ow.now(); ; {
-		if ow.now().Sub(since) >= heartbeatTimeout {
+		expired := ow.now().Sub(since) >= heartbeatTimeout && ow.mayClaim()
+		if expired {
 			// This process may lag in reading the state topic, so read it to its end before deciding.
 			if err := ow.view.Barrier(ctx); err != nil {
 				return false, err
 			}
 		}
-		if c, _ := ow.view.Claim(); c.ID != held.ID || c.Released {
+		if c, _ := ow.view.Claim(); c.ID != held.ID || c.Released || ow.stopError() != nil {
 			return false, nil
 		}
 		beat, ok := ow.view.LastBeat()
 		switch {
 		case ok && !beat.Seen.Equal(lastBeat.Seen) && !ow.opt.Wait:
-			return false, &OwnedError{Link: ow.opt.Link, Owner: beat.Owner, Why: "its owner is alive; stop that instance first, or stand by " +
-				"until it is gone (run --wait), or take the link away from it (run --take-over)"}
+			return false, &OwnedError{Link: ow.opt.Link, Owner: beat.Owner, Why: "its owner is alive (last seen at " + beat.At.UTC().Format(time.RFC3339) +
+				"); stop that instance first, or stand by until it is gone (run --wait), or take the link away from it (run --take-over)"}
 		case ok && !beat.Seen.Equal(lastBeat.Seen):
 			lastBeat = beat
 			since = ow.now()
@@ -164,7 +175,7 @@ func (ow *ownership) awaitOwnerGone(ctx context.Context, held offsetsync.Claim) 
 				alive = true
 				ow.log.Info("the owner is alive; standing by until it is gone", "owner", held.Owner)
 			}
-		case ow.now().Sub(since) >= heartbeatTimeout:
+		case expired:
 			ow.log.Warn("the owner sends no heartbeats; taking the link over", "owner", held.Owner)
 			return true, nil
 		}
@@ -202,6 +213,7 @@ func (ow *ownership) sendHeartbeats(ctx context.Context) {
 	for n := uint64(1); ; n++ {
 		claim, _ := ow.view.Claim()
 		b := offsetsync.Beat{Claim: claim.ID, Owner: ow.opt.Owner, Node: ow.opt.Process, Seq: n, At: ow.now()}
+		b.Idle = ow.opt.Idle != nil && ow.opt.Idle()
 		err := ow.store.PutBeat(ctx, b)
 		switch report, recovered := failure.Observe(ow.now(), err); {
 		case ctx.Err() != nil:

@@ -120,15 +120,21 @@ func (sg *sourceGuard) stopIfReplaced(l *lane) bool {
 // LookAtSource compares the source's cluster id with the one that the link copied from, and stops the link if they differ. It
 // reports whether the link is stopped for a replaced source.
 func (m *Manager) LookAtSource(ctx context.Context) (bool, error) {
-	id, err := m.src.ID(ctx)
+	if err := m.source.compareID(ctx); err != nil {
+		return false, err
+	}
+	return m.source.replacement() != nil, nil
+}
+
+func (sg *sourceGuard) compareID(ctx context.Context) error {
+	id, err := sg.src.ID(ctx)
 	if err != nil {
-		return false, fmt.Errorf("reach cluster %s: %w", m.src.Name(), err)
+		return fmt.Errorf("reach cluster %s: %w", sg.src.Name(), err)
 	}
-	if c, ok := m.view.Claim(); ok && otherSource(c, id) {
-		m.source.stopForOtherCluster(otherSourceText(m.src.Name(), c, id))
+	if c, ok := sg.view.Claim(); ok && otherSource(c, id) {
+		sg.stopForOtherCluster(otherSourceText(sg.src.Name(), c, id))
 	}
-	r := m.source.replacement()
-	return r != nil, nil
+	return nil
 }
 
 func otherSource(c offsetsync.Claim, id string) bool {

@@ -40,6 +40,7 @@ var (
 	CmdRunAdopt        = usage("run --adopt")
 	CmdTakeOver        = usage("run --take-over")
 	CmdStatus          = usage("status")
+	CmdMembers         = usage("cluster members")
 	CmdValidate        = usage("validate")
 	CmdGaps            = usage("gaps LINK")
 	CmdRefresh         = usage("links refresh LINK")

@@ -37,11 +37,12 @@ func clusterTroubles(out io.Writer, c *api.Cluster) {
 	for _, w := range c.Warnings {
 		ui.Printf(out, "\nwarning: %s\n", w)
 	}
-	if c.Leader == "" {
+	alive := xslices.Count(c.Members, func(m api.ClusterMember) bool { return m.State != api.MemberSilent && m.State != api.MemberUnknown })
+	if c.Leader == "" || alive == 0 { // only a leader knows who is alive
 		ui.Printf(out, "\nno leader: lanes continue on their nodes but cannot move; this is the view of node %s\n", c.Node)
+		ui.Printf(out, "  what to do: start a majority of cluster.peers; if they are lost, see lockstep runbook nodes\n")
 		return
 	}
-	alive := xslices.Count(c.Members, func(m api.ClusterMember) bool { return m.State != api.MemberSilent })
 	ui.Printf(out, "\n%d of %s alive, %s leads", alive, phrase.GroupedCount(len(c.Members), "node"), c.Leader)
 	if c.Unassigned > 0 {
 		ui.Printf(out, "; %s without a node", phrase.GroupedCount(c.Unassigned, "lane"))
@@ -55,6 +56,10 @@ func clusterTroubles(out io.Writer, c *api.Cluster) {
 		case len(m.Conflict) > 0:
 			ui.Printf(out, "  node %s: config_conflict in %s\n", m.ID, strings.Join(m.Conflict, ", "))
 			ui.Printf(out, "  what to do: give all nodes the same file; the older one stays active until then\n")
+		case m.State == api.MemberSilent && m.HeardSeconds != nil:
+			ui.Printf(out, "  node %s: silent, last seen %s ago\n", m.ID, ui.Seconds(m.HeardSeconds))
+		case m.State == api.MemberSilent, m.State == api.MemberUnknown:
+			ui.Printf(out, "  node %s: %s, not seen since %s became the leader\n", m.ID, m.State, c.Leader)
 		case m.State != api.MemberAlive:
 			ui.Printf(out, "  node %s: %s\n", m.ID, m.State)
 		}

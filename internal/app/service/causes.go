@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"time"
 
 	"lockstep/api"
 	"lockstep/failover"
@@ -59,7 +60,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	f.Err = cmp.Or(f.Err, l.startCheck.waits.Load())
 	f.Findings = append(slices.Clip(f.Findings), latecommit.Findings(r.cfg, l.lossWatch.lateCommits.Load())...)
 	f.Findings = append(f.Findings, r.unarchived()...)
-	f.Run = l.state().Open
+	f.Run, f.Uncopied = l.state().Open, r.uncopied(time.Now())
 	f.Tail = standby.Tail(l.Standby(r.cfg), shown.Reason == api.SplitBrain)
 	if r.failed() { // what it last saw of the clusters may be long out of date
 		return diagnosis.Diagnose(f)

@@ -32,6 +32,9 @@ type link struct {
 	how      Mode        // when the link was constructed
 	followed atomic.Bool // View has been started for copying, or to watch the old source
 
+	owner, process string            // as in the link's claim and heartbeats; owner is "" until a node has found its cluster
+	watchedSince   latest[time.Time] // since when this process could have seen another one copy the link
+
 	// These run on every node.
 	startCheck      *startCheck
 	stateWatch      *stateWatch
@@ -62,7 +65,8 @@ type link struct {
 // newLink constructs a link. It sends no requests.
 func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, err error) {
 	l := &link{linkEnv: linkEnv{cfg: cfg, log: n.log.With("link", cfg.Name), clusters: all.Clusters, node: n.cfg.Node.ID},
-		clients: n.clients, how: how}
+		clients: n.clients, how: how, owner: n.owner(), process: n.process}
+	l.watchedSince.Store(time.Now())
 	defer func() {
 		if err != nil {
 			l.close()
@@ -85,11 +89,12 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 	l.cutter = newCutter(&l.linkEnv, how.Once)
 	l.readers = readers.NewWatcher(cfg, l.src, l.Dst, l.log)
 	l.manager, err = replicator.New(replicator.Options{
-		Link: cfg.Name, Source: l.src, Target: l.Dst, Log: l.StateLog, View: l.View, Slices: l.Slices, Owner: n.owner(), Process: n.process,
+		Link: cfg.Name, Source: l.src, Target: l.Dst, Log: l.StateLog, View: l.View, Slices: l.Slices, Owner: l.owner, Process: n.process,
 		Budget: n.budget, Metrics: n.metrics, ReadUncommitted: cfg.Isolation == "read_uncommitted", PreserveOffsets: cfg.PreservesOffsets(),
 		Limits: l.limits, Remake: l.remake, Refusal: l.refusal, Differs: l.Verified.Differs, Foreign: l.Verified.StoreForeign, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
 		SyncConfigs: func(ctx context.Context, topic string) error { return l.placement.SyncConfigs(ctx, topic) },
-		Adopting:    l.adopting(), TakeOver: how.TakeOver, Wait: how.Wait, Shared: n.member != nil, Staging: cfg.Staging(), MergeLimit: l.readers.Limit,
+		Adopting:    l.adopting(), TakeOver: how.TakeOver, Wait: how.Wait || n.member != nil, Shared: n.member != nil, Staging: cfg.Staging(), MergeLimit: l.readers.Limit,
+		MayClaim: func() bool { return l.joined() == nil }, Idle: l.idle,
 		Cuts: l.cutter.followed, Save: rebuildExport{&l.linkEnv, n.cfg.Node.DataDir, func() *rules.Set { return n.links.rulesOf(cfg.Name) }}.save,
 	})
 	if err != nil {
@@ -228,7 +233,6 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 	}
 	l.logPeriod()
 	_, claimed := l.View.Claim()
-	l.placement.Begin(l.dstID, claimed)
 	if err := l.withhold(until); err != nil {
 		if until.Err() != nil {
 			return nil
@@ -253,6 +257,8 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 		case <-until.Done():
 			return nil
 		}
+		claim, _ := l.View.Claim()
+		l.placement.Begin(l.dstID, claimed || claim.Prev != "") // another instance may have been first
 		if once {
 			defer stop()
 			return l.runOnce(until)

@@ -23,20 +23,28 @@ func restartReason(err error) string {
 	return ""
 }
 
+// restartReason says why a link that has ended starts again without an operator; "" if it does not.
+func (r *running) restartReason() string {
+	if r.regained.Load() {
+		return "another node of this cluster has claimed it"
+	}
+	return restartReason(r.err)
+}
+
 // revive restarts the links that have a restartReason.
 func (s *links) revive(ctx, hard context.Context, how Mode) {
 	cfgs, list := s.config(), s.now()
 	for i, r := range list {
 		cfg, configured := cfgs.Link(r.cfg.Name)
-		if how.Once || !r.over() || restartReason(r.err) == "" || !configured {
+		if how.Once || !r.over() || r.restartReason() == "" || !configured {
 			continue
 		}
-		r.stop()
+		end([]*running{r})
 		r.link.close()
 		list[i] = s.remake(cfg, cfgs, how)
 		s.set(slices.Clone(list))
 		if list[i].link != nil {
-			s.n.log.Info("link starts again", "link", cfg.Name, "why", restartReason(r.err))
+			s.n.log.Info("link starts again", "link", cfg.Name, "why", r.restartReason())
 			s.begin(ctx, hard, false, list[i])
 		}
 	}

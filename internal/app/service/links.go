@@ -36,16 +36,18 @@ type running struct {
 	noted bool        // its exit has been reported; used by links.run only
 
 	failedOver atomic.Pointer[failedOver] // set once the target has taken over
+	regained   atomic.Bool                // the link ended for another owner, and now belongs to this node's cluster
 	assessed   cachedAssessment           // guarded by overviews.mu
 
 	source, target clusterProbe
 	all            *links
 	traffic        traffic // guarded by overviews.mu
 
-	stop context.CancelFunc
-	done chan struct{} // closed when the link has ended, after the fields below are set
-	err  error
-	at   time.Time
+	stop  context.CancelFunc
+	tasks sync.WaitGroup // the goroutine of begin, which may outlast done
+	done  chan struct{}  // closed when the link has ended, after the fields below are set
+	err   error
+	at    time.Time
 }
 
 // renewal passes a reloaded configuration to links.run.
@@ -95,6 +97,7 @@ func (s *links) ownStatus() []replicator.LinkStatus {
 		if r.link != nil && (r.link.placement.Shared() || r.failedOver.Load() != nil) {
 			st.Lanes = slices.DeleteFunc(st.Lanes, func(l model.LaneStatus) bool { return l.State == model.StateClosed })
 		}
+		st.Reason = r.heldReason(st.Reason)
 		out = append(out, st)
 	}
 	return out
@@ -188,7 +191,7 @@ func (s *links) run(ctx, hard context.Context, how Mode) error {
 // begin runs a link in a new goroutine.
 func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 	ctx, r.stop = context.WithCancel(ctx)
-	go func() {
+	r.tasks.Go(func() {
 		stopProbes := func() {}
 		if !once {
 			stopProbes = r.probeClusters(ctx)
@@ -205,7 +208,11 @@ func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 		stopProbes()
 		r.close(err)
 		pause.Wake(s.ended)
-	}()
+		if !once && r.superseded() && r.link.watchOwner(ctx) {
+			r.regained.Store(true)
+			pause.Wake(s.ended)
+		}
+	})
 }
 
 func (r *running) close(err error) {
@@ -221,7 +228,7 @@ func (s *links) judge(ctx context.Context, once bool) (over bool, err error) {
 	over = true
 	var all []error
 	for _, r := range s.now() {
-		if !r.over() || !once && restartReason(r.err) != "" { // it may have ended since revive looked
+		if !r.over() || !once && r.restartReason() != "" { // it may have ended since revive looked
 			over = false
 			continue
 		}
@@ -258,9 +265,16 @@ func end(rs []*running) {
 		}
 	}
 	for _, r := range rs {
-		if r.stop != nil {
-			<-r.done
-		}
+		r.tasks.Wait()
+	}
+}
+
+// clear releases the links' clients and empties the list. No link may be running.
+func (s *links) clear() {
+	list := s.now()
+	s.set(nil)
+	for _, r := range list {
+		r.link.close()
 	}
 }
 

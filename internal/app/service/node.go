@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,6 +26,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/internal/schemas"
 	"lockstep/replicator"
@@ -306,7 +308,7 @@ func (n *Node) onLeader(task func(context.Context)) func(context.Context) {
 // over before it returns.
 func (n *Node) workTogether(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
 	m := n.member
-	id, err := m.Identity(ctx)
+	id, err := n.awaitCluster(ctx, hard, how)
 	if err != nil {
 		if ctx.Err() != nil {
 			err = nil // stopped before it found the others
@@ -319,4 +321,23 @@ func (n *Node) workTogether(ctx, hard context.Context, asked <-chan os.Signal, h
 		return errors.Join(err, m.End(hard, true))
 	}
 	return m.Run(ctx, hard, n.links.names, n.links.config, func(ctx context.Context) error { return n.work(ctx, hard, asked, how) })
+}
+
+// clusterWait is how long a node may look for its cluster before its status shows the links. Most nodes find it sooner.
+const clusterWait = 5 * time.Second
+
+// awaitCluster returns the id of the node's cluster. Meanwhile it runs links that cannot be claimed, so that status and metrics show
+// whether another process copies them.
+func (n *Node) awaitCluster(ctx, hard context.Context, how Mode) (string, error) {
+	defer parallel.Start(ctx, func(ctx context.Context) {
+		if !pause.For(ctx, clusterWait) {
+			return
+		}
+		defer n.links.clear()
+		if n.links.make(n.cfg, n.rules, how) == nil { // an error recurs once there is a cluster
+			_ = n.links.run(ctx, hard, how)
+			<-ctx.Done()
+		}
+	})()
+	return n.member.Identity(ctx)
 }

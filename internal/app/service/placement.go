@@ -23,6 +23,8 @@ type placement interface {
 	// Shared reports whether other nodes copy lanes of the link, and Leads whether this node runs those tasks now.
 	Shared() bool
 	Leads() bool
+	// Joined returns why this node cannot be assigned lanes, such as a lost quorum, or nil.
+	Joined() error
 
 	// Offer starts lanes, Gone stops lanes whose topic was deleted, and Leave closes the lanes of topics that are no longer selected.
 	Offer(ctx context.Context, ready []topicsync.Ready) error
@@ -62,6 +64,7 @@ func (p *local) Begin(_ string, existed bool)                                   
 func (p *local) Run(ctx context.Context, lead func(context.Context) error) error { return lead(ctx) }
 func (p *local) Shared() bool                                                    { return false }
 func (p *local) Leads() bool                                                     { return true }
+func (p *local) Joined() error                                                   { return nil }
 func (p *local) Gone(_ context.Context, lanes []model.Lane, why model.Reason) {
 	p.Manager.Gone(lanes, why)
 }

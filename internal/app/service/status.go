@@ -161,6 +161,8 @@ func (r *running) ownStatus(buffer []model.LaneStatus) (s replicator.LinkStatus)
 		s.Reason, s.Detail, s.Since, s.Remedy = stopReason(r.err), r.err.Error(), r.at.UTC(), stoppedRemedy
 		if owned, ok := errors.AsType[*replicator.OwnedError](r.err); ok {
 			s.Owner, s.Remedy = owned.Owner, deposedRemedy
+		} else if r.link != nil && r.link.placement.Shared() {
+			s.Remedy = stoppedNodesRemedy
 		}
 		for i := range s.Lanes {
 			if l := &s.Lanes[i]; l.State != model.StateStopped && l.State != model.StateClosed {
@@ -172,12 +174,16 @@ func (r *running) ownStatus(buffer []model.LaneStatus) (s replicator.LinkStatus)
 			}
 		}
 	}
+	if s.Reason == model.ReasonSuperseded && r.link != nil {
+		r.link.describeOwner(&s)
+	}
 	return s
 }
 
 const (
-	stoppedRemedy = "fix the cause, then send the process SIGHUP or change its configuration file: the link starts again"
-	deposedRemedy = "none if that instance should own the link; to run the link here again, stop that instance, then send this process SIGHUP"
+	stoppedNodesRemedy = "fix the cause, then send each node SIGHUP or change their configuration files: the link starts again"
+	stoppedRemedy      = "fix the cause, then send the process SIGHUP or change its configuration file: the link starts again"
+	deposedRemedy      = "none if that instance should own the link; to run the link here again, stop that instance, then send this process SIGHUP"
 )
 
 // failed reports whether the link has ended with an error.

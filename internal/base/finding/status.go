@@ -5,6 +5,8 @@ var (
 	SourceLogin = Status.add(Kind{Name: "source_login", Level: unsafe, Runbook: "platforms",
 		Meaning: "The TLS handshake or the login fails. That is no reason to fail over, although it raises the same alert as an outage."}, "target_login")
 	NotStarted = Status.add(Kind{Name: "not_started", Level: unsafe, Runbook: "lanes#stopped-links", Meaning: "The link cannot start."})
+	NotCopying = Status.add(Kind{Name: "not_copying", Level: unsafe, Runbook: "nodes#if-nothing-is-copied",
+		Meaning: "No process has copied the link, or some of its lanes, for 30 seconds."})
 	NoStandby  = Status.add(Kind{Name: "no_standby", Level: unsafe, Runbook: "source-down#fail-back", Meaning: "The link has failed over, and has not [failed back](failback.md) yet."})
 	SplitBrain = Status.add(Kind{Name: "split_brain", Level: unsafe, Runbook: "failover#afterwards",
 		Meaning: "A producer wrote to the old source [after the failover](failover.md#afterwards)."})

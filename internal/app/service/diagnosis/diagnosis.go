@@ -24,6 +24,8 @@ type Facts struct {
 	Source, Target *Outage
 	// Err has stopped the link, or keeps it from starting.
 	Err error
+	// Uncopied is nil unless the link should copy, and no process does.
+	Uncopied *Uncopied
 	// Run is a failover or failback that is not over.
 	Run *model.FailoverRun
 	// Tail is what failovers have left on the old source.
@@ -70,6 +72,7 @@ func Diagnose(f Facts) []model.Cause {
 		d.targetOutage()
 		d.unfinishedRun()
 		d.wholeLink()
+		d.uncopied()
 		d.targetBrokers()
 		d.waves()
 		d.lanes()

@@ -28,16 +28,19 @@ func (m *Member) Cluster(context.Context) (api.Cluster, error) {
 		c.Warnings = []string{config.UnsecuredWarning}
 	}
 	for _, s := range m.node.Status(now) {
-		c.Members = append(c.Members, apiMember(s, c.Leader))
+		c.Members = append(c.Members, apiMember(s))
+		if s.Leader {
+			c.Leader = s.ID
+		}
 	}
 	return c, nil
 }
 
-func apiMember(s cluster.MemberStatus, leader string) api.ClusterMember {
+func apiMember(s cluster.MemberStatus) api.ClusterMember {
 	out := api.ClusterMember{ID: s.ID, State: api.MemberAlive, Leader: s.Leader, Voter: s.Voter, Address: s.Raft, API: s.API, Version: s.Version,
 		Lanes: s.Lanes, Config: config.Fingerprint(s.File), Conflict: s.Conflict}
 	switch {
-	case leader == "":
+	case s.Unknown:
 		out.State = api.MemberUnknown
 	case !s.Alive:
 		out.State = api.MemberSilent

@@ -53,22 +53,19 @@ func TestAPIMember_State(t *testing.T) {
 	alive := func(m cluster.Member, conflict ...string) cluster.MemberStatus {
 		return cluster.MemberStatus{Member: m, Alive: true, Heard: time.Second, Conflict: conflict}
 	}
-	for want, c := range map[string]struct {
-		s      cluster.MemberStatus
-		leader string
-	}{
-		api.MemberAlive:    {alive(cluster.Member{}), "n1"},
-		api.MemberUnknown:  {alive(cluster.Member{}), ""},
-		api.MemberSilent:   {cluster.MemberStatus{Heard: -1}, "n1"},
-		api.MemberConflict: {alive(cluster.Member{Draining: true}, "a"), "n1"},
-		api.MemberLeaving:  {alive(cluster.Member{Leaving: true, Draining: true}), "n1"},
-		api.MemberDraining: {alive(cluster.Member{Draining: true}), "n1"},
+	for want, c := range map[string]cluster.MemberStatus{
+		api.MemberAlive:    alive(cluster.Member{}),
+		api.MemberUnknown:  {Heard: -1, Unknown: true},
+		api.MemberSilent:   {Heard: -1},
+		api.MemberConflict: alive(cluster.Member{Draining: true}, "a"),
+		api.MemberLeaving:  alive(cluster.Member{Leaving: true, Draining: true}),
+		api.MemberDraining: alive(cluster.Member{Draining: true}),
 	} {
-		if got := apiMember(c.s, c.leader); got.State != want {
-			t.Errorf("%+v is shown as %s, want %s", c.s, got.State, want)
+		if got := apiMember(c); got.State != want {
+			t.Errorf("%+v is shown as %s, want %s", c, got.State, want)
 		}
 	}
-	if m := apiMember(cluster.MemberStatus{Heard: -1}, "n1"); m.HeardSeconds != nil || m.BytesPerSecond != nil {
+	if m := apiMember(cluster.MemberStatus{Heard: -1}); m.HeardSeconds != nil || m.BytesPerSecond != nil {
 		t.Errorf("what is not known of a silent member is shown as %+v", m)
 	}
 }

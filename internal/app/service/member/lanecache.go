@@ -177,6 +177,7 @@ func (r *laneCache) merge(link string, local []model.LaneStatus, now time.Time) 
 // unreportedStatus is the placeholder for a lane without a current status from its owner. Its offsets are -1, for unknown.
 func unreportedStatus(id model.Lane, t *cluster.Topic, l cluster.Lane) model.LaneStatus {
 	s := model.LaneStatus{Lane: id, DstTopic: t.Identity.DstTopic, State: model.StateWaiting, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}
+	s.Remedy, s.Advice = model.CmdMembers.With().In("start the nodes that are down, and undrain one. If a live node has logged that the link stopped, fix that and send it SIGHUP. See ", "").Fields()
 	if l.Owner == "" {
 		s.Detail = "no node is assigned to the lane yet"
 	} else {

@@ -71,6 +71,9 @@ func (c *Placement) Shared() bool { return true }
 // Leads reports whether this node runs the leader-only tasks.
 func (c *Placement) Leads() bool { return c.member.leadership.active() }
 
+// Joined returns nil if this node is a member and knows the leader.
+func (c *Placement) Joined() error { return c.member.Joined() }
+
 // WithOthers adds the lanes of the other nodes to those of this one.
 func (c *Placement) WithOthers(own []model.LaneStatus) []model.LaneStatus {
 	return c.member.cache.merge(c.link.Name, own, time.Now())
