@@ -638,3 +638,24 @@ func TestRemove_BeforeTheFirstReport(t *testing.T) {
 		t.Errorf("remove the stopped node: %v", err)
 	}
 }
+
+// A new leader has no reports yet, which says nothing about itself or the other survivor.
+func TestStatus_AfterAnElection(t *testing.T) {
+	t.Parallel()
+	r := newCalmRing(t)
+	r.change = func(o *Options) { o.Timing.Report, o.Timing.Lease = time.Hour, time.Hour }
+	r.start("n1", "n2", "n3")
+	lost := r.leader()
+	r.end(lost)
+	leader := r.nodes[r.leader()]
+	for _, s := range leader.Status(time.Now()) {
+		if leads := s.ID == leader.ID(); s.Leader != leads || leads && !s.Alive || !s.Alive && !s.Unknown {
+			t.Errorf("at once: %+v", s)
+		}
+	}
+	r.await("the lost leader is silent once the lease is over", func() (bool, string) {
+		all := leader.Status(time.Now().Add(2 * time.Hour))
+		s := all[slices.IndexFunc(all, func(s MemberStatus) bool { return s.ID == lost })]
+		return !s.Alive && !s.Unknown && s.Heard >= 2*time.Hour, fmt.Sprintf("%+v", s)
+	})
+}

@@ -40,9 +40,10 @@ func (a *app) runCommand() *cobra.Command {
 flight and stores the offsets; a second one exits at once. After an unclean exit, the next start
 seals the lanes (fences older producers) and finds their offsets in the target's log.
 
-One instance owns a link. While another is alive, run exits with code 3; it takes over once the
-other has released the link or been silent for 30 seconds. With --take-over the other instance
-stops writing, and exits with code 3 if that was its last link. With archives, it keeps running.
+One instance owns a link. While another is alive, run exits with code 3, or stands by if it has
+--wait or cluster.peers. It takes over once the other has released the link or been silent for 30
+seconds. With --take-over the other instance stops writing, and exits with code 3 if that was its
+last link. With archives, it keeps running.
 
 With --adopt, a target partition that holds a copy of the source (from MirrorMaker 2, or from before
 the state topic was lost) is not copied again: once its producer has stopped, the lane resumes after

@@ -30,8 +30,9 @@ type Node struct {
 	Listen   string
 	Client   *api.Client
 	Service  *service.Node
-	Kill     func() // stops it without handing over its lanes
-	Stop     func() // stops it cleanly, and waits for that
+	Mode     service.Mode // of the next Run
+	Kill     func()       // stops it without handing over its lanes
+	Stop     func()       // stops it cleanly, and waits for that
 	asked    chan os.Signal
 
 	more moreKeys
@@ -155,7 +156,8 @@ func (p *Node) Run(links string) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	hard, kill := context.WithCancel(context.WithoutCancel(ctx)) // t.Context ends before the cleanups, and requests in flight must complete
-	go func() { ended <- n.Run(ctx, hard, p.asked, service.Mode{}) }()
+	how := p.Mode
+	go func() { ended <- n.Run(ctx, hard, p.asked, how) }()
 	p.Kill = func() { kill(); stop() }
 	p.Stop = sync.OnceFunc(func() {
 		defer kill()

@@ -14,10 +14,13 @@ export function clusterNotices(cluster) {
     live.partial() && notice('bad', h('strong', {}, 'Node ', name(cluster.node), ' cannot reach a leader. '),
       'It reports only its own lanes and rejects orders. A majority of the nodes must be up; a failover does not need them.'),
     cluster.lanes_unassigned > 0 && notice('bad', `No live node has ${count(cluster.lanes_unassigned, 'lane')}.`),
-    troubled.map((m) => notice('warn', 'Node ', name(m.id), m.state === 'silent' ? ' is not responding.' : ' gets no lanes, because its configuration differs.')),
+    troubled.map((m) => notice('warn', 'Node ', name(m.id), m.state === 'silent' ? ` is not responding${lastSeen(m)}.` : ' gets no lanes, because its configuration differs.')),
     cluster.warnings?.map((warning) => notice('warn', warning)),
   ];
 }
+
+/** @param {Member} member */
+const lastSeen = (member) => (member.heard_seconds == null ? '' : `, and was last seen ${seconds(member.heard_seconds)} ago`);
 
 /** @param {Page} page */
 export function showNodes(page) {
