@@ -84,13 +84,13 @@ func (l listing) hasUnstoredChanges(p *Picture, stored Inventory, bases map[stri
 // heartbeatWait is longer than the three seconds between two heartbeats of a node.
 const heartbeatWait = 4 * time.Second
 
-// awaitHeartbeat waits until deadline for a heartbeat that follows last.
+// awaitHeartbeat waits until deadline for a heartbeat of a copying node that follows last.
 func (s *Standby) awaitHeartbeat(ctx context.Context, last offsetsync.Beat, deadline time.Time) bool {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for {
 		changed := s.View.Changed()
-		if beat, ok := s.View.LastBeat(); ok && !beat.Seen.Equal(last.Seen) {
+		if !s.View.LastCopying("").Seen.Equal(last.Seen) {
 			return true
 		}
 		select {

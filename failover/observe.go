@@ -152,7 +152,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	if err != nil {
 		return Picture{}, err
 	}
-	beat, _ := s.View.LastBeat()
+	beat := s.View.LastCopying("")
 	parts, meta, err := s.mirrorPartitions(ctx, scope)
 	if err != nil {
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", s.Dst.Name(), err)
@@ -286,7 +286,7 @@ func (s *Standby) storedState(scope linkstate.Scope) Picture {
 	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
 		Problems: slices.Clone(s.Problems), cut: s.storedCut(), reads: s.Inventory.Reads().All(), scope: scope, account: s.Differences.Account(), FailedOver: slices.Sorted(maps.Keys(s.State().Stopped())),
 		Pauses: xslices.Filter(s.View.Pauses(), func(p model.Pause) bool { return !p.Final })}
-	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
+	if beat := s.View.LastCopying(""); beat.At.After(p.Reported) {
 		p.Reported = beat.At
 	}
 	if s.Verified != nil {

@@ -215,7 +215,7 @@ func (j *job) awaitCopy(ctx context.Context) error {
 		if err != nil {
 			left = err.Error()
 		}
-		if beat, _ := j.View.LastBeat(); left != "" && time.Since(beat.Seen) > 3*heartbeatWait {
+		if left != "" && time.Since(j.View.LastCopying("").Seen) > 3*heartbeatWait {
 			left += "; no node reports on the link, so check that lockstep run is running"
 		}
 		wait.Because(left)

@@ -41,10 +41,15 @@ func startRival(t *testing.T, of *servicetest.Node, how service.Mode, links stri
 
 func awaitDR(t *testing.T, p *servicetest.Node, done func(api.Link) bool) api.Link {
 	t.Helper()
+	return awaitNamed(t, p, "dr", done)
+}
+
+func awaitNamed(t *testing.T, p *servicetest.Node, name string, done func(api.Link) bool) api.Link {
+	t.Helper()
 	var l api.Link
 	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
 		var err error
-		l, err = p.Client.Link(t.Context(), "dr")
+		l, err = p.Client.Link(t.Context(), name)
 		return err == nil && done(l), fmt.Sprintf("%+v, %v\n%s", l, err, p.Log())
 	})
 	return l
@@ -267,5 +272,49 @@ func TestNodes_ReportALinkWhenOnlyAnIdleNodeIsLeft(t *testing.T) {
 	l := awaitDR(t, nodes[idle], notCopying)
 	if text := fmt.Sprint(l.Causes); !strings.Contains(text, "start a majority of cluster.peers") {
 		t.Errorf("causes: %s", text)
+	}
+	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+		plan, err := nodes[idle].Client.PlanFailover(t.Context(), "dr", model.FailoverOptions{})
+		return err == nil && slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == "not_running" }), fmt.Sprint(plan.Findings, err)
+	})
+}
+
+func TestNodes_DoNotReportALinkWithNothingToCopy(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	for _, topic := range []string{"moved", "paused", "finished", "deleted"} {
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic})
+		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(5, 1))
+	}
+	links := servicetest.LinkLine("wave", "moved") + servicetest.LinkLine("pause", "paused") + servicetest.LinkLine("gone", "deleted") +
+		servicetest.LinkLine("empty", "none") + "  - {name: slice, source: a, target: b, topics: {include: [finished]}, purpose: staging, stop_at: yesterday}\n"
+	nodes := servicetest.StartCluster(t, src, dst, links, 3)
+	first := nodes[0]
+	for _, name := range []string{"wave", "pause", "gone"} {
+		awaitNamed(t, first, name, inState("copying"))
+	}
+	awaitNamed(t, first, "slice", inState("finished"))
+	if _, err := first.Client.Failover(t.Context(), "wave", api.FailoverRequest{Options: model.FailoverOptions{Topics: []string{"moved"}}, Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := first.Client.Order(t.Context(), "pause", model.Order{Kind: model.OrderPause, Topics: []string{"paused"}, By: "test"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := src.DeleteTopic("deleted"); err != nil {
+		t.Fatal(err)
+	}
+	for range 12 {
+		<-time.After(5 * time.Second)
+		for _, n := range nodes {
+			if m := n.Metrics(); m == "" || strings.Contains(m, `reason="not_copying"} 1`) {
+				t.Fatalf("metrics:\n%s", m)
+			}
+			for _, name := range []string{"wave", "pause", "gone", "empty", "slice"} {
+				if l := awaitNamed(t, n, name, func(api.Link) bool { return true }); notCopying(l) {
+					t.Fatalf("link %s: %+v", name, l.Causes)
+				}
+			}
+		}
 	}
 }
