@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -64,6 +65,7 @@ type wire struct {
 
 	ln       net.Listener
 	refusals loglimit.Limiter[string] // limits the warnings about rejected connections, by host and node
+	refused  atomic.Pointer[refusal]  // the latest
 	raft     *queuedListener
 	rpc      *queuedListener
 	tasks    sync.WaitGroup
@@ -194,9 +196,27 @@ func (w *wire) dial(ctx context.Context, id, address string, p purpose) (net.Con
 	}
 	greeted, err := w.sendGreeting(ctx, conn, id, p)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("node %s at %s: %w", id, address, err), conn.Close())
+		err = fmt.Errorf("node %s at %s: %w", id, address, err)
+		if anyRefused([]error{err}) {
+			w.refused.Store(&refusal{err: err, at: time.Now()})
+		}
+		return nil, errors.Join(err, conn.Close())
 	}
 	return greeted, nil
+}
+
+// refusal is a handshake of this node that a peer rejected.
+type refusal struct {
+	err error
+	at  time.Time
+}
+
+// Refusal returns why a peer has rejected this node in the last seconds, or nil. A node without a leader dials its peers more often.
+func (n *Node) Refusal() error {
+	if r := n.wire.refused.Load(); r != nil && time.Since(r.at) < 2*handshakeTimeout {
+		return r.err
+	}
+	return nil
 }
 
 // sendGreeting runs the client's side of the handshake.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 )
@@ -207,11 +208,17 @@ func (c *Collector) states(ch chan<- prometheus.Metric, s LinkStatus) {
 
 // linkStall exports why a whole link is stalled. No lane's metric shows that for a link that has no lanes yet.
 func (c *Collector) linkStall(ch chan<- prometheus.Metric, s LinkStatus) {
-	v := 0.0
-	if s.Reason != model.ReasonNone {
-		v = 1
+	held := func(v float64, reason string) {
+		ch <- prometheus.MustNewConstMetric(c.descs[heldMetric], prometheus.GaugeValue, v, s.Link, reason)
 	}
-	ch <- prometheus.MustNewConstMetric(c.descs[heldMetric], prometheus.GaugeValue, v, s.Link, string(s.Reason))
+	if s.Uncopied {
+		held(1, finding.NotCopying.Name)
+	}
+	if s.Reason != model.ReasonNone {
+		held(1, string(s.Reason))
+	} else if !s.Uncopied {
+		held(0, "")
+	}
 }
 
 // roundTrip exports no series for a round trip that is unknown.

@@ -19,13 +19,15 @@ type LinkStatus struct {
 	Term  uint64
 	Seal  term.Way // how this link writes markers; empty before its first seal
 	// Reason, Detail, Remedy and Since are set while the whole link is stalled.
-	Reason  model.Reason
-	Detail  string
-	Remedy  string
-	Advice  *model.Advice // Remedy as data
-	Since   time.Time
-	Lanes   []model.LaneStatus
-	Batches map[string]int64 // acknowledged batches, by form: pass, rebuild or merge
+	Reason model.Reason
+	Detail string
+	Remedy string
+	Advice *model.Advice // Remedy as data
+	Since  time.Time
+	// Uncopied says that no process copies the link, although one should. The manager cannot tell; the service sets it.
+	Uncopied bool
+	Lanes    []model.LaneStatus
+	Batches  map[string]int64 // acknowledged batches, by form: pass, rebuild or merge
 	// SourceRoundTrip and TargetRoundTrip are the network round trips to the clusters; 0 while one is not known.
 	SourceRoundTrip, TargetRoundTrip time.Duration
 	// Removed is what the lanes of retired topics had counted, by metric. The link's counters include it.
@@ -37,15 +39,18 @@ func (m *Manager) Status() LinkStatus { return m.StatusInto(nil) }
 
 // StatusInto is Status for a caller that polls: the result's Lanes overwrite buffer, if it is large enough.
 func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
-	if b := m.Standby(); b != nil {
-		remedy, advice := model.CmdTakeOver.With().In("none needed: this instance takes over when that instance exits or sends no heartbeat for half a minute; ", " does not wait").Fields()
+	now, pauses := m.now(), m.pauses()
+	_, paused := pauses.Link()
+	// A node that has not found its cluster may itself be part of the owner, so a pause says more.
+	if b := m.Standby(); b != nil && (m.opt.Owner != "" || !paused) {
+		remedy, advice := model.CmdTakeOver.With().In("none needed: this instance takes over when that instance exits or sends no heartbeat for half a minute; ",
+			", in place of this process, does not wait").Fields()
 		return LinkStatus{Link: m.opt.Link, Owner: b.Owner, Seal: m.sealWay(), Batches: map[string]int64{}, Reason: model.ReasonSuperseded, Since: b.Since,
 			Detail: fmt.Sprintf("standing by: instance %s owns the link since %s", b.Owner, b.Claimed.UTC().Format(time.RFC3339)), Remedy: remedy, Advice: advice}
 	}
 	s := LinkStatus{Link: m.opt.Link, Owner: m.opt.Owner, Term: m.terms.newest().N, Seal: m.sealWay(), Batches: make(map[string]int64)}
 	s.SourceRoundTrip = m.load.Source.Shown()
 	s.TargetRoundTrip = m.load.Target.Shown()
-	now, pauses := m.now(), m.pauses()
 	if r := m.source.replacement(); r != nil {
 		s.Reason = model.ReasonSourceReplaced
 		s.Detail = r.Detail

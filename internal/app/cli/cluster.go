@@ -69,7 +69,7 @@ func (a *app) membersTable(c api.Cluster) *ui.Table {
 		if m.HeardSeconds != nil {
 			heard = fmt.Sprintf("%.1f s ago", *m.HeardSeconds)
 		}
-		t.Add(m.ID, m.State, role, fmt.Sprint(m.Lanes), rate, a.Cell(heard, m.HeardSeconds), cmp.Or(m.Version, "-"), m.Config, cmp.Or(strings.Join(m.Conflict, ", "), "-"))
+		t.Add(m.ID, m.State, role, fmt.Sprint(m.Lanes), rate, a.Cell(heard, m.HeardSeconds), cmp.Or(m.Version, "-"), cmp.Or(m.Config, "-"), cmp.Or(strings.Join(m.Conflict, ", "), "-"))
 	}
 	return t
 }

@@ -44,6 +44,9 @@ func clusterTroubles(out io.Writer, c *api.Cluster) {
 		return
 	}
 	ui.Printf(out, "\n%d of %s alive, %s leads", alive, phrase.GroupedCount(len(c.Members), "node"), c.Leader)
+	if unknown := xslices.Count(c.Members, func(m api.ClusterMember) bool { return m.State == api.MemberUnknown }); unknown > 0 {
+		ui.Printf(out, "; %d not known yet", unknown)
+	}
 	if c.Unassigned > 0 {
 		ui.Printf(out, "; %s without a node", phrase.GroupedCount(c.Unassigned, "lane"))
 	}

@@ -97,7 +97,10 @@ func (s *links) ownStatus() []replicator.LinkStatus {
 		if r.link != nil && (r.link.placement.Shared() || r.failedOver.Load() != nil) {
 			st.Lanes = slices.DeleteFunc(st.Lanes, func(l model.LaneStatus) bool { return l.State == model.StateClosed })
 		}
-		st.Reason = r.heldReason(st.Reason)
+		if st.Reason == model.ReasonSuperseded && r.link != nil && r.link.owner == "" {
+			st.Reason = model.ReasonNone // the owner may be the cluster that this node looks for
+		}
+		st.Uncopied = r.uncopied(time.Now()) != nil
 		out = append(out, st)
 	}
 	return out

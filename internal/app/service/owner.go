@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockstep/internal/app/service/diagnosis"
-	"lockstep/internal/base/finding"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -89,8 +88,16 @@ func (l *link) describeOwner(s *replicator.LinkStatus) {
 	}
 	s.Owner = claim.Owner
 	s.Detail = fmt.Sprintf("instance %s %s, and was last seen at %s", claim.Owner, does, seen.UTC().Format(time.RFC3339))
-	if l.manager.Standby() != nil {
-		s.Detail = "standing by: " + s.Detail
+	if l.manager.Standby() == nil {
+		return
+	}
+	s.Detail = "standing by: " + s.Detail
+	if l.owner == "" {
+		s.Detail += "; it may be this node's own cluster"
+	}
+	if err := l.joined(); err != nil {
+		s.Detail += "; " + err.Error()
+		s.Remedy, s.Advice = model.Say("start a majority of cluster.peers: without one, this node cannot take over").Fields()
 	}
 }
 
@@ -130,15 +137,4 @@ func (r *running) uncopied(now time.Time) *diagnosis.Uncopied {
 		return nil
 	}
 	return u
-}
-
-// heldReason returns the reason for lockstep_link_held, given that of the link's status.
-func (r *running) heldReason(reason model.Reason) model.Reason {
-	if reason == model.ReasonSuperseded && r.link != nil && r.link.owner == "" {
-		reason = model.ReasonNone // the owner may be the cluster that this node looks for
-	}
-	if reason == model.ReasonNone && r.uncopied(time.Now()) != nil {
-		return model.Reason(finding.NotCopying.Name)
-	}
-	return reason
 }

@@ -2,6 +2,8 @@ package service_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -99,10 +101,11 @@ func TestOwner_GoneAfterALinkWasGivenUp(t *testing.T) {
 				if took := time.Since(stopped); took < 26*time.Second || took > 35*time.Second {
 					t.Errorf("critical after %s, want 30 seconds after the last heartbeat", took)
 				}
-				if !strings.Contains(l.Detail, "has released the link, and was last seen at") || l.SafeToFailOver.Answer == "yes" {
+				if !strings.Contains(l.Detail, "has released the link, and was last seen at") || l.SafeToFailOver.Answer == "yes" || l.RPO.Records != nil {
 					t.Errorf("the link: %+v", l)
 				}
-				if m := loser.Metrics(); !strings.Contains(m, `lockstep_link_held{link="dr",reason="superseded"} 1`) {
+				if m := loser.Metrics(); !strings.Contains(m, `lockstep_link_held{link="dr",reason="superseded"} 1`) ||
+					!strings.Contains(m, `lockstep_link_held{link="dr",reason="not_copying"} 1`) {
 					t.Errorf("the link is not held:\n%s", m)
 				}
 				<-time.After(2 * time.Minute)
@@ -232,6 +235,57 @@ func TestNodes_ClaimNothingWithoutAQuorum(t *testing.T) {
 	awaitDR(t, nodes[0], func(l api.Link) bool { return !notCopying(l) })
 }
 
+func TestNodes_RestartedWithoutAQuorum(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders"})
+	links := drAnd("other")
+	nodes := servicetest.StartCluster(t, src, dst, links, 2)
+	awaitDR(t, nodes[0], inState("copying"))
+	orderLink(t, nodes[0], model.OrderPause)
+	for _, n := range nodes {
+		n.Kill()
+		n.Stop()
+	}
+	nodes[0].Run(links)
+	other := awaitNamed(t, nodes[0], "other", inState("not_owned"))
+	if !strings.Contains(other.Remedy, "start a majority of cluster.peers") || !strings.Contains(other.Detail, "own cluster") {
+		t.Errorf("detail %q, remedy %q", other.Detail, other.Remedy)
+	}
+	awaitDR(t, nodes[0], inState("paused"))
+	if m := nodes[0].Metrics(); !strings.Contains(m, `lockstep_link_held{link="dr",reason="paused"} 1`) {
+		t.Errorf("the pause is not reported:\n%s", m)
+	}
+}
+
+// A node that was down while the others formed a new cluster looks for a majority that is already running.
+func TestNodes_SayWhyTheirPeersRefuseThem(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders"})
+	link := servicetest.LinkLine("dr", "orders")
+	nodes := servicetest.StartCluster(t, src, dst, link, 3)
+	for _, n := range nodes {
+		awaitDR(t, n, inState("copying"))
+	}
+	for _, n := range nodes {
+		n.Stop()
+	}
+	for _, n := range nodes[1:] {
+		if err := os.RemoveAll(filepath.Join(filepath.Dir(n.File), "cluster")); err != nil {
+			t.Fatal(err)
+		}
+		n.Run(link)
+	}
+	await(t, nodes[1], "/cluster", func(c api.Cluster) bool { return c.Leader != "" })
+	nodes[0].Run(link)
+	awaitDR(t, nodes[0], func(l api.Link) bool {
+		return slices.ContainsFunc(l.Causes, func(c model.Cause) bool { return strings.Contains(c.Detail, "empty the data directory") })
+	})
+}
+
 // The nodes of one cluster agree about who owns a link.
 func TestNodes_RegainALinkTogether(t *testing.T) {
 	kafkatest.Long(t)
@@ -247,7 +301,9 @@ func TestNodes_RegainALinkTogether(t *testing.T) {
 		awaitDR(t, n, inState("not_owned"))
 	}
 	rival.Stop()
-	awaitDR(t, nodes[0], notCopying)
+	if l := awaitDR(t, nodes[0], notCopying); l.Lanes.ByState["superseded"] != 6 || l.RPO.UnknownLanes != 6 {
+		t.Errorf("lanes %+v and lag %+v, want all superseded with an unknown lag", l.Lanes, l.RPO)
+	}
 	nodes[1].Reload(links)
 	for _, n := range nodes {
 		awaitDR(t, n, copies)

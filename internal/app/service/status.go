@@ -165,7 +165,11 @@ func (r *running) ownStatus(buffer []model.LaneStatus) (s replicator.LinkStatus)
 			s.Remedy = stoppedNodesRemedy
 		}
 		for i := range s.Lanes {
-			if l := &s.Lanes[i]; l.State != model.StateStopped && l.State != model.StateClosed {
+			l := &s.Lanes[i]
+			if l.State != model.StateClosed && l.State != model.StateFinished {
+				l.SrcStart, l.SrcStable, l.SrcEnd, l.Readable = -1, -1, -1, -1 // the source is no longer read
+			}
+			if l.State != model.StateStopped && l.State != model.StateClosed {
 				l.State = model.StateStopped
 				l.Reason = s.Reason
 				l.Detail = s.Detail

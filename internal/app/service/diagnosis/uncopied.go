@@ -35,16 +35,15 @@ func (d *diagnosis) uncopied() {
 		c.Summary = "no node copies " + phrase.GroupedCount(u.Lanes, "lane")
 		c.Cost = "their records and all committed offsets are not copied"
 	}
-	const stopOwner = "stop every process of that instance, or make it copy: lockstep status there says how. "
 	var advice model.Advice
 	switch {
 	case u.NoQuorum != nil:
 		c.Detail = u.NoQuorum.Error()
 		advice = model.Say("start a majority of cluster.peers. If they are lost or their data is, follow the runbook")
 	case u.Ended:
-		advice = model.Say(stopOwner + "To copy the link here, then send this process SIGHUP")
+		advice = model.Say("send this process SIGHUP to copy the link here. If the owner still runs, first stop every process of that instance")
 	case owner != nil:
-		advice = model.Say(stopOwner + "This one takes over 30 seconds after its last heartbeat")
+		advice = model.Say("stop every process of that instance, or make it copy: lockstep status there says how. This one takes over 30 seconds after its last heartbeat")
 	case u.Shared:
 		advice = model.CmdMembers.With().In("no node has started a lane. Check the logs of the nodes, and their states: ", "")
 	default:

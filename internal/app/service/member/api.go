@@ -38,7 +38,10 @@ func (m *Member) Cluster(context.Context) (api.Cluster, error) {
 
 func apiMember(s cluster.MemberStatus) api.ClusterMember {
 	out := api.ClusterMember{ID: s.ID, State: api.MemberAlive, Leader: s.Leader, Voter: s.Voter, Address: s.Raft, API: s.API, Version: s.Version,
-		Lanes: s.Lanes, Config: config.Fingerprint(s.File), Conflict: s.Conflict}
+		Lanes: s.Lanes, Conflict: s.Conflict}
+	if s.File != nil {
+		out.Config = config.Fingerprint(s.File)
+	}
 	switch {
 	case s.Unknown:
 		out.State = api.MemberUnknown

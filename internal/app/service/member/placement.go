@@ -72,7 +72,13 @@ func (c *Placement) Shared() bool { return true }
 func (c *Placement) Leads() bool { return c.member.leadership.active() }
 
 // Joined returns nil if this node is a member and knows the leader.
-func (c *Placement) Joined() error { return c.member.Joined() }
+func (c *Placement) Joined() error {
+	err := c.member.Joined()
+	if refusal := c.member.node.Refusal(); err != nil && refusal != nil {
+		return fmt.Errorf("%w (%w)", err, refusal)
+	}
+	return err
+}
 
 // WithOthers adds the lanes of the other nodes to those of this one.
 func (c *Placement) WithOthers(own []model.LaneStatus) []model.LaneStatus {

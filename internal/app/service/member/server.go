@@ -18,7 +18,7 @@ const memberPath = "/node/v1/links/{link}/"
 func (m *Member) ServeCalls(apiHandler http.Handler, find func(name string) (Link, error)) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+memberPath+"lanes", linkHandler(find, func(_ context.Context, l Link, _ struct{}) ([]model.LaneStatus, error) {
-		return l.Manager.Status().Lanes, nil
+		return m.cache.ownLanes(l.Name), nil
 	}))
 	mux.HandleFunc("POST "+memberPath+"order", linkHandler(find, func(ctx context.Context, l Link, o model.Order) ([]model.OrderStep, error) {
 		return l.Manager.Order(ctx, o)
