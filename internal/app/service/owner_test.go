@@ -58,7 +58,7 @@ func awaitNamed(t *testing.T, p *servicetest.Node, name string, done func(api.Li
 }
 
 func inState(state string) func(api.Link) bool {
-	return func(l api.Link) bool { return string(l.State) == state }
+	return func(l api.Link) bool { return l.State == state }
 }
 
 func notCopying(l api.Link) bool {
