@@ -63,7 +63,7 @@ func (n *Node) bootstrapQuorum() int {
 
 // anyRefused reports whether a running peer rejected the handshake. Such a peer may have a cluster.
 func anyRefused(errs []error) bool {
-	return slices.ContainsFunc(errs, func(err error) bool { return errors.As(err, new(*refusedError)) })
+	return slices.ContainsFunc(errs, isRefused)
 }
 
 // queryPeers requests a Hello from every other peer, and records any sign of a cluster in sawCluster.

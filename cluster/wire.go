@@ -197,7 +197,7 @@ func (w *wire) dial(ctx context.Context, id, address string, p purpose) (net.Con
 	greeted, err := w.sendGreeting(ctx, conn, id, p)
 	if err != nil {
 		err = fmt.Errorf("node %s at %s: %w", id, address, err)
-		if anyRefused([]error{err}) {
+		if isRefused(err) {
 			w.refused.Store(&refusal{err: err, at: time.Now()})
 		}
 		return nil, errors.Join(err, conn.Close())
@@ -248,6 +248,8 @@ func (w *wire) sendGreeting(ctx context.Context, conn net.Conn, id string, p pur
 type refusedError struct{ why string }
 
 func (e *refusedError) Error() string { return "refused: " + e.why }
+
+func isRefused(err error) bool { return errors.As(err, new(*refusedError)) }
 
 func readLine(in *bufio.Reader, into any) error {
 	line, err := in.ReadSlice('\n')
@@ -333,7 +335,7 @@ func (l raftLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn,
 			return nil, err
 		}
 		conn, err := l.w.dial(ctx, string(id), address, forRaft)
-		if re := (*refusedError)(nil); err == nil || errors.As(err, &re) {
+		if err == nil || isRefused(err) {
 			return conn, err
 		}
 		if !pause.For(ctx, redialEvery) {
