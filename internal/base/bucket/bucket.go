@@ -45,6 +45,8 @@ type backend interface {
 	close() error
 }
 
+const binaryType = "application/octet-stream"
+
 type upload struct {
 	key, contentType string
 	data             []byte
@@ -140,7 +142,7 @@ func (b *Bucket) String() string { return b.name }
 // Create stores an object only if the key is absent, and returns ErrExists if the key has other content. Equal content is
 // success, because the response to an earlier attempt may have been lost. After any other error the object may exist.
 func (b *Bucket) Create(ctx context.Context, key string, data []byte) error {
-	err := b.write(ctx, upload{key: key, data: data, contentType: "application/octet-stream", ifAbsent: true})
+	err := b.write(ctx, upload{key: key, data: data, contentType: binaryType, ifAbsent: true})
 	if err == nil || errors.Is(err, errNotDurable) || errors.Is(err, errReadOnly) || ctx.Err() != nil {
 		return err
 	}

@@ -37,6 +37,26 @@ func TestMinIO_ContractWithObjectLock(t *testing.T) {
 	wantFailure(t, open(t, m.URL("kafka")), "access denied (SignatureDoesNotMatch)")
 }
 
+func TestMinIO_ChecksCRC32C(t *testing.T) {
+	kafkatest.Long(t)
+	m := startMinIO(t)
+	for _, query := range []string{"", "&request_checksum_calculation=when_supported&response_checksum_validation=when_supported"} {
+		b := open(t, m.URL(fmt.Sprint("kafka", len(query)))+query)
+		must(t, b.Probe(t.Context()))
+		large := strings.Repeat("0123456789", 1<<20)
+		must(t, b.Create(t.Context(), "pack/1", []byte(large)))
+		must(t, b.Put(t.Context(), "empty", binaryType, nil))
+		if got, err := b.Read(t.Context(), "pack/1", 0, 20<<20); err != nil || string(got) != large {
+			t.Errorf("read %d bytes of %d, %v", len(got), len(large), err)
+		}
+		wantRead(t, b, "pack/1", 3, 2, "34")
+		if !b.backend.(*s3Store).checksCRC32C.Load() {
+			t.Errorf("with %q, uploads have an MD5", query)
+		}
+	}
+	m.Objects(t) // all are locked
+}
+
 func TestMinIO_OldestVersions(t *testing.T) {
 	kafkatest.Long(t)
 	ctx, m := t.Context(), startMinIO(t)

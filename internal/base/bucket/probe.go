@@ -15,8 +15,18 @@ const probeWriters = 8
 const probeFolder = "probe/"
 
 // Probe returns ErrUnsafe unless exactly one of several concurrent creates of a key succeeds and a later one changes
-// nothing. It leaves an object of one byte under probe/, so it needs no permission to delete.
+// nothing. In S3 it also chooses the checksum. It leaves objects of one byte under probe/, so it needs no permission to delete.
 func (b *Bucket) Probe(ctx context.Context) error {
+	if err := b.probeConditions(ctx); err != nil {
+		return err
+	}
+	if s, ok := b.backend.(*s3Store); ok {
+		s.probeCRC32C(ctx)
+	}
+	return nil
+}
+
+func (b *Bucket) probeConditions(ctx context.Context) error {
 	key := probeFolder + rand.Text()
 	var errs [probeWriters]error
 	var wg sync.WaitGroup

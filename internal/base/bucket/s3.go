@@ -2,14 +2,13 @@ package bucket
 
 import (
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -30,6 +29,8 @@ type s3Store struct {
 	encryption types.ServerSideEncryption
 	kmsKey     *string
 	versions   *versions // nil reads the current objects
+
+	checksCRC32C atomic.Bool
 }
 
 // openS3 also returns a name for messages.
@@ -117,7 +118,7 @@ func shortPauses(o *s3.Options) {
 	o.Retryer = retry.AddWithMaxBackoffDelay(o.Retryer, 200*time.Millisecond)
 }
 
-// unsignedBody saves hashing a body a second time, as the client does over HTTPS anyway. The signature covers its Content-MD5.
+// unsignedBody saves hashing a body a second time, as the client does over HTTPS anyway. The signature covers its checksum.
 func unsignedBody(o *s3.Options) {
 	o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
 }
@@ -127,21 +128,27 @@ func (s *s3Store) write(ctx context.Context, u upload, progress func()) error {
 	if s.versions != nil {
 		return errReadOnly
 	}
-	sum := md5.Sum(u.data) // object lock requires a checksum, and every provider supports this one
-	in := &s3.PutObjectInput{
-		Bucket: &s.bucket, Key: new(s.prefix + u.key), ContentType: &u.contentType,
-		ContentLength: new(int64(len(u.data))), ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:])),
-		ServerSideEncryption: s.encryption, SSEKMSKeyId: s.kmsKey,
-		Body: uploadBody(u.data, progress),
-	}
-	if u.ifAbsent {
-		in.IfNoneMatch = new("*")
-	}
-	_, err := s.client.PutObject(ctx, in, requestOptions, unsignedBody)
+	err := s.putChecked(ctx, u, progress)
 	if u.ifAbsent && statusOf(err) == http.StatusNotImplemented {
 		return fmt.Errorf("%w: %w", ErrUnsafe, explain(err))
 	}
 	return explain(err)
+}
+
+// put returns the client's own error.
+func (s *s3Store) put(ctx context.Context, u upload, sum checksum, progress func()) error {
+	in := &s3.PutObjectInput{
+		Bucket: &s.bucket, Key: new(s.prefix + u.key), ContentType: &u.contentType,
+		ContentLength:        new(int64(len(u.data))),
+		ServerSideEncryption: s.encryption, SSEKMSKeyId: s.kmsKey,
+		Body: uploadBody(u.data, progress),
+	}
+	sum(in)
+	if u.ifAbsent {
+		in.IfNoneMatch = new("*")
+	}
+	_, err := s.client.PutObject(ctx, in, requestOptions, unsignedBody)
+	return err
 }
 
 func (s *s3Store) read(ctx context.Context, key string, offset, length int64, progress func()) ([]byte, error) {
