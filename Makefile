@@ -109,7 +109,8 @@ cover: ## Write the coverage of the tests to .cache/cover.html
 
 # For tuning: ROUNDS=1, COPIERS=lockstep (of floor,lockstep,mm2), BINARY=path/to/lockstep. CASE=tcp needs root and iproute2.
 bench: ## Run the headline benchmarks, or those of bench/cases.go that match CASE=pattern
-	go run ./bench $(if $(CASE),-case '$(CASE)') $(if $(ROUNDS),-rounds '$(ROUNDS)') $(if $(COPIERS),-copiers '$(COPIERS)') $(if $(BINARY),-lockstep '$(BINARY)')
+	go run ./bench $(if $(CASE),-case '$(CASE)') $(if $(ROUNDS),-rounds '$(ROUNDS)') $(if $(COPIERS),-copiers '$(COPIERS)') $(if $(BINARY),-lockstep '$(BINARY)') \
+		$(if $(PREVIOUS),-previous '$(PREVIOUS)')
 
 # Earlier names for parts of ci.
 test-lint test-race test-plain: ci

@@ -13,7 +13,11 @@ import (
 	"lockstep/internal/test/storetest"
 )
 
-const caseArchive = "archive-memory"
+const (
+	caseArchive = "archive-memory"
+	// archiveMemoryLimit is in MB, for a writer and for a restore.
+	archiveMemoryLimit = 300
+)
 
 const archiveYAML = `clusters:
   source: {brokers: [%q]}
@@ -38,6 +42,8 @@ func (s *stage) archiveCase(ctx context.Context, name string) (checks []check, e
 	switch name {
 	case caseArchiveSpeed:
 		return s.archiveSpeed(ctx, store)
+	case caseArchivePeer:
+		return s.archivePeer(ctx, store)
 	case caseArchiveWhole:
 		return s.archiveWhole(ctx, store)
 	case caseArchiveAge:
@@ -93,7 +99,7 @@ func (s *stage) archiveAndRestore(ctx context.Context, store *storetest.MinIO, b
 		}
 		what := fmt.Sprintf("%s with %.0f MB", j.argv[1], float64(size)/1e6)
 		say("%s, %s: %.1f s, %.1f s of CPU, %.0f MB", caseArchive, what, r.Process, r.CPU, r.RSS/1e6)
-		checks = append(checks, under(caseArchive, what+", peak memory in MB", r.RSS/1e6, 300))
+		checks = append(checks, under(caseArchive, what+", peak memory in MB", r.RSS/1e6, archiveMemoryLimit))
 	}
 	return checks, s.checkRestored(ctx, b)
 }

@@ -20,7 +20,7 @@ const commitWithoutCuts = "7f8c36a8"
 
 // archiveWhole compares writers with and without transactions: whole, on large batches and on more headers than a cutter keeps.
 func (s *stage) archiveWhole(ctx context.Context, store *storetest.MinIO) (checks []check, _ error) {
-	earlier, err := s.build(ctx, commitWithoutCuts)
+	earlier, err := buildCommit(ctx, s.dir, commitWithoutCuts)
 	if err != nil {
 		return nil, err
 	}

@@ -41,13 +41,13 @@ const (
 
 // throughputCase is one backlog copied over one pair of routes. Ratios are to MirrorMaker 2.
 type throughputCase struct {
-	name, title          string
-	backlog              *backlog
-	src, dst             route
-	tasks                int // of MirrorMaker 2
-	speedLimit, speedAim float64
-	cpuLimit             float64 // how many times less CPU per record Lockstep uses at least
-	floorLimit           float64 // share of the bare loop's speed; 0: not judged
+	name, title string
+	backlog     *backlog
+	src, dst    route
+	tasks       int // of MirrorMaker 2
+	speedAim    float64
+	// candidateLimit is limits.bytes_per_second for this tree's binary, but not for the previous release; 0: none.
+	candidateLimit int64
 }
 
 // The cases that are not throughput cases, in the order in which they run. idle leaves 10,000 partitions on the
@@ -67,8 +67,7 @@ const caseReplicated = "replicated"
 // tcpPrefix starts the names of the cases that run between network namespaces.
 const tcpPrefix = "tcp"
 
-// throughputCases returns the cases. Each backlog lasts at least two seconds for a copier that reaches the aim. README.md says
-// how the limits are set.
+// throughputCases returns the cases. Each backlog lasts at least two seconds for a copier that reaches the aim.
 func throughputCases() []throughputCase {
 	var (
 		large   = &backlog{topic: "large", partitions: 4, batches: 2800, batchRecords: 147, document: document}  // 50 KB after compression
@@ -78,34 +77,34 @@ func throughputCases() []throughputCase {
 		single  = &backlog{topic: "single", partitions: 1, batches: 600_000, batchRecords: 1, document: document}
 		zstd    = &backlog{topic: "zstd", partitions: 4, batches: 8000, batchRecords: 48, codec: kgo.ZstdCompression(), document: document} // 12 KB after compression
 		gzip    = &backlog{topic: "gzip", partitions: 4, batches: 8000, batchRecords: 48, codec: kgo.GzipCompression(), document: document} // the same
+		flat    = &backlog{topic: "flat", partitions: 4, batches: 15_000, batchRecords: 50, document: payment}
 		commits = &backlog{topic: "commits", partitions: 2, batches: 30_000, batchRecords: 20, transactional: true, document: payment}
 	)
 	return []throughputCase{
-		{"near-50k", "near, 50 KB batches", large, near, near, 1, 1.5, 4, 4.5, 0.65},
-		{"near-zstd", "near, 12 KB batches in zstd", zstd, near, near, 1, 1.1, 3, 4, 0},
-		{"near-gzip", "near, 12 KB batches in gzip", gzip, near, near, 1, 1, 3, 4.5, 0},
-		{"near-8k", "near, 8 KB batches", small, near, near, 1, 1.2, 2.5, 1.7, 0},
-		{"near-single", "near, one record per batch", single, near, near, 1, 1.2, 3, 1.2, 0},
-		{"tls", "near, 50 KB batches, TLS on both sides", large, encrypted, encrypted, 1, 2, 3, 5.4, 0},
-		{caseReplicated, "near, 50 KB batches, a target of three brokers", medium, near, replicated, 1, 1.3, 3, 2.8, 0},
-		{"target-far-single", "target far, one record per batch", single, near, far, 1, 6.7, 20, 3.9, 0},
-		{"target-far-txn", "target far, transactions of 20 records", commits, near, far, 1, 8.7, 10, 17, 0},
-		{"target-far-50k", "target far, 50 KB batches", large, near, far, 1, 7, 10, 4.7, 0},
-		{"source-far-single", "source far, one record per batch", single, far, near, 1, 2.1, 4, 1.3, 0},
-		{"source-far-50k", "source far, 50 KB batches", large, far, near, 1, 2.1, 3, 5.5, 0},
-		{"capped-source", "source far, default socket buffers", wide, capped, near, 4, 1.7, 4, 6, 0},
-		{"capped-target", "target far, default socket buffers", wide, near, capped, 4, 2.2, 4, 0.75, 0},
-		{caseMasked, "near, a filter and two masks", large, near, near, 1, 0.9, 2, 0.9, 0},
-		{caseUnmasked, "near, unmasked topic of a link with rules", large, near, near, 1, 1.5, 4, 4.5, 0.65},
-		{tcpPrefix + "-source", "source far, real TCP", wide, capped, near, 4, 1.6, 4, 3, 0},
-		{tcpPrefix + "-target", "target far, real TCP", wide, near, capped, 4, 2.2, 4, 0.75, 0},
+		{name: "near-50k", title: "near, 50 KB batches", backlog: large, tasks: 1, speedAim: 4},
+		{name: "near-zstd", title: "near, 12 KB batches in zstd", backlog: zstd, tasks: 1, speedAim: 3},
+		{name: "near-gzip", title: "near, 12 KB batches in gzip", backlog: gzip, tasks: 1, speedAim: 3},
+		{name: "near-8k", title: "near, 8 KB batches", backlog: small, tasks: 1, speedAim: 2.5},
+		{name: "near-single", title: "near, one record per batch", backlog: single, tasks: 1, speedAim: 3},
+		{name: "tls", title: "near, 50 KB batches, TLS on both sides", backlog: large, src: encrypted, dst: encrypted, tasks: 1, speedAim: 3},
+		{name: caseReplicated, title: "near, 50 KB batches, a target of three brokers", backlog: medium, dst: replicated, tasks: 1, speedAim: 3},
+		{name: "target-far-single", title: "target far, one record per batch", backlog: single, dst: far, tasks: 1, speedAim: 20},
+		{name: "target-far-txn", title: "target far, transactions of 20 records", backlog: commits, dst: far, tasks: 1, speedAim: 10},
+		{name: "target-far-50k", title: "target far, 50 KB batches", backlog: large, dst: far, tasks: 1, speedAim: 10},
+		{name: "source-far-single", title: "source far, one record per batch", backlog: single, src: far, tasks: 1, speedAim: 4},
+		{name: "source-far-50k", title: "source far, 50 KB batches", backlog: large, src: far, tasks: 1, speedAim: 3},
+		{name: "capped-source", title: "source far, default socket buffers", backlog: wide, src: capped, tasks: 4, speedAim: 4},
+		{name: "capped-target", title: "target far, default socket buffers", backlog: wide, dst: capped, tasks: 4, speedAim: 4},
+		{name: caseMasked, title: "near, a filter and two masks", backlog: large, tasks: 1, speedAim: 2},
+		{name: caseMaskedSmall, title: "near, a filter and two masks on small records", backlog: flat, tasks: 1, speedAim: 2},
+		{name: caseUnmasked, title: "near, unmasked topic of a link with rules", backlog: large, tasks: 1, speedAim: 4},
+		{name: tcpPrefix + "-source", title: "source far, real TCP", backlog: wide, src: capped, tasks: 4, speedAim: 4},
+		{name: tcpPrefix + "-target", title: "target far, real TCP", backlog: wide, dst: capped, tasks: 4, speedAim: 4},
 	}
 }
 
-var (
-	delayLimits  = ratioLimits{p50: 1.5, p99: 1.5}
-	steadyLimits = ratioLimits{p99: 1.2, cpu: recordCost{copier: 0.55, source: 1.5, brokers: 1.7}}
-)
+// The highest p99, as a multiple of MirrorMaker 2's.
+const delayP99Limit, steadyP99Limit = 1.5, 1.2
 
 // headlineCases run when no case is selected. caseMasked is Lockstep's worst.
 const headlineCases = "^(near-50k|near-zstd|near-gzip|near-single|tls|" + caseReplicated + "|target-far-single|" + caseMasked + "|" + caseSteady + ")$"
@@ -121,7 +120,7 @@ func selectCases(pattern string) ([]string, error) {
 	for _, c := range throughputCases() {
 		all = append(all, c.name)
 	}
-	all = append(all, caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, casePreserveNear, casePreserveFar, caseHoles, caseWhole, caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar, caseGroups, caseIdle, caseLimits)
+	all = append(all, caseSensitivity, caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, casePreserveNear, casePreserveFar, caseHoles, caseWhole, caseArchive, caseArchiveSpeed, caseArchivePeer, caseArchiveWhole, caseArchiveAge, caseArchiveFar, caseGroups, caseIdle, caseLimits)
 	names := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !re.MatchString(name) || isTCP(name) != isTCP(pattern) })
 	if len(names) == 0 {
 		return nil, fmt.Errorf("no case matches %q; the cases are %s", pattern, strings.Join(all, ", "))

@@ -15,9 +15,12 @@ type copier string
 
 const (
 	lockstep    copier = "lockstep"
+	previous    copier = "previous" // Lockstep's previous release
 	mirrorMaker copier = "mm2"
 	bareLoop    copier = "floor"
 )
+
+func (c copier) isLockstep() bool { return c == lockstep || c == previous }
 
 // task is what a copier is to copy, and over which routes.
 type task struct {
@@ -55,8 +58,9 @@ func (s *stage) plan(ctx context.Context, c copier, t task) (j *job, err error) 
 	}
 	src, dst := s.src.addrs[t.src], s.dst.addrs[t.dst]
 	switch c {
-	case lockstep:
-		j.argv, j.grace = []string{s.binary, "run", "-c", "lockstep.yaml"}, 3*time.Second
+	case lockstep, previous:
+		j.argv = []string{map[copier]string{lockstep: s.binary, previous: s.previous}[c], "run", "-c", "lockstep.yaml"}
+		j.grace = 3 * time.Second
 		text := fmt.Sprintf(lockstepYAML, s.src.yaml(t.src), s.dst.yaml(t.dst), filepath.Join(s.dir, name), name, t.topics, j.prefix) + t.settings
 		err = os.WriteFile(filepath.Join(j.dir, "lockstep.yaml"), []byte(text), 0o600)
 	case mirrorMaker:

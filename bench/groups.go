@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -55,10 +53,6 @@ type groupsNode struct {
 
 // groups compares the CPU time of a failover plan and of a round of the group sync with the previous release's.
 func (s *stage) groups(ctx context.Context) (_ []check, err error) {
-	previous, err := filepath.Abs(filepath.Join("bin", "lockstep-previous"))
-	if _, missing := exec.LookPath(previous); err != nil || missing != nil {
-		return nil, fmt.Errorf("find the previous release, which make previous builds: %w", errors.Join(err, missing))
-	}
 	ctx, cancel := context.WithTimeout(ctx, groupsCaseLimit)
 	defer cancel()
 	samples := 5 * s.rounds
@@ -71,14 +65,13 @@ func (s *stage) groups(ctx context.Context) (_ []check, err error) {
 	defer func() { err = errors.Join(err, s.clearTarget(ctx), s.src.deleteGroups(ctx, "")) }()
 	nodes := []*groupsNode{{}, {}}
 	ours, theirs := nodes[0], nodes[1]
-	for i, binary := range []string{s.binary, previous} {
+	for i, who := range []copier{lockstep, previous} {
 		n := nodes[i]
 		settings := fmt.Sprintf("    groups: {rename: \"run%d.{group}\"}\n", s.runs+1) // the prefix of the mirrors
-		n.job, err = s.plan(ctx, lockstep, task{label: caseGroups + []string{"", "-previous"}[i], topics: "groups-.*", settings: settings})
+		n.job, err = s.plan(ctx, who, task{label: caseGroups, topics: "groups-.*", settings: settings})
 		if err != nil {
 			return nil, err
 		}
-		n.job.argv[0] = binary
 		n.child, err = n.job.start()
 		if err != nil {
 			return nil, err

@@ -9,8 +9,6 @@ import (
 // defaultBufferBytes is the default of limits.buffer_bytes.
 const defaultBufferBytes = 256 << 20
 
-const floorCheck = "share of the bare loop's speed"
-
 // check compares one measured value with its limit.
 type check struct {
 	Case     string  `json:"case"`
@@ -19,18 +17,20 @@ type check struct {
 	Relation string  `json:"relation"`
 	Limit    float64 `json:"must"`
 	Met      bool    `json:"met"`
+	// Pairs are the ratios of which Value is the median.
+	Pairs []float64 `json:"pairs,omitempty"`
 }
 
 func atLeast(name, what string, value, limit float64) check {
-	return check{name, what, value, "at least", limit, value >= limit}
+	return check{Case: name, What: what, Value: value, Relation: "at least", Limit: limit, Met: value >= limit}
 }
 
 func atMost(name, what string, value, limit float64) check {
-	return check{name, what, value, "at most", limit, value <= limit}
+	return check{Case: name, What: what, Value: value, Relation: "at most", Limit: limit, Met: value <= limit}
 }
 
 func under(name, what string, value, limit float64) check {
-	return check{name, what, value, "under", limit, value < limit}
+	return check{Case: name, What: what, Value: value, Relation: "under", Limit: limit, Met: value < limit}
 }
 
 // figure is a value that is reported, and has no limit.
@@ -47,22 +47,12 @@ func judgeThroughput(c throughputCase, t *throughput) []check {
 	if len(t.Copiers[lockstep]) == 0 {
 		return nil
 	}
-	var checks []check
-	if len(t.Copiers[mirrorMaker]) > 0 {
-		checks = append(checks, atLeast(c.name, "speed ratio", t.Speed, c.speedLimit))
-	}
-	if c.cpuLimit > 0 && len(t.Copiers[mirrorMaker]) > 0 {
-		checks = append(checks, atLeast(c.name, "CPU ratio", t.CPU, c.cpuLimit))
-	}
-	if c.floorLimit > 0 && len(t.Copiers[bareLoop]) > 0 {
-		checks = append(checks, atLeast(c.name, floorCheck, t.FloorWall, c.floorLimit))
-	}
-	return append(checks, judgeMemory(c.name, t.peakMB(lockstep), c.dst))
+	return append(t.comparisons().judge(c.name), judgeMemory(c.name, t.peakMB(lockstep), c.dst))
 }
 
 func judgeMemory(name string, mb float64, dst route) check {
 	limit := 250.0
-	if name == caseMasked {
+	if name == caseMasked || name == caseMaskedSmall {
 		limit = 300
 	}
 	if dst.distant() {
@@ -79,33 +69,16 @@ func judgeLive(l *latency) []check {
 	return []check{under(caseLive, "highest lag in ms", d.Max, 1000), judgeMemory(caseLive, d.RSS/1e6, far)}
 }
 
-// ratioLimits are the highest multiples of MirrorMaker 2's figures that a case with steady traffic may have.
-type ratioLimits struct {
-	p50, p99 float64
-	cpu      recordCost // zero: not judged
-}
-
-func judgeLatency(name string, l *latency, limits ratioLimits) []check {
+// judgeLatency also limits the p99, as a multiple of MirrorMaker 2's. It varies too much for a comparison in pairs.
+func judgeLatency(name string, l *latency, p99Limit float64) []check {
 	ours, ok := l.Copiers[lockstep]
 	if !ok {
 		return nil
 	}
-	checks := []check{atMost(name, "records that did not arrive", float64(ours.Missing), 0), judgeMemory(name, ours.RSS/1e6, near)}
-	theirs, ok := l.Copiers[mirrorMaker]
-	if !ok {
-		return checks
+	checks := append(l.comparisons().judge(name), atMost(name, "records that did not arrive", float64(ours.Missing), 0), judgeMemory(name, ours.RSS/1e6, near))
+	if theirs, ok := l.Copiers[mirrorMaker]; ok {
+		checks = append(checks, atMost(name, "p99 as a multiple of MirrorMaker 2's", ratio(ours.P99, theirs.P99), p99Limit))
 	}
-	compare := func(what string, ours, theirs, limit float64) {
-		if limit > 0 {
-			checks = append(checks, atMost(name, what+" as a multiple of MirrorMaker 2's", ratio(ours, theirs), limit))
-		}
-	}
-	ourCost, theirCost := medianCost(l.Rounds[lockstep]), medianCost(l.Rounds[mirrorMaker])
-	compare("p50", ours.P50, theirs.P50, limits.p50)
-	compare("p99", ours.P99, theirs.P99, limits.p99)
-	compare("Lockstep's CPU", ourCost.copier, theirCost.copier, limits.cpu.copier)
-	compare("the source's CPU", ourCost.source, theirCost.source, limits.cpu.source)
-	compare("both clusters' CPU", ourCost.brokers, theirCost.brokers, limits.cpu.brokers)
 	return checks
 }
 

@@ -17,32 +17,27 @@ func wantMissed(t *testing.T, r *result, want string) {
 	}
 }
 
-func TestJudge_Throughput(t *testing.T) {
+func TestJudge_Memory(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		dst    route
 		ours   []run
-		floor  float64
 		missed string
 	}{
-		"all met":             {near, runsAt(1, 249, 300), 300, ""},
-		"too slow":            {near, runsAt(1, 100, 240), 240, "speed ratio is 2.4"},
-		"too much CPU":        {near, runsAt(2.1, 100, 300), 300, "CPU ratio"},
-		"behind the loop":     {near, runsAt(1, 100, 300), 340, "bare loop"},
-		"memory in one round": {near, append(runsAt(1, 100, 300, 300), runsAt(1, 250, 300)...), 300, "peak memory"},
-		"far target's buffer": {far, runsAt(1, 368, 300), 300, ""},
-		"TLS is near":         {encrypted, runsAt(1, 250, 300), 300, "peak memory"},
-		"more than that":      {capped, runsAt(1, 369, 300), 300, "peak memory"},
+		"met":                 {near, runsAt(1, 249, 300), ""},
+		"memory in one round": {near, append(runsAt(1, 100, 300, 300), runsAt(1, 250, 300)...), "peak memory"},
+		"far target's buffer": {far, runsAt(1, 368, 300), ""},
+		"TLS is near":         {encrypted, runsAt(1, 250, 300), "peak memory"},
+		"more than that":      {capped, runsAt(1, 369, 300), "peak memory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := throughputCase{name: "x", dst: tc.dst, speedLimit: 2.5, speedAim: 4, cpuLimit: 10, floorLimit: 0.9}
-			wantMissed(t, resultOf(c, map[copier][]run{lockstep: tc.ours, mirrorMaker: runsAt(20, 1500, 100), bareLoop: runsAt(1, 30, tc.floor)}), tc.missed)
+			wantMissed(t, resultOf(throughputCase{name: "x", dst: tc.dst}, map[copier][]run{lockstep: tc.ours, mirrorMaker: runsAt(20, 1500, 100)}), tc.missed)
 		})
 	}
 }
 
-func TestJudge_NoRatioWithoutMirrorMaker(t *testing.T) {
+func TestJudge_NoRatioWithoutThePreviousRelease(t *testing.T) {
 	t.Parallel()
 	wantMissed(t, resultOf(throughputCases()[0], map[copier][]run{lockstep: runsAt(1, 100, 1)}), "")
 }
@@ -53,29 +48,23 @@ func TestJudge_OtherCases(t *testing.T) {
 		l := &latency{Copiers: map[copier]delays{}, Rounds: map[copier][]delays{}}
 		ours.Records = 100
 		l.add(lockstep, ours)
-		l.add(mirrorMaker, delays{P50: 3, P99: 10, Records: 200, cost: cost{CPU: 6, SourceCPU: 2, BrokerCPU: 4}})
+		l.add(previous, delays{P50: 3, Records: 200, cost: cost{CPU: 6, BrokerCPU: 4}})
+		l.add(mirrorMaker, delays{P99: 10})
 		return l
 	}
-	judgeDelay := func(l *latency) []check { return judgeLatency(caseDelay, l, ratioLimits{p50: 1, p99: 1}) }
-	judgeSteady := func(l *latency) []check {
-		return judgeLatency(caseSteady, l, ratioLimits{p99: 1, cpu: recordCost{copier: 1.0 / 3, source: 1, brokers: 1}})
-	}
+	judgeSteady := func(l *latency) []check { return judgeLatency(caseSteady, l, 1) }
 	for _, tc := range []struct {
 		checks []check
 		missed string
 	}{
 		{judgeLive(beside(delays{Max: 999})), ""},
 		{judgeLive(beside(delays{Max: 1000})), "lag"},
-		{judgeDelay(beside(delays{P50: 3, P99: 10})), ""},
-		{judgeDelay(beside(delays{P50: 3.1, P99: 10})), "p50"},
-		{judgeDelay(beside(delays{P50: 3, P99: 11})), "p99"},
-		{judgeDelay(beside(delays{Missing: 1})), "did not arrive"},
-		{judgeSteady(beside(delays{P50: 9, P99: 10, cost: cost{CPU: 0.99}})), ""},
-		{judgeSteady(beside(delays{P99: 11, cost: cost{CPU: 0.5}})), "p99"},
-		{judgeSteady(beside(delays{cost: cost{CPU: 1.01}})), "Lockstep's CPU"},
-		{judgeSteady(beside(delays{cost: cost{SourceCPU: 1.01, BrokerCPU: 2}})), "the source's CPU"},
-		{judgeSteady(beside(delays{cost: cost{SourceCPU: 1, BrokerCPU: 2.01}})), "both clusters' CPU"},
-		{judgeSteady(beside(delays{cost: cost{CPU: 0.5}, Missing: 1})), "did not arrive"},
+		{judgeSteady(beside(delays{P50: 3.2, P99: 10, cost: cost{CPU: 3.2, BrokerCPU: 2.1}})), ""},
+		{judgeSteady(beside(delays{P50: 3.4})), "p50"},
+		{judgeSteady(beside(delays{P99: 11})), "p99"},
+		{judgeSteady(beside(delays{cost: cost{CPU: 3.4}})), "steady: CPU"},
+		{judgeSteady(beside(delays{cost: cost{BrokerCPU: 2.3}})), "the brokers' CPU"},
+		{judgeSteady(beside(delays{Missing: 1})), "did not arrive"},
 		{judgeIdle(&idle{RSS: 349e6, Cores: 0.049, Resume: 10}), ""},
 		{judgeIdle(&idle{RSS: 350e6}), "memory"},
 		{judgeIdle(&idle{Cores: 0.05}), "CPU"},

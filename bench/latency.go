@@ -29,13 +29,13 @@ func (s *stage) live(ctx context.Context) (*latency, error) {
 
 // delay measures how long a single record takes when everything is near. MirrorMaker 2 runs with linger.ms=0.
 func (s *stage) delay(ctx context.Context) (*latency, error) {
-	return s.latency(ctx, pace{name: caseDelay, partitions: 1, perSecond: 100, seconds: 8, warmUpRate: 2000}, s.rounds, lockstep, mirrorMaker)
+	return s.latency(ctx, pace{name: caseDelay, partitions: 1, perSecond: 100, seconds: 8, warmUpRate: 2000}, s.rounds, lockstep, previous, mirrorMaker)
 }
 
 // steady measures the delay and the CPU time of 10 MB/s that are spread over many partitions.
 func (s *stage) steady(ctx context.Context) (*latency, error) {
 	p := pace{name: caseSteady, partitions: 500, perSecond: 10_000, seconds: 8, warmUpRate: 10_000, lingerMS: 20}
-	return s.latency(ctx, p, s.rounds, lockstep, mirrorMaker)
+	return s.latency(ctx, p, s.rounds, lockstep, previous, mirrorMaker)
 }
 
 // latency measures the time from a producer on the source to a consumer on the target, for those of the copiers that
@@ -43,10 +43,8 @@ func (s *stage) steady(ctx context.Context) (*latency, error) {
 func (s *stage) latency(ctx context.Context, p pace, rounds int, copiers ...copier) (_ *latency, err error) {
 	defer func() { err = errors.Join(err, s.clearTarget(ctx)) }()
 	streams := map[copier]*stream{}
+	copiers = slices.DeleteFunc(copiers, func(who copier) bool { return !slices.Contains(s.copiers, who) })
 	for _, who := range copiers {
-		if !slices.Contains(s.copiers, who) {
-			continue
-		}
 		st, err := s.startStream(ctx, who, p)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", who, err)
@@ -55,18 +53,13 @@ func (s *stage) latency(ctx context.Context, p pace, rounds int, copiers ...copi
 		streams[who] = st
 	}
 	out := &latency{PerSecond: p.perSecond, Copiers: map[copier]delays{}, Rounds: map[copier][]delays{}}
-	for round := 1; round <= rounds; round++ {
-		for _, who := range s.inTurn(round) {
-			if streams[who] == nil {
-				continue
-			}
-			d, err := streams[who].measure(ctx, p)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", who, err)
-			}
-			say("%s, round %d: %-8s %s", p.name, round, who, d.summary())
-			out.add(who, d)
+	for round, who := range turns(copiers, rounds, out.comparisons) {
+		d, err := streams[who].measure(ctx, p)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", who, err)
 		}
+		say("%s, round %d: %-8s %s", p.name, round, who, d.summary())
+		out.add(who, d)
 	}
 	return out, nil
 }

@@ -1,8 +1,8 @@
-// Command bench measures Lockstep beside MirrorMaker 2 and beside a bare fetch-and-produce loop, and fails when Lockstep
-// has become slower than the noise explains.
+// Command bench measures Lockstep beside its previous release, MirrorMaker 2 and a bare fetch-and-produce loop. It fails when
+// Lockstep is a tenth worse than that release.
 //
-// The three copiers run in turn, each as its own process, between the same two Kafka clusters. cases.go lists
-// the cases and their limits, throughput.go says what is counted, and judge.go decides. Markdown tables go to standard
+// The copiers run in turn, each as its own process, between the same two Kafka clusters. cases.go lists
+// the cases, throughput.go says what is counted, and pairs.go and judge.go decide. Markdown tables go to standard
 // output, all values to $BENCH_OUT (default bench/out.json), and a bar chart to an SVG file beside it. The bare loop in
 // floor.go shares no code with the product except the patching of a batch header.
 package main
@@ -101,8 +101,8 @@ func measureCases(ctx context.Context, o options, res *result) (err error) {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			say("%s failed: %v", name, err)
-			res.Failures = append(res.Failures, fmt.Sprintf("%s: %v", name, err))
+			say("%s: %v", name, err)
+			res.addError(name, err)
 		}
 	}
 	return nil
@@ -119,12 +119,12 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 	case caseDelay:
 		res.Latency, err = s.delay(ctx)
 		if err == nil {
-			res.Checks = append(res.Checks, judgeLatency(name, res.Latency, delayLimits)...)
+			res.Checks = append(res.Checks, judgeLatency(name, res.Latency, delayP99Limit)...)
 		}
 	case caseSteady:
 		res.Steady, err = s.steady(ctx)
 		if err == nil {
-			res.Checks = append(res.Checks, judgeLatency(name, res.Steady, steadyLimits)...)
+			res.Checks = append(res.Checks, judgeLatency(name, res.Steady, steadyP99Limit)...)
 		}
 	case caseVerify:
 		if !slices.Contains(s.copiers, lockstep) {
@@ -134,9 +134,9 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		if err == nil {
 			res.Checks = append(res.Checks, judgeVerify(res.Verify)...)
 		}
-	case caseAdopt, caseRate, caseWhole, caseHoles, caseGroups:
+	case caseSensitivity, caseAdopt, caseRate, caseWhole, caseHoles, caseGroups:
 		if slices.Contains(s.copiers, lockstep) {
-			measures := map[string]func(context.Context) ([]check, error){caseAdopt: s.adopt, caseRate: s.rate, caseWhole: s.whole, caseHoles: s.holes, caseGroups: s.groups}
+			measures := map[string]func(context.Context) ([]check, error){caseSensitivity: s.sensitivity, caseAdopt: s.adopt, caseRate: s.rate, caseWhole: s.whole, caseHoles: s.holes, caseGroups: s.groups}
 			var checks []check
 			checks, err = measures[name](ctx)
 			res.Checks = append(res.Checks, checks...)
@@ -147,7 +147,7 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 			checks, err = s.preserve(ctx, name)
 			res.Checks = append(res.Checks, checks...)
 		}
-	case caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar:
+	case caseArchive, caseArchiveSpeed, caseArchivePeer, caseArchiveWhole, caseArchiveAge, caseArchiveFar:
 		if slices.Contains(s.copiers, lockstep) {
 			var checks []check
 			checks, err = s.archiveCase(ctx, name)

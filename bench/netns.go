@@ -49,7 +49,7 @@ func runInNamespaces(ctx context.Context, o options, args []string) (err error) 
 	}
 	defer relay(ctx, tuns[0], tuns[1])()
 
-	cmd := exec.CommandContext(ctx, "ip", slices.Concat([]string{"netns", "exec", brokers, o.self}, args, []string{"-lockstep", o.binary, "-copier-netns", copier})...)
+	cmd := exec.CommandContext(ctx, "ip", slices.Concat([]string{"netns", "exec", brokers, o.self}, args, []string{"-lockstep", o.binary, "-previous", o.previous, "-copier-netns", copier})...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, 30*time.Second
 	if err := cmd.Run(); err != nil {

@@ -26,15 +26,17 @@ type options struct {
 
 	self        string // this program
 	binary      string // lockstep
+	previous    string // its previous release
 	mirrorMaker []string
 }
 
 func parseOptions(args []string) (o options, err error) {
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	pattern := fs.String("case", "", "regular expression that selects cases by name (default: the headline cases); tcp selects the cases over real TCP")
-	copiers := fs.String("copiers", "floor,lockstep,mm2", "copiers to run; floor is the bare loop")
+	copiers := fs.String("copiers", "floor,lockstep,previous,mm2", "copiers to run; floor is the bare loop, and previous the previous release")
 	fs.IntVar(&o.rounds, "rounds", 3, "runs of each copier in each case")
 	fs.StringVar(&o.binary, "lockstep", "", "lockstep binary to measure (default: built from this tree)")
+	fs.StringVar(&o.previous, "previous", "", "lockstep binary to compare with (default: built from the previous release)")
 	fs.StringVar(&o.logDir, "logs", filepath.Join(".cache", "bench"), "directory that keeps each run's configuration and log")
 	fs.StringVar(&o.copierNetns, "copier-netns", "", "set by the benchmark itself for the TCP cases")
 	if err := fs.Parse(args); err != nil {
@@ -47,8 +49,8 @@ func parseOptions(args []string) (o options, err error) {
 		return o, errors.New("-rounds must be at least 1")
 	}
 	for name := range strings.SplitSeq(*copiers, ",") {
-		if !slices.Contains([]copier{bareLoop, lockstep, mirrorMaker}, copier(name)) {
-			return o, fmt.Errorf("unknown copier %q; the copiers are floor, lockstep and mm2", name)
+		if !slices.Contains([]copier{bareLoop, lockstep, previous, mirrorMaker}, copier(name)) {
+			return o, fmt.Errorf("unknown copier %q; the copiers are floor, lockstep, previous and mm2", name)
 		}
 		o.copiers = append(o.copiers, copier(name))
 	}
@@ -57,16 +59,25 @@ func parseOptions(args []string) (o options, err error) {
 	return o, err
 }
 
-// findPrograms builds lockstep into dir unless a binary was given, and fetches Kafka's jars on first use.
+// findPrograms builds lockstep and its previous release into dir unless binaries were given, and fetches Kafka's jars on first use.
 func (o *options) findPrograms(ctx context.Context, dir string) (err error) {
 	o.self, err = os.Executable()
 	if err != nil {
 		return fmt.Errorf("find own program: %w", err)
 	}
 	if o.binary == "" {
-		o.binary, err = build(ctx, dir)
+		o.binary, err = build(ctx, filepath.Join(dir, "lockstep"))
 	} else {
 		o.binary, err = filepath.Abs(o.binary)
+	}
+	if err != nil {
+		return err
+	}
+	switch {
+	case o.previous != "":
+		o.previous, err = filepath.Abs(o.previous)
+	case slices.Contains(o.copiers, previous) || slices.Contains(o.cases, caseGroups):
+		o.previous, err = buildCommit(ctx, dir, "")
 	}
 	if err != nil {
 		return err
@@ -76,12 +87,23 @@ func (o *options) findPrograms(ctx context.Context, dir string) (err error) {
 }
 
 // build compiles lockstep as `make build` does, but keeps the symbols for profilers.
-func build(ctx context.Context, dir string) (string, error) {
-	out := filepath.Join(dir, "lockstep")
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", "-w", "-o", out, "./cmd/lockstep")
+func build(ctx context.Context, out string, flags ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "go", slices.Concat([]string{"build", "-trimpath", "-ldflags", "-w", "-o", out}, flags, []string{"./cmd/lockstep"})...)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build lockstep: %w\n%s", err, text)
 	}
 	return out, nil
+}
+
+// buildCommit compiles the lockstep of an earlier commit into dir. The empty commit is the previous release.
+func buildCommit(ctx context.Context, dir, commit string) (string, error) {
+	name := cmp.Or(commit, "previous")
+	binary := filepath.Join(dir, "lockstep-"+name)
+	cmd := exec.CommandContext(ctx, "packaging/previous.sh", commit, binary)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build lockstep-%s: %w: %s", name, err, out)
+	}
+	return binary, nil
 }

@@ -9,10 +9,6 @@ import (
 const (
 	casePreserveNear = "preserve-near"
 	casePreserveFar  = "preserve-far"
-	// preserveLimit is the least share of the speed with offsets: map that offsets: preserve must have.
-	preserveLimit = 0.9
-	// preservePairs is the number of pairs of runs in a round. Single runs vary by more than the limit allows.
-	preservePairs = 3
 )
 
 // preserve copies one backlog with offsets: map and offsets: preserve in turn, and judges the median of the pairs' ratios. The backlog
@@ -29,21 +25,20 @@ func (s *stage) preserve(ctx context.Context, name string) ([]check, error) {
 	if _, err := s.copyOnce(ctx, lockstep, c, 1); err != nil {
 		return nil, fmt.Errorf("warm up the brokers: %w", err)
 	}
-	var ratios []float64
-	order := []string{"map", "preserve"}
-	for pair := 1; pair <= preservePairs*s.rounds; pair++ {
-		rates := map[string]float64{}
+	runs := map[string][]run{}
+	soFar := func() comparisons {
+		return comparisons{compare("speed against offsets: map", true, runs["preserve"], runs["map"], run.rate)}
+	}
+	for pair, order := 1, []string{"map", "preserve"}; !soFar().decided(); pair++ {
 		for _, offsets := range order {
 			c.name = name + "-" + offsets
 			r, err := s.copyWith(ctx, lockstep, c, pair, "    offsets: "+offsets+"\n")
 			if err != nil {
 				return nil, fmt.Errorf("offsets: %s: %w", offsets, err)
 			}
-			rates[offsets] = r.rate()
+			runs[offsets] = append(runs[offsets], r)
 		}
-		ratios = append(ratios, ratio(rates["preserve"], rates["map"]))
 		slices.Reverse(order) // so that drift affects both alike
 	}
-	say("%s: the pairs' ratios are %.2f", name, ratios)
-	return []check{atLeast(name, "speed as a share of that with offsets: map", median(ratios), preserveLimit)}, nil
+	return soFar().judge(name), nil
 }

@@ -11,19 +11,21 @@ import (
 
 // markdown returns the results as tables that are readable in a terminal and in the documentation.
 func (r *result) markdown() string {
-	speed := [][]string{{"case", "Lockstep, records/s", "MirrorMaker 2", "bare loop", "speed ratio", "limit", "aim"}}
-	cost := [][]string{{"case", "Lockstep, µs CPU/record", "MirrorMaker 2", "CPU ratio", "limit", "Lockstep, peak MB", "MirrorMaker 2"}}
+	speed := [][]string{{"case", "Lockstep, records/s", "MirrorMaker 2", "bare loop", "speed ratio", "aim"}}
+	cost := [][]string{{"case", "Lockstep, µs CPU/record", "MirrorMaker 2", "CPU ratio", "Lockstep, peak MB", "MirrorMaker 2"}}
 	for _, t := range r.Cases {
-		speed = append(speed, []string{t.Title, measured(t.rate(lockstep)), measured(t.rate(mirrorMaker)), measured(t.rate(bareLoop)), measured(t.Speed), number(t.SpeedLimit), number(t.SpeedAim)})
-		cost = append(cost, []string{t.Title, measured(t.cpuPerRecord(lockstep)), measured(t.cpuPerRecord(mirrorMaker)), measured(t.CPU), measured(t.CPULimit), measured(t.peakMB(lockstep)), measured(t.peakMB(mirrorMaker))})
+		speed = append(speed, []string{t.Title, measured(t.rate(lockstep)), measured(t.rate(mirrorMaker)), measured(t.rate(bareLoop)), measured(t.Speed), number(t.SpeedAim)})
+		cost = append(cost, []string{t.Title, measured(t.cpuPerRecord(lockstep)), measured(t.cpuPerRecord(mirrorMaker)), measured(t.CPU), measured(t.peakMB(lockstep)), measured(t.peakMB(mirrorMaker))})
 	}
 	other := [][]string{{"check", "measured", "limit", "met"}}
 	for _, c := range r.Checks {
-		if slices.Contains([]string{caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, caseWhole, caseArchive, caseArchiveSpeed, caseArchiveWhole, caseArchiveAge, caseArchiveFar, caseGroups, caseIdle}, c.Case) || c.What == floorCheck {
-			other = append(other, c.row())
-		}
+		other = append(other, c.row())
 	}
-	return markdownTable(speed) + markdownTable(cost) + r.brokerTable() + r.steadyTable() + markdownTable(other) + r.conditions() + "\n"
+	text := markdownTable(speed) + markdownTable(cost) + r.brokerTable() + r.steadyTable() + markdownTable(other)
+	for _, why := range r.Unmeasured {
+		text += why + "\n\n"
+	}
+	return text + r.conditions() + "\n"
 }
 
 func (c check) row() []string {

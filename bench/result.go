@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -31,6 +32,8 @@ type result struct {
 	Idle     *idle          `json:"idle,omitempty"`
 	Checks   []check        `json:"checks"`
 	Failures []string       `json:"failures,omitempty"` // cases without a result, and missed time limits
+	// Unmeasured are the cases whose peer cannot be built or run. They fail nothing.
+	Unmeasured []string `json:"unmeasured,omitempty"`
 }
 
 // throughput is one case: its backlog, every run, and the ratios of the medians. A ratio is 0 when a copier did not run.
@@ -42,10 +45,10 @@ type throughput struct {
 	Batches    int64            `json:"batches"`
 	Copiers    map[copier][]run `json:"copiers"`
 	Speed      float64          `json:"speed_ratio"` // Lockstep's records/s ÷ MirrorMaker 2's
-	SpeedLimit float64          `json:"speed_must"`
+	SpeedLimit float64          `json:"speed_must"`  // 0, since Checks has the limits
 	SpeedAim   float64          `json:"speed_aim"`
-	CPU        float64          `json:"cpu_ratio"` // MirrorMaker 2's CPU per record ÷ Lockstep's
-	CPULimit   float64          `json:"cpu_must"`
+	CPU        float64          `json:"cpu_ratio"`  // MirrorMaker 2's CPU per record ÷ Lockstep's
+	CPULimit   float64          `json:"cpu_must"`   // the same
 	FloorWall  float64          `json:"floor_wall"` // Lockstep's records/s ÷ the bare loop's
 	FloorCPU   float64          `json:"floor_cpu"`  // the bare loop's CPU per record ÷ Lockstep's
 }
@@ -119,6 +122,16 @@ func (r *result) addThroughput(c throughputCase, t *throughput) {
 	}
 }
 
+// addError stores why a case has ended early.
+func (r *result) addError(name string, err error) {
+	text := fmt.Sprintf("%s: %v", name, err)
+	if errors.Is(err, errNoPeer) {
+		r.Unmeasured = append(r.Unmeasured, text)
+	} else {
+		r.Failures = append(r.Failures, text)
+	}
+}
+
 func (r *result) writeJSON(file string) error {
 	b, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -131,7 +144,7 @@ func (r *result) writeJSON(file string) error {
 }
 
 func (t *throughput) setRatios(c throughputCase) {
-	t.SpeedLimit, t.SpeedAim, t.CPULimit = c.speedLimit, c.speedAim, c.cpuLimit
+	t.SpeedAim = c.speedAim
 	t.Speed = ratio(t.rate(lockstep), t.rate(mirrorMaker))
 	t.CPU = ratio(t.cpuPerRecord(mirrorMaker), t.cpuPerRecord(lockstep))
 	t.FloorWall = ratio(t.rate(lockstep), t.rate(bareLoop))

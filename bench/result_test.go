@@ -42,10 +42,10 @@ func resultOf(c throughputCase, copiers map[copier][]run) *result {
 
 func TestResult_ReportsRatiosOfMedians(t *testing.T) {
 	t.Parallel()
-	c := throughputCase{name: "x", title: "a < b", speedLimit: 3, speedAim: 5, cpuLimit: 4}
+	c := throughputCase{name: "x", title: "a < b", speedAim: 5}
 	r := resultOf(c, map[copier][]run{lockstep: runsAt(2, 50, 1, 8000, 1e6), mirrorMaker: runsAt(20, 900, 2000, 2000, 10)})
 	text := strings.Join(strings.Fields(r.markdown()), " ")
-	for _, row := range []string{"| a < b | 8,000 | 2,000 | – | 4 | 3 | 5 |", "| a < b | 2 | 20 | 10 | 4 | 50 | 900 |"} {
+	for _, row := range []string{"| a < b | 8,000 | 2,000 | – | 4 | 5 |", "| a < b | 2 | 20 | 10 | 50 | 900 |"} {
 		if !strings.Contains(text, row) {
 			t.Errorf("no row %q in\n%s", row, r.markdown())
 		}

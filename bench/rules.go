@@ -8,8 +8,9 @@ import (
 
 // The throughput cases in which Lockstep's link has rules. MirrorMaker 2 copies the same backlog without a transform.
 const (
-	caseMasked   = "rules-masked"
-	caseUnmasked = "rules-unmasked"
+	caseMasked      = "rules-masked"
+	caseMaskedSmall = "rules-masked-small"
+	caseUnmasked    = "rules-unmasked"
 )
 
 // rulesYAML has a filter and two masks. The filter keeps eight documents of nine, and only those count as copied.
@@ -19,22 +20,31 @@ const rulesYAML = `    purpose: staging
     rules:
       - topics: [%q]
         format: json
-        keep: 'value.lines[0].quantity < 9'
+        keep: %q
         mask:
-          - {field: value.customer.customer_id, with: hash}
-          - {field: value.payment.token, with: remove}
+          - {field: %s, with: hash}
+          - {field: %s, with: remove}
 `
 
+func orderRules(unmasked, masked string) string {
+	return fmt.Sprintf(rulesYAML, unmasked, masked, "value.lines[0].quantity < 9", "value.customer.customer_id", "value.payment.token")
+}
+
 // linkSettings returns the lines that the case adds to Lockstep's link.
-func (c throughputCase) linkSettings() string {
+func (c throughputCase) linkSettings(who copier) string {
+	if c.candidateLimit > 0 && who == lockstep {
+		return fmt.Sprintf("    limits: {bytes_per_second: %d}\n", c.candidateLimit)
+	}
 	if c.dst == replicated {
 		return "    replication_factor: 3\n"
 	}
 	switch c.name {
 	case caseMasked:
-		return fmt.Sprintf(rulesYAML, "other", c.backlog.topic)
+		return orderRules("other", c.backlog.topic)
+	case caseMaskedSmall:
+		return fmt.Sprintf(rulesYAML, "other", c.backlog.topic, `value.status == "authorized" && value.amount_cents < 90000`, "value.customer_id", "value.token")
 	case caseUnmasked:
-		return fmt.Sprintf(rulesYAML, c.backlog.topic, "other")
+		return orderRules(c.backlog.topic, "other")
 	}
 	return ""
 }
@@ -46,7 +56,7 @@ type expectation interface {
 }
 
 func (c throughputCase) expectation(who copier) (expectation, error) {
-	if c.name != caseMasked || who != lockstep {
+	if c.name != caseMasked && c.name != caseMaskedSmall || !who.isLockstep() {
 		return c.backlog, nil
 	}
 	return newMaskedBacklog(c.backlog)
@@ -58,30 +68,49 @@ func (b *backlog) isCopy(partition int32, n int64, value []byte) bool {
 	return bytes.Equal(value, b.value(partition, n))
 }
 
-// order is what rulesYAML concerns of a document.
-type order struct {
-	ID       string `json:"order_id"`
-	Customer struct {
-		ID string `json:"customer_id"`
-	}
-	Lines   []struct{ Quantity int }
-	Payment struct{ Token string }
+// facts are what the rules concern of an order or a payment.
+type facts struct {
+	id, customer, token string
+	kept                bool
 }
 
-// maskedBacklog has for each partition the orders that rulesYAML keeps.
-type maskedBacklog [][]*order
+func factsOf(value []byte) (facts, error) {
+	type secrets struct {
+		Customer string `json:"customer_id"`
+		Token    string
+	}
+	var d struct {
+		secrets
+		OrderID   string  `json:"order_id"`
+		PaymentID string  `json:"payment_id"`
+		Amount    int     `json:"amount_cents"`
+		Buyer     secrets `json:"customer"`
+		Payment   secrets
+		Lines     []struct{ Quantity int }
+	}
+	err := json.Unmarshal(value, &d)
+	if len(d.Lines) > 0 {
+		return facts{d.OrderID, d.Buyer.Customer, d.Payment.Token, d.Lines[0].Quantity < 9}, err
+	}
+	return facts{d.PaymentID, d.Customer, d.Token, d.Amount < 90_000}, err
+}
+
+// maskedBacklog has for each partition the documents that the filter keeps.
+type maskedBacklog [][]*facts
 
 func newMaskedBacklog(b *backlog) (maskedBacklog, error) {
-	cycle := make([]order, b.distinctBatches()*b.batchRecords)
+	cycle := make([]facts, b.distinctBatches()*b.batchRecords)
 	for i := range cycle {
-		if err := json.Unmarshal(b.value(0, int64(i)), &cycle[i]); err != nil {
+		f, err := factsOf(b.value(0, int64(i)))
+		if err != nil {
 			return nil, fmt.Errorf("read document %d: %w", i, err)
 		}
+		cycle[i] = f
 	}
 	kept := make(maskedBacklog, b.partitions)
 	for p := range b.partitions {
 		for n := range b.partitionRecords() {
-			if o := &cycle[b.place(p, n)]; o.Lines[0].Quantity < 9 {
+			if o := &cycle[b.place(p, n)]; o.kept {
 				kept[p] = append(kept[p], o)
 			}
 		}
@@ -92,7 +121,7 @@ func newMaskedBacklog(b *backlog) (maskedBacklog, error) {
 func (m maskedBacklog) copies(partition int32) int64 { return int64(len(m[partition])) }
 
 func (m maskedBacklog) isCopy(partition int32, n int64, value []byte) bool {
-	var got order
+	got, err := factsOf(value)
 	want := m[partition][n]
-	return json.Unmarshal(value, &got) == nil && got.ID == want.ID && got.Customer.ID != "" && got.Customer.ID != want.Customer.ID && got.Payment.Token == ""
+	return err == nil && got.id == want.id && got.customer != "" && got.customer != want.customer && got.token == ""
 }

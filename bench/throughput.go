@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -25,15 +24,6 @@ func (c throughputCase) timeCap() time.Duration {
 	return 6 * time.Second
 }
 
-// inTurn returns the copiers in the order of a round. Even rounds are reversed, so that drift affects all copiers alike.
-func (s *stage) inTurn(round int) []copier {
-	order := slices.Clone(s.copiers)
-	if round%2 == 0 {
-		slices.Reverse(order)
-	}
-	return order
-}
-
 // throughput measures one case.
 func (s *stage) throughput(ctx context.Context, c throughputCase) (*throughput, error) {
 	b := c.backlog
@@ -45,18 +35,16 @@ func (s *stage) throughput(ctx context.Context, c throughputCase) (*throughput, 
 		return nil, fmt.Errorf("warm up the brokers: %w", err)
 	}
 	t := &throughput{Name: c.name, Title: c.title, Records: b.records(), Bytes: size, Batches: int64(b.batches) * int64(b.partitions), Copiers: map[copier][]run{}}
-	for round := 1; round <= s.rounds; round++ {
-		for _, who := range s.inTurn(round) {
-			// The bare loop cannot copy transactions, and runs once unless a limit depends on it.
-			if who == bareLoop && (b.transactional || !c.dst.suitsBareLoop() || round > 1 && c.floorLimit == 0) {
-				continue
-			}
-			runs, err := s.runsOf(ctx, who, c, round)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", who, err)
-			}
-			t.Copiers[who] = append(t.Copiers[who], runs...)
+	for round, who := range turns(s.copiers, s.rounds, t.comparisons) {
+		// The bare loop cannot copy transactions, and runs once.
+		if who == bareLoop && (b.transactional || !c.dst.suitsBareLoop() || round > 1) {
+			continue
 		}
+		runs, err := s.runsOf(ctx, who, c, round)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", who, err)
+		}
+		t.Copiers[who] = append(t.Copiers[who], runs...)
 	}
 	t.setRatios(c)
 	return t, nil
@@ -77,7 +65,7 @@ func (s *stage) runsOf(ctx context.Context, who copier, c throughputCase, round 
 
 // copyOnce runs one copier over the case's backlog, measures it, and checks the copy.
 func (s *stage) copyOnce(ctx context.Context, who copier, c throughputCase, round int) (run, error) {
-	return s.copyWith(ctx, who, c, round, c.linkSettings())
+	return s.copyWith(ctx, who, c, round, c.linkSettings(who))
 }
 
 // copyWith is copyOnce with these further lines in Lockstep's link.

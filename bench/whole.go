@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -28,17 +27,8 @@ func (s *stage) whole(ctx context.Context) ([]check, error) {
 	return append(backlogs, delays...), errors.Join(err, delayErr, s.clearTarget(ctx))
 }
 
-// build returns the program of an earlier commit.
-func (s *stage) build(ctx context.Context, commit string) (string, error) {
-	binary := filepath.Join(s.dir, "lockstep-"+commit)
-	if out, err := exec.CommandContext(ctx, "packaging/previous.sh", commit, binary).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build commit %s: %w: %s", commit, err, out)
-	}
-	return binary, nil
-}
-
 func (s *stage) wholeBacklogs(ctx context.Context) (checks []check, _ error) {
-	earlier, err := s.build(ctx, commitWithoutLinkCuts)
+	earlier, err := buildCommit(ctx, s.dir, commitWithoutLinkCuts)
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,12 @@
 package storetest
 
 import (
+	"context"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -115,6 +117,21 @@ func (m *MinIO) Objects(t testing.TB) map[string][]byte {
 		}
 	}
 	return objects
+}
+
+// Bytes returns the size of the current objects under a result of URL.
+func (m *MinIO) Bytes(ctx context.Context, url string) (sum int64, _ error) {
+	prefix, _, _ := strings.Cut(strings.TrimPrefix(url, "s3://"+bucket+"/"), "?")
+	for pages := s3.NewListObjectsV2Paginator(m.client, &s3.ListObjectsV2Input{Bucket: new(bucket), Prefix: new(prefix + "/")}); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return 0, err
+		}
+		for _, o := range page.Contents {
+			sum += aws.ToInt64(o.Size)
+		}
+	}
+	return sum, nil
 }
 
 // Delete hides an object behind a delete marker, which object lock allows.
