@@ -165,6 +165,7 @@ func (l *Log) Preview(ctx context.Context, mirrors Durability) (kafka.Fitted, er
 func (l *Log) awaitTopic(ctx context.Context) (found, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
+	backoff := pause.Backoff{First: metadataAge / 10, Max: metadataAge} // a small cluster needs only milliseconds
 	for {
 		f, ok, err := l.describe(ctx)
 		if ok && err == nil {
@@ -173,7 +174,7 @@ func (l *Log) awaitTopic(ctx context.Context) (found, error) {
 		if ok && err == nil {
 			return f, nil
 		}
-		if !pause.For(ctx, metadataAge) {
+		if !backoff.Wait(ctx) {
 			return f, cmp.Or(err, l.errorf("create", errors.New("the topic was created, but no broker lists it yet; start again")))
 		}
 	}

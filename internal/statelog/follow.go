@@ -30,7 +30,7 @@ var ErrLost = errors.New("records that were already read are no longer in the lo
 // ErrTruncated is the ErrLost of a log that has lost its end. What remains is an earlier state of each partition.
 var ErrTruncated = fmt.Errorf("%w, as after an unclean election", ErrLost)
 
-// metadataAge is the minimum pause before a metadata request is retried.
+// metadataAge is the usual pause before a metadata request is retried.
 const metadataAge = 100 * time.Millisecond
 
 // leadersEvery is how often the leaders are looked up while all fetches succeed. A leader that has lost its controllers keeps

@@ -26,9 +26,10 @@ const (
 	// firstPassTime is how long a new run may take over a compacted log, however short delete.retention.ms is.
 	firstPassTime = time.Hour
 
-	// A source is far if a fetch takes longer than farFetch. Then up to farLanes busy partitions get a connection each, and share
-	// as many bytes as arrive in about a second.
+	// A source is far if farAfter fetches in a row take longer than farFetch; a single one does whenever the CPU is busy. Then up to
+	// farLanes busy partitions get a connection each, and share as many bytes as arrive in about a second.
 	farFetch      = 20 * time.Millisecond
+	farAfter      = 3
 	farLanes      = 16
 	farFetchBytes = 16 << 20
 )
@@ -91,7 +92,7 @@ func (r *round) fetchLanes(ctx context.Context, p *packer, queue []*lane, deadli
 // fetch reads some lanes from the front of a queue.
 func (s *source) fetch(ctx context.Context, queue []*lane) (asked []*lane, got map[kafka.Part]kafka.Fetched) {
 	began := time.Now()
-	if asked = queue[:min(len(queue), farLanes)]; s.far && !slices.ContainsFunc(asked, func(l *lane) bool { return !l.busy }) {
+	if asked = queue[:min(len(queue), farLanes)]; s.slowFetches >= farAfter && !slices.ContainsFunc(asked, func(l *lane) bool { return !l.busy }) {
 		fetched, size := make([]kafka.Fetched, len(asked)), int32(max(s.fetchBytes/len(asked), blockBytes))
 		parallel.For(len(asked), farLanes, func(i int) {
 			fetched[i].Partition, fetched[i].Err = kafka.Bulk{Cluster: s.cluster}.ReadAt(ctx, asked[i].part, asked[i].Next, size, !asked[i].isOffsets())
@@ -113,7 +114,10 @@ func (s *source) fetch(ctx context.Context, queue []*lane) (asked []*lane, got m
 		}
 	}
 	got = s.cluster.ReadCommittedExcept(ctx, reads, cut.OffsetsTopic)
-	s.far = time.Since(began) > farFetch
+	s.slowFetches++
+	if time.Since(began) <= farFetch {
+		s.slowFetches = 0
+	}
 	return asked, got
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -13,6 +14,7 @@ const (
 	blockBytes = 1 << 20
 	// packBytes leaves room for one more block and a commit's document within one PUT.
 	packBytes     = 10 << 20
+	packBuffer    = packBytes + 2*blockBytes
 	uploadsAtOnce = 3
 	// blocksQueued are encrypted while the next fetch is under way.
 	blocksQueued = 8
@@ -29,6 +31,7 @@ type packer struct {
 	queue  chan openBlock
 	queued *semaphore.Weighted // bytes; one large batch makes a block of its size
 	free   chan []byte         // buffers of encrypted blocks
+	sent   chan []byte         // buffers of uploaded packs
 
 	// Until finish, only the goroutine that runs pack uses these, and the commit's blocks.
 	packed     []byte // the blocks from firstBlock on
@@ -48,7 +51,7 @@ func (b openBlock) weight() int64 {
 // newPacker returns a packer, and a context that ends when it fails. The caller calls finish.
 func newPacker(ctx context.Context, a *Archive, c *commit) (*packer, context.Context) {
 	p := &packer{archive: a, commit: c, queue: make(chan openBlock, blocksQueued), queued: semaphore.NewWeighted(blocksQueued * blockBytes),
-		free: make(chan []byte, blocksQueued+2)}
+		free: make(chan []byte, blocksQueued+2), sent: make(chan []byte, uploadsAtOnce+1)}
 	p.tasks, ctx = errgroup.WithContext(ctx)
 	p.tasks.SetLimit(1 + uploadsAtOnce)
 	p.tasks.Go(func() error {
@@ -109,6 +112,9 @@ func (p *packer) pack(ctx context.Context, open openBlock) (err error) {
 	if len(p.packed) >= packBytes {
 		p.upload(ctx)
 	}
+	if len(p.packed) > 0 { // most commits have one block, and need no more room
+		p.packed = slices.Grow(p.packed, max(packBuffer-len(p.packed), 0))
+	}
 	content := open.batches
 	b := block{At: int64(len(p.packed)), Zstd: open.uncompressed > len(content)/4 && len(content) <= maxDecoded}
 	if b.Zstd {
@@ -129,6 +135,17 @@ func (p *packer) upload(ctx context.Context) {
 		p.commit.Blocks[i].Pack = random
 	}
 	name := packName(p.commit.Number, random)
-	p.tasks.Go(func() error { return p.archive.bucket.Create(ctx, name, data) })
-	p.packed, p.firstBlock = make([]byte, 0, packBytes+2*blockBytes), len(p.commit.Blocks)
+	p.tasks.Go(func() error {
+		err := p.archive.bucket.Create(ctx, name, data)
+		if err == nil && cap(data) < packBuffer+blockBytes {
+			p.sent <- data[:0]
+		}
+		return err
+	})
+	p.firstBlock = len(p.commit.Blocks)
+	select {
+	case p.packed = <-p.sent:
+	default:
+		p.packed = make([]byte, 0, packBuffer)
+	}
 }

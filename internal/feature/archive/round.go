@@ -43,8 +43,8 @@ type source struct {
 	cuts        *cutTracker   // nil unless the last round left one
 	waiting     map[RunID]int // the order, below 0, of the lanes for which the last interval was too short
 	copyErrs    map[RunID]copyFailure
-	far         bool // the last shared fetch was slow
-	fetchBytes  int  // what the next fetches of busy partitions bring together
+	slowFetches int // in a row; see farAfter
+	fetchBytes  int // what the next fetches of busy partitions bring together
 }
 
 func newSource(cfg config.Archive, cluster *kafka.Cluster) (*source, error) {

@@ -39,7 +39,7 @@ func (s *Server) partition(topic string, p int32) partition {
 	return partition{run: runs[p], start: s.Start(run), end: run.Next}
 }
 
-func (s *Server) fetch(ctx context.Context, req *kmsg.FetchRequest) kmsg.Response {
+func (s *Server) fetch(ctx context.Context, req *kmsg.FetchRequest, memory *buffers) kmsg.Response {
 	resp := kmsg.NewPtrFetchResponse()
 	var reads []*archive.Read
 	var topics []string
@@ -65,13 +65,13 @@ func (s *Server) fetch(ctx context.Context, req *kmsg.FetchRequest) kmsg.Respons
 	if len(reads) == 0 {
 		pause.For(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	}
-	s.read(reads, min(req.MaxBytes, maxFetch), topics, into)
+	s.read(reads, min(req.MaxBytes, maxFetch), topics, into, memory)
 	return resp
 }
 
 // read fills the partitions of a response. It outlasts its connection: others share the loads, and a client that timed out finds
 // them done when it retries.
-func (s *Server) read(reads []*archive.Read, maxBytes int32, topics []string, into []*kmsg.FetchResponseTopicPartition) {
+func (s *Server) read(reads []*archive.Read, maxBytes int32, topics []string, into []*kmsg.FetchResponseTopicPartition, memory *buffers) {
 	s.Reader.Fetch(s.ctx, reads, maxBytes)
 	for i, r := range reads {
 		if r.Err != nil && r.Intact > r.Offset && archive.Unusable(r.Err) {
@@ -89,6 +89,7 @@ func (s *Server) read(reads []*archive.Read, maxBytes int32, topics []string, in
 		s.storeErr = nil
 		s.mu.Unlock()
 	}
+	batches := memory.get(batchBytes(reads))
 	for i, r := range reads {
 		switch {
 		case archive.Permanent(r.Err):
@@ -96,7 +97,9 @@ func (s *Server) read(reads []*archive.Read, maxBytes int32, topics []string, in
 		case r.Err != nil || !some: // a response without any record would say that compaction has emptied the rest of the log
 			into[i].ErrorCode = kerr.KafkaStorageError.Code
 		default:
-			into[i].RecordBatches = join(r)
+			from := len(batches)
+			batches = appendBatches(batches, r)
+			into[i].RecordBatches = batches[from:]
 		}
 	}
 }
@@ -147,15 +150,23 @@ const (
 	atAttributes  = 21
 )
 
-// join returns the batches of a read. If markers or aborted records were last, a control batch without records takes their offsets:
-// otherwise a reader would ask for them forever.
-func join(r *archive.Read) []byte {
-	size, next, end := batch.HeaderSize, r.Offset, r.Offset
-	for _, c := range r.Chunks {
-		size, end = size+len(c.Batches), c.To
+// batchBytes bounds what appendBatches adds for some reads.
+func batchBytes(reads []*archive.Read) (n int) {
+	for _, r := range reads {
+		n += batch.HeaderSize
+		for _, c := range r.Chunks {
+			n += len(c.Batches)
+		}
 	}
-	out := make([]byte, 0, size)
+	return n
+}
+
+// appendBatches appends the batches of a read. If markers or aborted records were last, a control batch without records takes their offsets:
+// otherwise a reader would ask for them forever.
+func appendBatches(out []byte, r *archive.Read) []byte {
+	next, end := r.Offset, r.Offset
 	for _, c := range r.Chunks {
+		end = c.To
 		for h, b := range batch.Split(c.Batches) {
 			if h.Next() <= next {
 				continue

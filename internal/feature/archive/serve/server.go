@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -161,12 +160,12 @@ var offers = map[kmsg.Key][2]int16{
 	kmsg.JoinGroup: {0, 7}, kmsg.ConsumerGroupHeartbeat: {0, 1}, kmsg.OffsetCommit: {2, 8},
 }
 
-var responseBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
 func (s *Server) respond(ctx context.Context, conn io.Writer, request []byte) error {
 	r := kbin.Reader{Src: request}
 	key, version, correlation := kmsg.Key(r.Int16()), r.Int16(), r.Int32()
 	r.NullableString() // the client id
+	var memory buffers
+	defer memory.release()
 	var resp kmsg.Response
 	switch offered, ok := offers[key]; {
 	case ok && offered[0] <= version && version <= offered[1]:
@@ -177,7 +176,7 @@ func (s *Server) respond(ctx context.Context, conn io.Writer, request []byte) er
 		if err := req.ReadFrom(r.Src); err != nil {
 			return err
 		}
-		resp = s.handle(ctx, req)
+		resp = s.handle(ctx, req, &memory)
 		resp.SetVersion(version)
 	case key == kmsg.ApiVersions:
 		resp = apiVersions(kerr.UnsupportedVersion.Code)
@@ -185,10 +184,7 @@ func (s *Server) respond(ctx context.Context, conn io.Writer, request []byte) er
 		return kerr.UnsupportedVersion
 	}
 	const sizeField = 4
-	buffer := responseBuffers.Get().(*[]byte)
-	defer responseBuffers.Put(buffer)
-	*buffer = slices.Grow((*buffer)[:0], sizeField+responseBytes(resp))
-	out := kbin.AppendInt32((*buffer)[:sizeField], correlation)
+	out := kbin.AppendInt32(memory.get(sizeField + responseBytes(resp))[:sizeField], correlation)
 	if resp.IsFlexible() && key != kmsg.ApiVersions {
 		out = append(out, 0) // no tags
 	}
@@ -198,7 +194,7 @@ func (s *Server) respond(ctx context.Context, conn io.Writer, request []byte) er
 	return err
 }
 
-func (s *Server) handle(ctx context.Context, req kmsg.Request) kmsg.Response {
+func (s *Server) handle(ctx context.Context, req kmsg.Request, memory *buffers) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.MetadataRequest:
 		return s.metadata(req)
@@ -206,7 +202,7 @@ func (s *Server) handle(ctx context.Context, req kmsg.Request) kmsg.Response {
 		s.rejected(readOnly)
 		return rejectProduce(req)
 	case *kmsg.FetchRequest:
-		return s.fetch(ctx, req)
+		return s.fetch(ctx, req, memory)
 	case *kmsg.ListOffsetsRequest:
 		return s.listOffsets(ctx, req)
 	case *kmsg.OffsetForLeaderEpochRequest:
