@@ -48,7 +48,7 @@ type keptRecords struct {
 	masked  rules.Buffers // hold a record until it is added
 }
 
-func (k *keptRecords) add(r batch.Record) {
+func (k *keptRecords) add(r *batch.Record) {
 	r.Key = k.copy(r.Key)
 	r.Value = k.copy(r.Value)
 	from := len(k.headers)
@@ -56,7 +56,7 @@ func (k *keptRecords) add(r batch.Record) {
 		k.headers = append(k.headers, batch.RecordHeader{Key: k.copy(h.Key), Value: k.copy(h.Value)})
 	}
 	r.Headers = k.headers[from:]
-	k.records = append(k.records, r)
+	k.records = append(k.records, *r)
 }
 
 // copy appends b to k.data and returns the copy. Null stays distinct from empty, since a null value is a tombstone.
@@ -151,14 +151,14 @@ func (w *batchBuilder) applyTo(ctx context.Context, r batch.Record) error {
 		return err
 	}
 	if outcome.Copied() {
-		w.run.kept.add(out)
+		w.run.kept.add(&out)
 	}
-	w.run.count(r, outcome)
+	w.run.count(&r, outcome)
 	return nil
 }
 
 // count adds a record's outcome to the counts, unless the record was counted before.
-func (r *ruleRun) count(rec batch.Record, o rules.Outcome) {
+func (r *ruleRun) count(rec *batch.Record, o rules.Outcome) {
 	if rec.Offset < r.countedTo {
 		return
 	}

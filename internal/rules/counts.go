@@ -23,7 +23,7 @@ func (t *Topic) MaskCounts(old model.MaskCounts) model.MaskCounts {
 }
 
 // Count adds the result of ApplyMatching for a source record to counts, whose Masks are from MaskCounts.
-func Count(counts *model.RuleStatus, source batch.Record, o Outcome, found *Found) {
+func Count(counts *model.RuleStatus, source *batch.Record, o Outcome, found *Found) {
 	switch o {
 	case Filtered:
 		counts.Filtered++
@@ -46,7 +46,7 @@ func Count(counts *model.RuleStatus, source batch.Record, o Outcome, found *Foun
 }
 
 // countMatches counts a kept record. One without a value says nothing of a mask that can match in the value.
-func countMatches(masks model.MaskCounts, source batch.Record, matched []bool) {
+func countMatches(masks model.MaskCounts, source *batch.Record, matched []bool) {
 	for i, matched := range matched {
 		switch c := &masks[i]; {
 		case matched:

@@ -37,7 +37,7 @@ func (s *Set) withIDs(t *Topic, topic string) *Topic {
 	return &with
 }
 
-func (t *Topic) rewriteIDs(ctx context.Context, r batch.Record) (_ batch.Record, err error) {
+func (t *Topic) rewriteIDs(ctx context.Context, r *batch.Record) (err error) {
 	// Data whose schema is named in a header has no framing, even if it starts like one.
 	if t.rewrites.Key && lastHeader(r.Headers, keySchemaHeader) == nil {
 		r.Key, err = t.rewriteID(ctx, "key", r.Key)
@@ -45,7 +45,7 @@ func (t *Topic) rewriteIDs(ctx context.Context, r batch.Record) (_ batch.Record,
 	if t.rewrites.Value && err == nil && lastHeader(r.Headers, valueSchemaHeader) == nil {
 		r.Value, err = t.rewriteID(ctx, "value", r.Value)
 	}
-	return r, err
+	return err
 }
 
 // rewriteID returns data as it is if it has no framing or keeps its id.

@@ -56,7 +56,7 @@ func (r *rule) compileSample() error {
 
 // sampled reports whether the record is in the sample. The values of its key or of sample_by decide, not their encoding or the mask
 // key, so every topic and link picks the same ones, and a larger sample contains a smaller one.
-func (t *Topic) sampled(ctx context.Context, r batch.Record, w *workspace) (bool, error) {
+func (t *Topic) sampled(ctx context.Context, r *batch.Record, w *workspace) (bool, error) {
 	share := t.rule.sample()
 	if share >= 1 || t.rule.sampleVaries && r.Value == nil { // a tombstone may delete a value that is in the sample
 		return true, nil
@@ -67,7 +67,7 @@ func (t *Topic) sampled(ctx context.Context, r batch.Record, w *workspace) (bool
 }
 
 // sampleValues returns what decides whether a record is in the sample.
-func (t *Topic) sampleValues(ctx context.Context, r batch.Record, w *workspace) ([]byte, error) {
+func (t *Topic) sampleValues(ctx context.Context, r *batch.Record, w *workspace) ([]byte, error) {
 	if len(t.rule.sampleBy) == 0 {
 		return t.keyValues(ctx, r, w)
 	}
@@ -85,7 +85,7 @@ func (t *Topic) sampleValues(ctx context.Context, r batch.Record, w *workspace) 
 }
 
 // keyValues is sampleValues for the key. Records without one are picked one by one.
-func (t *Topic) keyValues(ctx context.Context, r batch.Record, w *workspace) ([]byte, error) {
+func (t *Topic) keyValues(ctx context.Context, r *batch.Record, w *workspace) ([]byte, error) {
 	if r.Key == nil {
 		return fmt.Appendf(nil, "%d %d", r.Offset, r.Timestamp), nil
 	}
@@ -94,15 +94,15 @@ func (t *Topic) keyValues(ctx context.Context, r batch.Record, w *workspace) ([]
 }
 
 // sampleField returns a decoded field, or nil if the record lacks it.
-func (t *Topic) sampleField(ctx context.Context, r batch.Record, w *workspace, f sampleField) (any, error) {
+func (t *Topic) sampleField(ctx context.Context, r *batch.Record, w *workspace, f sampleField) (any, error) {
 	var p part
 	switch f.root {
 	case mask.RootHeaders:
 		return asText(lastHeader(r.Headers, f.steps[0].Name)), nil
 	case mask.RootKey:
-		p = t.keyOf(&r)
+		p = t.keyOf(r)
 	default:
-		p = t.valueOf(&r)
+		p = t.valueOf(r)
 	}
 	if len(p.Data) == 0 && (f.root == mask.RootKey || p.Header == nil) {
 		return nil, nil

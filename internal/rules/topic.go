@@ -105,11 +105,22 @@ func (t *Topic) ApplyMatching(ctx context.Context, r batch.Record, found *Found)
 	if t == nil {
 		return r, Kept, nil
 	}
-	out, outcome, err := t.apply(ctx, r, found)
-	if t.drops(err) {
-		return batch.Record{}, Dropped, nil
+	outcome, err := Kept, error(nil)
+	if t.rule != nil {
+		outcome, err = t.applyRule(ctx, &r, found)
 	}
-	return out, outcome, err
+	if err == nil && outcome.Copied() {
+		err = t.rewriteIDs(ctx, &r)
+	}
+	switch {
+	case t.drops(err):
+		return batch.Record{}, Dropped, nil
+	case err != nil:
+		return batch.Record{}, Dropped, err
+	case !outcome.Copied():
+		return batch.Record{}, outcome, nil
+	}
+	return r, outcome, nil
 }
 
 // drops reports whether on_error drops a record. A mask that its schema lacks would drop every record of that schema.
@@ -124,32 +135,16 @@ func missing(err error) []string {
 	return nil
 }
 
-func (t *Topic) apply(ctx context.Context, r batch.Record, found *Found) (batch.Record, Outcome, error) {
-	outcome, err := Kept, error(nil)
-	if t.rule != nil {
-		r, outcome, err = t.applyRule(ctx, r, found)
-	}
-	if err == nil && outcome.Copied() {
-		r, err = t.rewriteIDs(ctx, r)
-	}
-	switch {
-	case err != nil:
-		return batch.Record{}, Dropped, err
-	case !outcome.Copied():
-		return batch.Record{}, outcome, nil
-	}
-	return r, outcome, nil
-}
-
-func (t *Topic) applyRule(ctx context.Context, r batch.Record, found *Found) (batch.Record, Outcome, error) {
-	if err := t.checkFraming(&r); err != nil {
-		return r, Dropped, err
+// applyRule replaces r's fields, and leaves their bytes unchanged.
+func (t *Topic) applyRule(ctx context.Context, r *batch.Record, found *Found) (Outcome, error) {
+	if err := t.checkFraming(r); err != nil {
+		return Dropped, err
 	}
 	w := t.set.workspaces.Get().(*workspace)
 	defer t.set.release(w)
 	outcome, err := t.choose(ctx, r, w)
 	if err != nil || !outcome.Copied() {
-		return r, outcome, err
+		return outcome, err
 	}
 	if outcome == Tombstoned {
 		r.Value, r.Headers = nil, keySchemaHeaders(r.Headers)
@@ -157,13 +152,13 @@ func (t *Topic) applyRule(ctx context.Context, r batch.Record, found *Found) (ba
 	m := w.masker
 	m.Matched, m.Notes, m.DeclaredOnly = found.Matched, found.Notes, t.rule.declaredOnly()
 	m.Revised, m.Depth = false, 0
-	err = t.mask(ctx, &r, w, found.Buffers)
+	err = t.mask(ctx, r, w, found.Buffers)
 	found.Notes, found.Revised = m.Notes, m.Revised
-	return r, outcome, err
+	return outcome, err
 }
 
 // choose applies sample and keep. A rejected record becomes a tombstone if the mirror may hold an older value of its key.
-func (t *Topic) choose(ctx context.Context, r batch.Record, w *workspace) (Outcome, error) {
+func (t *Topic) choose(ctx context.Context, r *batch.Record, w *workspace) (Outcome, error) {
 	replaces := t.compacted && r.Key != nil
 	switch in, err := t.sampled(ctx, r, w); {
 	case err != nil, !in && (!replaces || !t.rule.sampleVaries):
@@ -171,7 +166,7 @@ func (t *Topic) choose(ctx context.Context, r batch.Record, w *workspace) (Outco
 	case !in:
 		return Tombstoned, nil
 	}
-	switch keeps, err := t.keeps(ctx, &r, w); {
+	switch keeps, err := t.keeps(ctx, r, w); {
 	case err != nil, !keeps && !replaces:
 		return Filtered, err
 	case !keeps:
@@ -265,6 +260,11 @@ func (t *Topic) keeps(ctx context.Context, r *batch.Record, w *workspace) (bool,
 	f := t.rule.keep
 	if f == nil || r.Value == nil {
 		return true, nil
+	}
+	if _, ok := t.rule.valueFormat.(*format.JSON); ok {
+		if keeps, decided := f.Shortcut(r.Value, &w.value.index); decided {
+			return keeps, nil
+		}
 	}
 	in := &w.input
 	in.Timestamp = r.Timestamp

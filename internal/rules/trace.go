@@ -33,7 +33,8 @@ func (t *Topic) Trace(ctx context.Context, r batch.Record) (Trace, error) {
 	}
 	matched := make([]bool, len(t.rule.paths.Masks)+len(t.rule.paths.Allow))
 	trace := Trace{Masks: matched[:len(t.rule.paths.Masks)], Allowed: matched[len(t.rule.paths.Masks):]}
-	out, outcome, err := t.applyRule(ctx, r, &Found{Matched: matched})
+	out := r
+	outcome, err := t.applyRule(ctx, &out, &Found{Matched: matched})
 	switch {
 	case t.drops(err):
 		trace.Outcome, trace.Why = Dropped, err.Error()

@@ -155,7 +155,7 @@ func (t *topic) send(ctx, writing context.Context, r *reader, found *rules.Found
 		}
 		r.records, r.bytes = r.records+1, r.bytes+size
 	}
-	rules.Count(&r.counts, r.head, outcome, found)
+	rules.Count(&r.counts, &r.head, outcome, found)
 	r.sent.Next = r.head.Offset + 1
 	r.fault.set(nil)
 	return true, nil

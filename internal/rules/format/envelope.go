@@ -36,8 +36,7 @@ func (j *JSON) afterKnownSchema(data []byte) jsonDocument {
 
 // payloadOf returns a document without a schema if data is no envelope. x may be nil.
 func (j *JSON) payloadOf(data []byte, x *JSONIndex) jsonDocument {
-	first := bytes.TrimLeft(data[jsonStart(data):], "{ \t\r\n")
-	if !bytes.HasPrefix(first, []byte(`"schema"`)) && (!bytes.HasPrefix(first, []byte(`"payload"`)) || !bytes.Contains(first, []byte(`"schema"`))) {
+	if !mayBeEnvelope(data) {
 		return jsonDocument{}
 	}
 	if x == nil {
@@ -66,6 +65,20 @@ func (j *JSON) payloadOf(data []byte, x *JSONIndex) jsonDocument {
 		return jsonDocument{}
 	}
 	return d
+}
+
+// mayBeEnvelope looks at the first member of an object.
+func mayBeEnvelope(data []byte) bool {
+	i := skipSpace(data, jsonStart(data))
+	if byteAt(data, i) != '{' {
+		return false
+	}
+	first := data[skipSpace(data, i+1):]
+	if rest, ok := bytes.CutPrefix(first, []byte(`"schema"`)); ok {
+		colon := skipSpace(rest, 0)
+		return colon < len(rest) && mayBeConnectSchema(rest[skipSpace(rest, colon+1):])
+	}
+	return bytes.HasPrefix(first, []byte(`"payload"`)) && bytes.Contains(first, []byte(`"schema"`))
 }
 
 // mayBeConnectSchema reports whether text starts as an object or null does. Other records often have a name or a version in "schema".

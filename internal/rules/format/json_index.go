@@ -102,26 +102,48 @@ func (x *JSONIndex) Kind(v *JSONValue) byte { return x.data[v.text.from] }
 // Text returns a value as it is written.
 func (x *JSONIndex) Text(v *JSONValue) jsontext.Value { return x.data[v.text.from:v.text.to] }
 
+// Content returns what a string holds. It is valid until the index is used again.
+func (x *JSONIndex) Content(v *JSONValue) []byte { return x.unquote(x.Text(v)) }
+
 // Members yields what an object or a list holds. Each is valid until the next.
 func (x *JSONIndex) Members(of *JSONValue) iter.Seq[*JSONValue] {
 	return func(yield func(*JSONValue) bool) {
-		for v := x.next(of, nil, of.inside.from); v != nil; v = x.next(of, v, v.inside.to) {
-			if !yield(v) {
+		var v *JSONValue
+		for i := of.inside.from; ; i = v.inside.to {
+			switch {
+			case !x.complete():
+				v = x.scanMember(of, v)
+			case i < of.inside.to:
+				v = &x.values[i]
+			default:
+				return
+			}
+			if v == nil || !yield(v) {
 				return
 			}
 		}
 	}
 }
 
-// next returns the member after previous, which a complete index has at i, or nil.
-func (x *JSONIndex) next(of, previous *JSONValue, i int32) *JSONValue {
-	switch {
-	case !x.complete():
-		return x.scanMember(of, previous)
-	case i < of.inside.to:
-		return &x.values[i]
+// Member returns an object's member. Of repeated names the last counts.
+func (x *JSONIndex) Member(of JSONValue, name string) (member JSONValue, found bool) {
+	for v := range x.Members(&of) {
+		if (x.escapes || int(v.name.to-v.name.from) == len(name)+2) && string(x.Name(v)) == name {
+			member, found = *v, true
+		}
 	}
-	return nil
+	return member, found
+}
+
+// Element returns a list's element.
+func (x *JSONIndex) Element(of JSONValue, index int64) (JSONValue, bool) {
+	for v := range x.Members(&of) {
+		if index == 0 {
+			return *v, true
+		}
+		index--
+	}
+	return JSONValue{}, false
 }
 
 // scanMember overwrites v with the member after it. For a nil v it returns the first.
@@ -151,8 +173,11 @@ func (x *JSONIndex) Name(v *JSONValue) []byte {
 	if x.escapes {
 		return x.unquote(x.data[v.name.from:v.name.to])
 	}
-	return x.data[v.name.from+1 : v.name.to-1]
+	return x.plainName(v)
 }
+
+// plainName is Name in a document without escapes.
+func (x *JSONIndex) plainName(v *JSONValue) []byte { return x.data[v.name.from+1 : v.name.to-1] }
 
 // checkedName is Name, and rejects one that a lenient reader might take for the name of a masked field.
 func (x *JSONIndex) checkedName(v *JSONValue) ([]byte, error) {

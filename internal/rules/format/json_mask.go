@@ -168,12 +168,12 @@ func ShapeOfJSONString(declared string) mask.Shape {
 func (w *jsonMasker) maskContainer(container *JSONValue, t *jsonType, n *mask.Node) (err error) {
 	first := int(container.text.from) + 1
 	previous, kept, isList := first, 0, w.Kind(container) == '['
-	byName := !isList && t == nil && n.Other() == nil && !w.irregular // most members of such an object need no closer look
+	byName := !isList && t == nil && n.Other() == nil && !w.escapes && !w.irregular // most members of such an object need no closer look
 	for v := range w.Members(container) {
 		if previous > first && kept == 0 {
 			w.cut(previous, w.afterToken(previous))
 		}
-		if byName && !named(n, w.Name(v)) {
+		if byName && !mayName(n, w.plainName(v)) {
 			kept++
 			previous = int(v.text.to)
 			continue
@@ -199,8 +199,8 @@ func (w *jsonMasker) maskContainer(container *JSONValue, t *jsonType, n *mask.No
 	return nil
 }
 
-func named(n *mask.Node, name []byte) bool {
-	return n.FieldBytes(name) != nil || string(name) == cloudEventData
+func mayName(n *mask.Node, name []byte) bool {
+	return n.MayName(name) || string(name) == cloudEventData
 }
 
 // member finds the place of an object's member by its name, and masks the name if that is data.

@@ -60,6 +60,7 @@ func (s *jsonScanner) value(b []byte, i, depth int) (int, bool) {
 	return scanNumber(b, i)
 }
 
+// container passes over plain names and strings without a call.
 func (s *jsonScanner) container(b []byte, i, depth int) (_ int, ok bool) {
 	if depth > maxScanDepth {
 		return i, false
@@ -72,8 +73,13 @@ func (s *jsonScanner) container(b []byte, i, depth int) (_ int, ok bool) {
 	for {
 		name, nameEnd := i, i
 		if last == '}' {
-			if nameEnd, ok = s.name(b, i); !ok {
-				return nameEnd, false
+			if byteAt(b, i) != '"' {
+				return i, false
+			}
+			if nameEnd = plainEnd(b, i+1) + 1; byteAt(b, nameEnd-1) != '"' {
+				if nameEnd, ok = s.name(b, i); !ok {
+					return nameEnd, false
+				}
 			}
 			if i = skipSpace(b, nameEnd); byteAt(b, i) != ':' {
 				return i, false
@@ -84,10 +90,12 @@ func (s *jsonScanner) container(b []byte, i, depth int) (_ int, ok bool) {
 		if at < s.room {
 			s.values = append(s.values, JSONValue{})
 		}
-		if byteAt(b, i) == '"' { // saves most values a call
-			i, ok = scanString(b, i)
-		} else {
+		if byteAt(b, i) != '"' {
 			i, ok = s.value(b, i, depth)
+		} else if i = plainEnd(b, i+1); byteAt(b, i) == '"' {
+			i, ok = i+1, true
+		} else {
+			i, ok = scanText(b, i)
 		}
 		if !ok {
 			return i, false
@@ -106,21 +114,8 @@ func (s *jsonScanner) container(b []byte, i, depth int) (_ int, ok bool) {
 	}
 }
 
+// name is for one that may not be plain.
 func (s *jsonScanner) name(b []byte, start int) (int, bool) {
-	if byteAt(b, start) != '"' {
-		return start, false
-	}
-	for i := start + 1; i+8 <= len(b); i += 8 {
-		w := binary.LittleEndian.Uint64(b[i : i+8])
-		marks := endsText(w) | w&highBits
-		if marks == 0 {
-			continue
-		}
-		if i += bits.TrailingZeros64(marks) / 8; b[i] == '"' {
-			return i + 1, true
-		}
-		break
-	}
 	end, ok := scanString(b, start)
 	if !isPlain(b[start:end]) {
 		s.escapes = true
@@ -148,18 +143,36 @@ const (
 	highBits = 0x8080808080808080
 )
 
-// endsText marks quotes, backslashes and control characters among eight bytes with their highest bit. Only the first mark is exact.
-func endsText(w uint64) uint64 {
-	return ((w ^ '"'*lowBits - lowBits) | (w ^ '\\'*lowBits - lowBits) | (w - ' '*lowBits)) &^ w & highBits
+// special marks quotes, backslashes and control characters among eight ASCII bytes with their highest bit. Only the first mark is
+// exact. Flipping the second bit makes the quote 0x20, and leaves only the control characters below it.
+func special(w uint64) uint64 {
+	return (w ^ 2*lowBits - 0x21*lowBits) | (w ^ '\\'*lowBits - lowBits)
+}
+
+// plainEnd passes over ASCII text without escapes, but may stop in the last seven bytes.
+func plainEnd(b []byte, i int) int {
+	for ; i+8 <= len(b); i += 8 {
+		w := binary.LittleEndian.Uint64(b[i : i+8])
+		if marks := (special(w) | w) & highBits; marks != 0 {
+			return i + bits.TrailingZeros64(marks)/8
+		}
+	}
+	return i
 }
 
 func scanString(b []byte, i int) (int, bool) {
 	if byteAt(b, i) != '"' {
 		return i, false
 	}
-	for i++; ; {
+	return scanText(b, i+1)
+}
+
+// scanText takes a place inside a string.
+func scanText(b []byte, i int) (int, bool) {
+	for {
 		if i+8 <= len(b) {
-			marks := endsText(binary.LittleEndian.Uint64(b[i : i+8]))
+			w := binary.LittleEndian.Uint64(b[i : i+8])
+			marks := special(w) &^ w & highBits
 			if marks == 0 {
 				i += 8
 				continue

@@ -35,7 +35,12 @@ func (w *jsonMasker) appendMasked(n *mask.Node, raw jsontext.Value) error {
 }
 
 func (w *jsonMasker) appendMaskedText(n *mask.Node, text []byte) {
-	w.out = appendQuoted(w.out, w.masker.TextBytes(n, text))
+	masked := w.masker.TextBytes(n, text)
+	if plainEnd(masked, 0) == len(masked) { // as a hash is
+		w.out = append(append(append(w.out, '"'), masked...), '"')
+	} else {
+		w.out = appendQuoted(w.out, masked)
+	}
 }
 
 func appendQuoted[T string | []byte](out []byte, text T) []byte {

@@ -37,6 +37,7 @@ type Filter struct {
 	Unpacks    bool // it needs format.Input.Unpack
 
 	program        cel.Program
+	shortcut       shortcut // nil if there is none
 	tree           *ast.AST
 	inKey, inValue *selection
 }
@@ -92,6 +93,7 @@ func Compile(expression string) (*Filter, error) {
 	tree := ast.NavigateAST(f.tree)
 	f.Key, f.Value, f.Headers = use(tree, mask.RootKey), use(tree, mask.RootValue), use(tree, mask.RootHeaders).Read
 	f.inKey, f.inValue = selectionOf(tree, mask.RootKey), selectionOf(tree, mask.RootValue)
+	f.shortcut = shortcutOf(f.tree.Expr())
 	f.Unpacks = len(ast.MatchDescendants(tree, ast.FunctionMatcher(functionName(mask.InAny)))) > 0
 	return f, nil
 }

@@ -88,13 +88,16 @@ func (n *Node) Field(name string) *Node { return n.FieldBytes([]byte(name)) }
 
 // FieldBytes is Field for a name that is not a string yet.
 func (n *Node) FieldBytes(name []byte) *Node {
-	if n != nil && n.nameBits&nameBit(name) != 0 {
+	if n.MayName(name) {
 		if f, ok := n.fields[string(name)]; ok {
 			return f
 		}
 	}
 	return n.Other()
 }
+
+// MayName is false for most of the names that no path has here, and quicker than FieldBytes.
+func (n *Node) MayName(name []byte) bool { return n != nil && n.nameBits&nameBit(name) != 0 }
 
 // Other returns the node of the members that no path names.
 func (n *Node) Other() *Node {
