@@ -19,7 +19,7 @@ var errNoPeer = errors.New("not measured, because kafka-backup cannot be built o
 
 // buildKafkaBackup compiles the driver in the directory kafkabackup.
 func buildKafkaBackup(ctx context.Context) (string, error) {
-	say("building kafka-backup, which takes about ten minutes the first time")
+	say("building kafka-backup, which takes five to ten minutes the first time")
 	dir := filepath.Join(".cache", "kafka-backup")
 	cmd := exec.CommandContext(ctx, "cargo", "build", "--quiet", "--release", "--manifest-path", "bench/kafkabackup/Cargo.toml", "--target-dir", dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -38,8 +38,8 @@ backup:
   compression: %[6]s
   stop_at_current_offsets: true
   include_offset_headers: false
-  max_concurrent_partitions: 8
-  segment_max_bytes: 16777216
+  max_concurrent_partitions: 4
+  segment_max_bytes: 4194304
   poll_interval_ms: 0
 restore:
   create_topics: true
