@@ -46,8 +46,6 @@ type throughputCase struct {
 	src, dst    route
 	tasks       int // of MirrorMaker 2
 	speedAim    float64
-	// candidateLimit is limits.bytes_per_second for this tree's binary, but not for the previous release; 0: none.
-	candidateLimit int64
 }
 
 // The cases that are not throughput cases, in the order in which they run. idle leaves 10,000 partitions on the

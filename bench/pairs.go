@@ -4,13 +4,16 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"lockstep/internal/base/xslices"
 )
 
 const (
 	// tolerance is the share by which the median of the pairs may be worse.
 	tolerance = 0.1
-	// fewestPairs decide a comparison that is clearly within the tolerance. Any other gets up to mostPairs.
-	fewestPairs, mostPairs = 5, 21
+	// Pairs are added until those on one side of the tolerance outnumber the others by so many. A noisy case so gets more of them.
+	leadToPass, leadToFail = 5, 9
+	mostPairs              = 45
 )
 
 // comparison is one figure in pairs of runs, which follow each other on the same brokers.
@@ -36,24 +39,25 @@ func (c comparison) check(name string, value float64) check {
 	return atMost(name, c.what, value, 1+tolerance)
 }
 
-// decided reports whether the pairs are enough. They are enough early only if at most a fifth of them are beyond the tolerance,
-// so a miss is always a median of mostPairs.
-func (c comparison) decided() bool {
-	beyond := 0
+// lead is the number of pairs within the tolerance, less that of the others. The median is on the side that leads.
+func (c comparison) lead() (n int) {
 	for _, r := range c.ratios {
-		if !c.check("", r).Met {
-			beyond++
+		if c.check("", r).Met {
+			n++
+		} else {
+			n--
 		}
 	}
-	n := len(c.ratios)
-	return n >= mostPairs || n >= fewestPairs && 5*beyond <= n
+	return n
 }
 
 // comparisons are the figures of one case.
 type comparisons []comparison
 
+// decided reports whether all figures have passed, one has failed, or the pairs are used up.
 func (cs comparisons) decided() bool {
-	return !slices.ContainsFunc(cs, func(c comparison) bool { return !c.decided() })
+	least := slices.Min(xslices.Map(cs, comparison.lead))
+	return least >= leadToPass || least <= -leadToFail || len(cs[0].ratios) >= mostPairs
 }
 
 // judge returns a check of each median, and none if there are no pairs.

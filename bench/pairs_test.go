@@ -29,14 +29,15 @@ func TestPairs_Verdict(t *testing.T) {
 		pairs        int
 		missed       string
 	}{
-		"the same":         {[]float64{1}, []float64{1}, fewestPairs, ""},
-		"much better":      {[]float64{2}, []float64{0.5}, fewestPairs, ""},
-		"just within":      {[]float64{0.91}, []float64{1.09}, fewestPairs, ""},
-		"one pause":        {[]float64{1, 0.2, 1}, []float64{1}, fewestPairs, ""},
-		"a bad start":      {[]float64{0.5, 0.5, 0.5, 1}, []float64{1}, 15, ""},
-		"slower":           {[]float64{0.89}, []float64{1}, mostPairs, "speed against the previous release, in 21 pairs is 0.89"},
-		"costlier":         {[]float64{1}, []float64{1.11}, mostPairs, "CPU against the previous release, in 21 pairs is 1.11"},
-		"a lucky majority": {[]float64{1, 1, 1, 0.8}, []float64{1}, mostPairs, "speed"},
+		"the same":      {[]float64{1}, []float64{1}, 5, ""},
+		"much better":   {[]float64{2}, []float64{0.5}, 5, ""},
+		"just within":   {[]float64{0.91}, []float64{1.09}, 5, ""},
+		"one pause":     {[]float64{1, 0.2, 1}, []float64{1}, 7, ""},
+		"a bad start":   {[]float64{0.5, 0.5, 0.5, 0.5, 0.5, 1}, []float64{1}, 15, ""},
+		"slower":        {[]float64{0.89}, []float64{1}, 9, "speed against the previous release, in 9 pairs is 0.89"},
+		"costlier":      {[]float64{1}, []float64{1.11}, 9, "CPU against the previous release, in 9 pairs is 1.11"},
+		"a lucky start": {[]float64{1, 1, 1, 1, 0.8}, []float64{1}, 17, "speed"},
+		"at the limit":  {slices.Repeat([]float64{0.89, 0.91}, 30), []float64{1}, mostPairs, "in 45 pairs is 0.89"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -51,19 +52,19 @@ func TestPairs_Verdict(t *testing.T) {
 	}
 }
 
-// The ratios of real pairs have a standard deviation of up to about a tenth.
+// On a shared machine, the speed ratios of real pairs have a standard deviation of up to a fifth.
 func TestPairs_AreRarelyWrongUnderNoise(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, speed := range []float64{1, 0.8} {
 		wrong := 0
 		for range 1000 {
-			r, _ := pairsOf(func(int) (float64, float64) { return speed * math.Exp(0.1*rng.NormFloat64()), 1 })
+			r, _ := pairsOf(func(int) (float64, float64) { return speed * math.Exp(0.2*rng.NormFloat64()), 1 })
 			if passed := r.verdict() == nil; passed != (speed == 1) {
 				wrong++
 			}
 		}
-		if wrong > 5 {
+		if wrong > 20 {
 			t.Errorf("%d of 1,000 verdicts on a speed of %g are wrong", wrong, speed)
 		}
 	}

@@ -31,10 +31,7 @@ func orderRules(unmasked, masked string) string {
 }
 
 // linkSettings returns the lines that the case adds to Lockstep's link.
-func (c throughputCase) linkSettings(who copier) string {
-	if c.candidateLimit > 0 && who == lockstep {
-		return fmt.Sprintf("    limits: {bytes_per_second: %d}\n", c.candidateLimit)
-	}
+func (c throughputCase) linkSettings() string {
 	if c.dst == replicated {
 		return "    replication_factor: 3\n"
 	}

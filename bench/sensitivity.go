@@ -11,6 +11,12 @@ import (
 
 const caseSensitivity = "sensitivity"
 
+// pausingScript becomes the program whose name its own extends, and freezes that for a fifth of the time until it exits.
+const pausingScript = `#!/bin/sh
+while sleep 0.4 && kill -STOP $$ 2>/dev/null; do sleep 0.1; kill -CONT $$; done &
+exec "${0%-pausing}" "$@"
+`
+
 // sensitivity tests the comparison with the previous release. This tree's binary takes the place of that release. It must pass against
 // itself, and fail with a fifth more CPU, and with a fifth less speed.
 func (s *stage) sensitivity(ctx context.Context) (checks []check, _ error) {
@@ -21,6 +27,10 @@ func (s *stage) sensitivity(ctx context.Context) (checks []check, _ error) {
 	costly, err := buildCostly(ctx, s.dir)
 	if err != nil {
 		return nil, err
+	}
+	pausing := plain + "-pausing"
+	if err := os.WriteFile(pausing, []byte(pausingScript), 0o700); err != nil { //nolint:gosec // it is a program
+		return nil, fmt.Errorf("write the script: %w", err)
 	}
 	defer func(o options) { s.options = o }(s.options)
 	s.copiers = []copier{lockstep, previous}
@@ -39,8 +49,7 @@ func (s *stage) sensitivity(ctx context.Context) (checks []check, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	c.candidateLimit = int64(0.8 * same.rate(previous) * float64(same.Bytes) / float64(same.Records))
-	slow, err := measure("speed", plain)
+	slow, err := measure("speed", pausing)
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (s *stage) runsOf(ctx context.Context, who copier, c throughputCase, round 
 
 // copyOnce runs one copier over the case's backlog, measures it, and checks the copy.
 func (s *stage) copyOnce(ctx context.Context, who copier, c throughputCase, round int) (run, error) {
-	return s.copyWith(ctx, who, c, round, c.linkSettings(who))
+	return s.copyWith(ctx, who, c, round, c.linkSettings())
 }
 
 // copyWith is copyOnce with these further lines in Lockstep's link.

@@ -288,6 +288,24 @@ func TestWriter_RecordsGapsExceptInRepartitionTopics(t *testing.T) {
 	}
 }
 
+// Later packs are built in the memory of earlier ones.
+func TestWriter_KeepsManyPacksApart(t *testing.T) {
+	kafkatest.NoRace(t)
+	t.Parallel()
+	r := newRig(t, kfake.SeedTopics(1, "orders"))
+	random, records := rand.NewChaCha8([32]byte{}), make([]*kgo.Record, 100)
+	for i := range records {
+		records[i] = &kgo.Record{Value: make([]byte, 900<<10)}
+		_, err := random.Read(records[i].Value)
+		r.must(err)
+	}
+	kafkatest.Produce(t, r.src, "orders", 0, records, kafkatest.ProduceOptions{BatchRecords: 1})
+	r.want(r.step(), "orders", r.held("orders"))
+	if packs := r.objects(packFolder); len(packs) <= uploadsAtOnce+2 {
+		t.Errorf("%d packs need no memory twice", len(packs))
+	}
+}
+
 // An aborted transaction of the same producer lies before the committed ones, in another block of the same response.
 func TestWriter_CutsALargeFetchIntoBlocks(t *testing.T) {
 	kafkatest.NoRace(t)

@@ -79,7 +79,7 @@ func TestFetch_IsNeverEmptyWhileTheStoreFails(t *testing.T) {
 	must(t, errors.Join(os.Rename(packs, packs+".away"), os.Symlink(packs, packs)))
 	fetch := func() []kmsg.FetchResponseTopicPartition {
 		return s.fetch(t.Context(), &kmsg.FetchRequest{MaxBytes: maxFetch, Topics: []kmsg.FetchRequestTopic{{Topic: "orders",
-			Partitions: []kmsg.FetchRequestTopicPartition{{Partition: 1, FetchOffset: 38}, {FetchOffset: 11}}}}}).(*kmsg.FetchResponse).Topics[0].Partitions
+			Partitions: []kmsg.FetchRequestTopicPartition{{Partition: 1, FetchOffset: 38}, {FetchOffset: 11}}}}}, new(buffers)).(*kmsg.FetchResponse).Topics[0].Partitions
 	}
 	for _, p := range fetch() {
 		if err := kerr.ErrorForCode(p.ErrorCode); err == nil || !kafka.Transient(err) {
