@@ -53,6 +53,9 @@ type groupsNode struct {
 
 // groups compares the CPU time of a failover plan and of a round of the group sync with the previous release's.
 func (s *stage) groups(ctx context.Context) (_ []check, err error) {
+	if s.noPrevious != nil {
+		return nil, s.noPrevious
+	}
 	ctx, cancel := context.WithTimeout(ctx, groupsCaseLimit)
 	defer cancel()
 	samples := 5 * s.rounds

@@ -14,9 +14,6 @@ import (
 	"lockstep/internal/test/storetest"
 )
 
-// errNoPeer ends a case without a figure, and without a failure.
-var errNoPeer = errors.New("not measured, because kafka-backup cannot be built or run here")
-
 // buildKafkaBackup compiles the driver in the directory kafkabackup.
 func buildKafkaBackup(ctx context.Context) (string, error) {
 	say("building kafka-backup, which takes five to ten minutes the first time")

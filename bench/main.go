@@ -58,6 +58,9 @@ func command(ctx context.Context, args []string) (err error) {
 		return runInNamespaces(ctx, o, args)
 	}
 	res := newResult(o.rounds)
+	if o.noPrevious != nil {
+		res.addError("the previous release", fmt.Errorf("%w: %w", errNoPeer, o.noPrevious))
+	}
 	if err := measureCases(ctx, o, res); err != nil {
 		return err
 	}

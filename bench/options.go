@@ -27,6 +27,7 @@ type options struct {
 	self        string // this program
 	binary      string // lockstep
 	previous    string // its previous release
+	noPrevious  error  // why that cannot be built, as in a shallow clone
 	mirrorMaker []string
 }
 
@@ -77,10 +78,13 @@ func (o *options) findPrograms(ctx context.Context, dir string) (err error) {
 	case o.previous != "":
 		o.previous, err = filepath.Abs(o.previous)
 	case slices.Contains(o.copiers, previous) || slices.Contains(o.cases, caseGroups):
-		o.previous, err = buildCommit(ctx, dir, "")
+		o.previous, o.noPrevious = buildCommit(ctx, dir, "")
 	}
 	if err != nil {
 		return err
+	}
+	if o.noPrevious != nil {
+		o.copiers = slices.DeleteFunc(o.copiers, func(c copier) bool { return c == previous })
 	}
 	o.mirrorMaker, err = kafkatest.MirrorMakerCommand()
 	return err

@@ -32,7 +32,7 @@ type result struct {
 	Idle     *idle          `json:"idle,omitempty"`
 	Checks   []check        `json:"checks"`
 	Failures []string       `json:"failures,omitempty"` // cases without a result, and missed time limits
-	// Unmeasured are the cases whose peer cannot be built or run. They fail nothing.
+	// Unmeasured are the comparisons whose peer cannot be built or run. They fail nothing.
 	Unmeasured []string `json:"unmeasured,omitempty"`
 }
 
@@ -121,6 +121,9 @@ func (r *result) addThroughput(c throughputCase, t *throughput) {
 		r.Small = t
 	}
 }
+
+// errNoPeer leaves a comparison without a figure, and fails nothing.
+var errNoPeer = errors.New("not measured, because the program to compare with cannot be built or run here")
 
 // addError stores why a case has ended early.
 func (r *result) addError(name string, err error) {
