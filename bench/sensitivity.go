@@ -18,7 +18,7 @@ exec "${0%-pausing}" "$@"
 `
 
 // sensitivity tests the comparison with the previous release. This tree's binary takes the place of that release. It must pass against
-// itself, and fail with a fifth more CPU, and with a fifth less speed.
+// itself, and fail with a fifth more CPU, and if it is frozen for a fifth of the time.
 func (s *stage) sensitivity(ctx context.Context) (checks []check, _ error) {
 	plain, err := build(ctx, filepath.Join(s.dir, "lockstep-plain"))
 	if err != nil {
@@ -56,7 +56,7 @@ func (s *stage) sensitivity(ctx context.Context) (checks []check, _ error) {
 	const speed, cpu = 0, 1
 	return slices.Concat(same.comparisons().judge(caseSensitivity+", one binary"), []check{
 		spinning.comparisons().judge(caseSensitivity + ", a fifth more CPU")[cpu].inverted(),
-		slow.comparisons().judge(caseSensitivity + ", a fifth less speed")[speed].inverted(),
+		slow.comparisons().judge(caseSensitivity + ", frozen for a fifth of the time")[speed].inverted(),
 	}), nil
 }
 
