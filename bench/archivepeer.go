@@ -8,12 +8,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
-	"lockstep/internal/base/bucket"
 	"lockstep/internal/test/storetest"
 )
 
-const caseArchivePeer = "archive-peer"
+const (
+	caseArchivePeer = "archive-peer"
+	s3Scheme        = "s3://"
+)
 
 // archiver is a program that writes a backlog to a store and restores it.
 type archiver struct {
@@ -54,7 +57,7 @@ func (s *stage) archivePeer(ctx context.Context, store *storetest.MinIO) (checks
 		trips := map[string][]roundTrip{}
 		for round, order := 0, slices.Clone(tools); round < s.rounds; round++ {
 			for i, tool := range order {
-				url := filepath.Join(s.dir, "vault")
+				url := filepath.Join(s.dir, "raced-vault")
 				if place == "MinIO" {
 					url = store.URL(fmt.Sprintf("raced-%d-%d", round, i))
 				}
@@ -79,7 +82,7 @@ func (t roundTrip) String() string {
 
 // timeRoundTrip also compares every restored record with the backlog.
 func (s *stage) timeRoundTrip(ctx context.Context, store *storetest.MinIO, tool archiver, b *backlog, url string) (t roundTrip, err error) {
-	defer func() { err = errors.Join(err, s.clearTarget(ctx), os.RemoveAll(bucket.Directory(url))) }()
+	defer func() { err = errors.Join(err, s.clearTarget(ctx)) }()
 	write, restore, err := tool.jobs(url)
 	if err != nil {
 		return t, err
@@ -99,12 +102,12 @@ func (s *stage) timeRoundTrip(ctx context.Context, store *storetest.MinIO, tool 
 	if err != nil {
 		return t, err
 	}
-	if dir := bucket.Directory(url); dir != "" {
-		t.storedBytes, err = directoryBytes(dir)
-	} else {
+	if strings.HasPrefix(url, s3Scheme) {
 		t.storedBytes, err = store.Bytes(ctx, url)
+		return t, err
 	}
-	return t, err
+	t.storedBytes, err = directoryBytes(url)
+	return t, errors.Join(err, os.RemoveAll(url))
 }
 
 func directoryBytes(dir string) (sum int64, err error) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/internal/base/bucket"
 	"lockstep/internal/test/storetest"
 )
 
@@ -19,7 +18,9 @@ func buildKafkaBackup(ctx context.Context) (string, error) {
 	say("building kafka-backup, which takes five to ten minutes the first time")
 	dir := filepath.Join(".cache", "kafka-backup")
 	cmd := exec.CommandContext(ctx, "cargo", "build", "--quiet", "--release", "--manifest-path", "bench/kafkabackup/Cargo.toml", "--target-dir", dir)
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	_ = os.Remove("bench/kafkabackup/Cargo.lock") // it is no part of the project, and missing if cargo is
+	if err != nil {
 		return "", fmt.Errorf("%w: %w %s", errNoPeer, err, out)
 	}
 	return filepath.Abs(filepath.Join(dir, "release", "kafka-backup-driver"))
@@ -47,8 +48,8 @@ restore:
 // kafkaBackupJobs prepares the commands that write a backlog to a new backup, and restore it.
 func (s *stage) kafkaBackupJobs(driver, codec string, store *storetest.MinIO, b *backlog, url string) (write, restore *job, _ error) {
 	storage := fmt.Sprintf("{backend: filesystem, path: %q}", url)
-	if bucket.Directory(url) == "" {
-		place, _, _ := strings.Cut(strings.TrimPrefix(url, "s3://"), "?")
+	if place, ok := strings.CutPrefix(url, s3Scheme); ok {
+		place, _, _ = strings.Cut(place, "?")
 		name, prefix, _ := strings.Cut(place, "/")
 		storage = fmt.Sprintf("{backend: s3, bucket: %q, prefix: %q, endpoint: %q, region: us-east-1, path_style: true, allow_http: true}", name, prefix, "http://"+store.Address())
 	}

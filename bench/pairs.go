@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-
-	"lockstep/internal/base/xslices"
 )
 
 const (
@@ -56,7 +54,10 @@ type comparisons []comparison
 
 // decided reports whether all figures have passed, one has failed, or the pairs are used up.
 func (cs comparisons) decided() bool {
-	least := slices.Min(xslices.Map(cs, comparison.lead))
+	least := mostPairs
+	for _, c := range cs {
+		least = min(least, c.lead())
+	}
 	return least >= leadToPass || least <= -leadToFail || len(cs[0].ratios) >= mostPairs
 }
 
