@@ -1215,8 +1215,8 @@ links:
       # Default: empty. Variable: LOCKSTEP_LINKS__<N>__GROUPS__PIPELINES.
       # Reload: immediately.
       pipelines: []
-      # Sync the groups of Kafka Connect sinks whose config topic is copied, although exclude has connect-.* in it.
-      # The default is false if you set exclude or the link renames the config topic, so set it to true if you need those sinks.
+      # Sync the groups of Kafka Connect sinks whose config topic is copied, despite connect-.* in exclude; false by default if you set exclude or rename that topic.
+      # Set it to true if you need those sinks although you set exclude, or the link renames the config topic.
       # Allowed: true, false.
       # Default: true. Variable: LOCKSTEP_LINKS__<N>__GROUPS__CONNECT_SINKS.
       # Reload: immediately.

@@ -44,6 +44,17 @@ func TestDocs_EveryPageIsInAnIndex(t *testing.T) {
 	}
 }
 
+// The binary embeds only the manual, so an operator cannot follow a link to a design note.
+func TestDocs_ManualNeedsNoDesignNote(t *testing.T) {
+	t.Parallel()
+	repo := repository(t)
+	for _, doc := range documents(t, repo) {
+		if strings.HasPrefix(doc, "docs/") && strings.Contains(read(t, repo, doc), "DESIGN.md") {
+			t.Errorf("%s refers to a design note: move what an operator needs into the manual", doc)
+		}
+	}
+}
+
 func TestDocs_AnchorsExist(t *testing.T) {
 	t.Parallel()
 	for _, link := range brokenAnchors(t, repository(t)) {

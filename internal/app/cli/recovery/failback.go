@@ -19,9 +19,9 @@ func FailbackCommand(e *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "failback",
 		Short: "Make the old source the standby after a failover",
-		Long: `Make the old source the exact standby of the promoted cluster. This uses the reverse link, which
-has reverse_of in the configuration; if it is missing, the plan prints the line to add. Records
-that were never copied are exported before anything changes.
+		Long: `Make the old source the standby of the promoted cluster. This uses the reverse link, which has
+reverse_of in the configuration; if it is missing, the plan prints the line to add. Records that
+were never copied are exported before anything changes, and by default stay on the old source.
 
 It moves no application. To return to the original primary later, run lockstep switchover.`,
 		Example: `  lockstep failback run dr
