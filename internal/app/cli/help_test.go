@@ -95,7 +95,7 @@ So with a configuration, many commands also work while no service runs. A 'locks
 | Commands | Where they get their data |
 |---|---|
 | 'groups list', 'groups show', 'groups history', 'translate', 'gaps', 'topics list', 'topics diff', 'links refresh' | The service. If none responds, the clusters. The first five then need only the state topic on the target, so they work while the source is down. 'gaps --export' always reads the clusters. |
-| 'failover', 'failback', 'switchover' | The clusters, also while a service runs. With '--server', that service does the work. |
+| 'failover', 'failback', 'switchover', 'groups repair' | The clusters, also while a service runs. With '--server', that service does the work. |
 | 'validate', 'verify', 'drill', 'offsets', 'snapshot', 'rules', 'restore', 'topics repair', 'links remove' | Always the clusters, with the Kafka logins of the configuration. |
 | 'status', 'lag', 'ready', 'lanes', 'cluster', and the other commands of 'links', 'topics' and 'groups' | Always the service. |
 
