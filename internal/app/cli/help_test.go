@@ -111,6 +111,7 @@ A command that waits says so on standard error within five seconds. One that giv
 | Commands that only read, and the plan before a prompt | each wait without progress, so a long 'verify' is not cut off | 1m |
 | Commands that change something | the change | 1m; 10m for 'topics repair' and 'topics adopt --match' |
 | 'failover' and 'failback': 'run', 'resume', 'abort' | the run, which can be resumed afterwards | 1h |
+| 'restore' | the time without progress | 10m |
 | 'run --once', 'run --dry-run' | the time in which no lane advances, and each wait | 10m; none with '--once' and '--adopt' or '--wait' |
 | 'drill run', 'support-bundle', 'ready' | the whole command | see '--help' |
 
