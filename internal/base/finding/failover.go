@@ -127,7 +127,7 @@ var (
 		Action:  "[Rebuild the partition, or acknowledge the difference](verify.md#after-a-mismatch)."})
 	ForeignRecords = Failover.add(Kind{Name: "foreign_records", Level: unsafe, Runbook: "verify#after-a-mismatch",
 		Meaning: "Another producer wrote to a mirror, so consumers on the target would get records that the source never had. It is only a warning while the source is down, because the producer is then most likely an application that has already moved.",
-		Action:  "Stop that producer, and run `lockstep verify` for [your choices](verify.md#after-a-mismatch)."})
+		Action:  "If it is an application that you have moved during an outage, let it run and fail over. Otherwise stop the producer, and [accept or remove its records](verify.md#after-a-mismatch)."})
 	Padding = Failover.add(Kind{Name: "padding", Level: unsafe, Runbook: "same-offsets#padding",
 		Meaning: "With `offsets: preserve`, a new mirror is still being [padded](same-offsets.md#padding) up to the source's start offset. None of the partition's records is copied yet.",
 		Action:  "Wait. `lockstep status` shows the progress."})
