@@ -351,7 +351,7 @@ func (o *operator) pollution() {
 // awaitArchived waits until the archive has that many records of a topic with one partition.
 func (o *operator) awaitArchived(topic string, records int) {
 	o.t.Helper()
-	o.awaitMatch("lockstep archive list archive --key vault.key -o csv", fmt.Sprintf(`(?m)^%s,.*,1,%d,\d+\r?$`, regexp.QuoteMeta(topic), records))
+	o.awaitMatch("lockstep archive list archive --key vault.key -o csv", fmt.Sprintf(`(?m)^%s,.*,1,%d,\d+,\w*,\w*\r?$`, regexp.QuoteMeta(topic), records))
 }
 
 // awaitMatch repeats a command until its output matches a regular expression, and returns the submatches.
