@@ -15,8 +15,6 @@ import (
 type history struct {
 	With  []string // the applications and options
 	Steps []string
-	// Known has the keys of the violations that a fixed history must show.
-	Known []string
 }
 
 // The options of a history, beside the names of its applications.
@@ -61,10 +59,24 @@ func drawOptions(rnd *rand.Rand) (with []string) {
 	}
 	if slices.Contains(with, withWhole) { // kfake's coordinators are not the leaders of the __consumer_offsets that it is given
 		with = slices.DeleteFunc(with, func(option string) bool { return option == withTwoBrokers })
-	} else if !slices.Contains(with, withPreserve) && rnd.IntN(8) == 0 {
+	} else if rnd.IntN(8) == 0 {
 		with = append(with, withNoMarkers)
 	}
 	return with
+}
+
+// pairsOf names each pair among some options that a seed can draw together.
+func pairsOf(options []string) (pairs []string) {
+	options = slices.Sorted(slices.Values(options))
+	for i, first := range options {
+		for _, second := range options[i+1:] {
+			apart := second == withWhole && (first == withTwoBrokers || first == withNoMarkers)
+			if !apart && first != withUpkeep && second != withUpkeep {
+				pairs = append(pairs, first+" and "+second)
+			}
+		}
+	}
+	return pairs
 }
 
 func (h history) has(option string) bool { return slices.Contains(h.With, option) }
@@ -79,8 +91,6 @@ func parseHistory(text string) (h history, err error) {
 		line = strings.Join(strings.Fields(line), " ")
 		switch key, value, _ := strings.Cut(line, ":"); {
 		case line == "" || line[0] == '#':
-		case key == "known":
-			h.Known = append(h.Known, strings.TrimSpace(value))
 		case key == "with":
 			for _, option := range strings.Fields(strings.ReplaceAll(value, ",", " ")) {
 				if !slices.Contains(optionNames(), option) {
@@ -128,12 +138,11 @@ func shrink(h history, tries int, fails func(history) (history, bool)) history {
 
 func TestParseHistory(t *testing.T) {
 	t.Parallel()
-	want := history{With: []string{"orders", "preserve"}, Known: []string{"rule 1: a: b"}, Steps: []string{"the node dies", "lockstep topics pause dr:t.orders"}}
-	got, err := parseHistory("\ufeff# why\r\nknown: rule 1: a: b\r\nwith: orders,  preserve\r\n\r\n  the node  dies \r\nlockstep topics pause dr:t.orders")
+	want := history{With: []string{"orders", "preserve"}, Steps: []string{"the node dies", "lockstep topics pause dr:t.orders"}}
+	got, err := parseHistory("\ufeff# why\r\nwith: orders,  preserve\r\n\r\n  the node  dies \r\nlockstep topics pause dr:t.orders")
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("%v\n%s", err, diff)
 	}
-	want.Known = nil
 	if again, err := parseHistory(want.String()); err != nil || !cmp.Equal(want, again) {
 		t.Errorf("its own text gives %+v, %v", again, err)
 	}
@@ -141,6 +150,18 @@ func TestParseHistory(t *testing.T) {
 		if _, err := parseHistory(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, want %q", text, err, says)
 		}
+	}
+}
+
+func TestDrawOptions_DrawsEachPair(t *testing.T) {
+	t.Parallel()
+	var drawn []string
+	for seed := range uint64(3000) {
+		drawn = append(drawn, pairsOf(drawOptions(rand.New(rand.NewPCG(seed, 0))))...)
+	}
+	slices.Sort(drawn)
+	if diff := cmp.Diff(pairsOf(optionNames()), slices.Compact(drawn)); diff != "" {
+		t.Error(diff)
 	}
 }
 

@@ -116,10 +116,11 @@ func (s *simulation) command(line string) (code int) {
 	name := strings.Join(strings.Fields(line)[:2], " ")
 	switch {
 	case strings.Contains(line, "--acknowledge"):
-		name, line = "verify --acknowledge", line+" --yes"
+		name = "verify --acknowledge"
 	case strings.HasPrefix(line, "verify"):
 		name = "verify"
-	default:
+	}
+	if prompts(line) {
 		line += " --yes"
 	}
 	s.reached["command: "+name]++

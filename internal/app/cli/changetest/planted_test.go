@@ -101,7 +101,7 @@ func buildWithPlants(t *testing.T) string {
 func TestPlants_FitTheProduct(t *testing.T) {
 	t.Parallel()
 	overlayOfPlants(t)
-	for rule := oracle.RecordsArrive; rule <= oracle.RunsKeepTheirScope; rule++ {
+	for rule := oracle.RecordsArrive; rule <= oracle.DifferencesAreListed; rule++ {
 		if !slices.ContainsFunc(plants(), func(p plant) bool { return p.rule == rule }) {
 			t.Errorf("rule %d has no plant", rule)
 		}
@@ -112,19 +112,19 @@ func TestChanges_CatchPlantedFaults(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
 	const seeds = 60
-	binary, known := buildWithPlants(t), knownKeys(t)
+	binary := buildWithPlants(t)
 	for _, p := range plants() {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
 			for seed := uint64(1); seed <= seeds; seed++ {
 				for _, v := range play(t, job{Seed: seed, Steps: stepsOfASeed, Binary: binary, Plant: p.name}).Violations {
-					if v.Rule == p.rule && !known[v.Key()] {
+					if v.Rule == p.rule {
 						t.Logf("seed %d violates %s", seed, v.Key())
 						return
 					}
 				}
 			}
-			t.Errorf("none of %d seeds has a new violation of rule %d", seeds, p.rule)
+			t.Errorf("none of %d seeds has a violation of rule %d", seeds, p.rule)
 		})
 	}
 }

@@ -53,6 +53,14 @@ func (o outcome) has(key string) bool {
 	return slices.ContainsFunc(o.Violations, func(v oracle.Violation) bool { return v.Key() == key })
 }
 
+// check fails at each violation.
+func (o outcome) check(t *testing.T) {
+	t.Helper()
+	for _, v := range o.Violations {
+		t.Errorf("%s\n%s", v.Key(), v.Detail)
+	}
+}
+
 // failedKey is the key of a failure that is not the oracle's, such as an assertion, a panic or a timeout.
 const failedKey = "the history cannot be played to its end"
 

@@ -8,10 +8,12 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -56,14 +58,14 @@ type tally struct {
 	histories int
 	cpu       time.Duration
 	counts    map[string]int
+	pairs     map[string]int  // of options
 	shrunk    map[string]bool // by key
 }
 
-// explore plays histories, and fails at a violation that is not known. It shrinks the first history that has one.
+// explore plays histories, and fails at each violation. It shrinks the first history that has it.
 func explore(t *testing.T, jobs ...job) {
 	t.Helper()
-	known := knownKeys(t)
-	sum := &tally{counts: map[string]int{}, shrunk: map[string]bool{}}
+	sum := &tally{counts: map[string]int{}, pairs: map[string]int{}, shrunk: map[string]bool{}}
 	t.Cleanup(func() { t.Log(sum) })
 	for _, j := range jobs {
 		t.Run(fmt.Sprint(j.Seed), func(t *testing.T) {
@@ -71,9 +73,7 @@ func explore(t *testing.T, jobs ...job) {
 			o := play(t, j)
 			sum.add(o)
 			for _, v := range o.Violations {
-				if !known[v.Key()] {
-					t.Errorf("seed %d violates %s\n%s\n\n%s", j.Seed, v.Key(), v.Detail, sum.shrink(t, j, o.History, v.Key()))
-				}
+				t.Errorf("seed %d violates %s\n%s\n\n%s", j.Seed, v.Key(), v.Detail, sum.shrink(t, j, o.History, v.Key()))
 			}
 		})
 	}
@@ -89,6 +89,9 @@ func (s *tally) add(o outcome) {
 	}
 	for _, option := range o.History.With {
 		s.counts["with: "+option]++
+	}
+	for _, pair := range pairsOf(o.History.With) {
+		s.pairs[pair]++
 	}
 	for rule, n := range o.Checks {
 		s.counts[fmt.Sprintf("rule %d is checked", rule)] += n
@@ -119,6 +122,12 @@ func (s *tally) String() string {
 	text := fmt.Sprintf("%d histories took %.1f CPU seconds each, and reached:\n", s.histories, s.cpu.Seconds()/float64(max(s.histories, 1)))
 	for _, name := range slices.Sorted(maps.Keys(s.counts)) {
 		text += fmt.Sprintf("%7d  %s\n", s.counts[name], name)
+	}
+	all := pairsOf(optionNames())
+	missed := xslices.Filter(all, func(pair string) bool { return s.pairs[pair] == 0 })
+	text += fmt.Sprintf("%d of the %d pairs of options were drawn", len(all)-len(missed), len(all))
+	if len(missed) > 0 {
+		text += ", but not " + strings.Join(missed, "; ")
 	}
 	return text
 }

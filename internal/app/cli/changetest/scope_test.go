@@ -180,6 +180,5 @@ func TestScope_OnRealKafka(t *testing.T) {
 	kafkatest.Long(t)
 	kafkatest.Require(t)
 	t.Parallel()
-	h := knownHistories(t)["excluded-topic-blocks-failback"]
-	checkFixed(t, h, play(t, job{History: h, OnKafka: true}), false)
+	play(t, job{History: fixedHistories(t)["excluded-topic-blocks-failback"], OnKafka: true}).check(t)
 }

@@ -122,13 +122,7 @@ func (s *simulation) upkeepActions() []*action {
 	if s.nodeDead || !s.responds(s.source) || !s.responds(s.target()) {
 		return append(actions, edit)
 	}
-	pause := s.offer(&action{name: "pause", weight: 1}, "links pause "+s.link)
-	rebuild := &action{name: "rebuild", weight: 1}
-	for _, topic := range topicsOf(s.copied()) {
-		s.offer(pause, "topics pause "+s.link+":"+topic)
-		s.offer(rebuild, "lanes rebuild "+s.link+":"+topic+"/0")
-	}
-	return append(actions, edit, pause, rebuild, s.offer(&action{name: "verify", weight: 3}, "verify "+s.link))
+	return append(append(actions, edit), s.routineActions()...)
 }
 
 // topicActions change topics where their applications belong, and test the standby.
