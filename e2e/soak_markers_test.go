@@ -71,12 +71,27 @@ func (s *soak) abortTransaction(lane soakcheck.Lane, start int64) {
 		if p.CurrentTxnStartOffset != start {
 			continue
 		}
+		s.checkCoordinatorForgot(lane, p.ProducerID)
 		s.step(fmt.Sprintf("  the transaction that hangs in %s from offset %d is aborted", lane, start))
 		marker := kadm.TxnMarkers{ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, CoordinatorEpoch: max(p.CoordinatorEpoch, 0), Topics: partition}
 		if _, err := s.active.Kadm().WriteTxnMarkers(s.t.Context(), marker); err != nil {
 			s.t.Fatal(err)
 		}
 		s.ledger.AbortIn(lane, s.apps.transactionAt(lane, start))
+	}
+}
+
+// checkCoordinatorForgot fails if a coordinator would still end a producer's transaction in a lane, since an abort then costs records for nothing.
+func (s *soak) checkCoordinatorForgot(lane soakcheck.Lane, producer int64) {
+	s.t.Helper()
+	described, err := s.active.Kadm().DescribeTransactions(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for _, txn := range described {
+		if txn.ProducerID == producer && txn.Topics.Lookup(lane.Topic, lane.Partition) {
+			s.t.Errorf("the plan advises to abort the transaction of %s in %s, which is %s at its coordinator", txn.TxnID, lane, txn.State)
+		}
 	}
 }
 

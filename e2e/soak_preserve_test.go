@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,9 @@ import (
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/soakcheck"
 )
+
+// markersAhead is the 1,000 markers that a lane with a backlog writes at once, and some seals.
+const markersAhead = 1050
 
 // withPreservedOffsets gives both links offsets: preserve.
 func withPreservedOffsets(*testing.T) soakFeature {
@@ -43,16 +47,17 @@ func withPreservedOffsets(*testing.T) soakFeature {
 	}
 }
 
-// acknowledgeShifts accepts the shifts that the verdict names and the logs show. A crash causes them in a topic with holes, and
+// acknowledgeShifts accepts the shifts that the verdict names and the logs show. A crash causes them in a compacted topic, and
 // an unclean election in any. checkShifts finds those without such a cause.
 func (s *soak) acknowledgeShifts() {
 	link, err := s.nodes[0].client.Link(s.t.Context(), soakLink)
 	if err != nil {
 		return
 	}
-	shifted := map[string]bool{}
+	h, shifted := s.observer.history(), map[string]bool{}
 	for lane, copies := range s.observer.target.records() {
-		if n := len(copies); n > 0 && copies[n-1].Offset != s.ledger.Entry(copies[n-1].ID).Offset {
+		realigns := lane.Topic == soakTxns && !h.Damaged(lane, time.Time{}) // so the verdict only warns
+		if n := len(copies); n > 0 && !realigns && copies[n-1].Offset != s.ledger.Entry(copies[n-1].ID).Offset {
 			shifted[lane.Topic] = true
 		}
 	}
@@ -68,7 +73,7 @@ func (s *soak) acknowledgeShifts() {
 }
 
 // checkShifts compares the offsets of the records that both logs have, from each lane's offset in since. No shift may be below
-// zero, and plain topics must have none without an unclean election.
+// zero. Without an unclean election, plain topics must have none, and others no more than a lane writes ahead of their holes.
 func (s *soak) checkShifts(from, to *soakLogs, since map[soakcheck.Lane]int64) {
 	s.step("offsets are compared from the " + from.c.name + " to the " + to.c.name)
 	h := s.observer.history()
@@ -78,13 +83,18 @@ func (s *soak) checkShifts(from, to *soakLogs, since map[soakcheck.Lane]int64) {
 		for _, r := range to.of(lane).records {
 			copies[r.ID] = r.Offset
 		}
-		plain := lane.Topic != soakTxns && lane.Topic != soakCompacted && !h.Damaged(lane, time.Time{})
+		var most int64
+		if h.Damaged(lane, time.Time{}) {
+			most = math.MaxInt64
+		} else if lane.Topic == soakTxns || lane.Topic == soakCompacted {
+			most = markersAhead
+		}
 		for _, r := range originals {
 			at, ok := copies[r.ID]
 			if !ok || r.Offset < since[lane] { // the comparison with the ledger finds missing records
 				continue
 			}
-			if at < r.Offset || plain && at > r.Offset {
+			if at < r.Offset || at-r.Offset > most {
 				s.t.Errorf("%s: record %d has offset %d, and its copy %d", lane, r.ID, r.Offset, at)
 				break
 			}

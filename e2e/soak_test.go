@@ -60,6 +60,7 @@ func soakFeatures() []soakFeature {
 		{afterRound: (*soak).checkGroupFollows},
 		{afterRound: (*soak).awaitMembers},
 		{beforeFailover: (*soak).checkMerged},
+		withSimulationRules(),
 	}
 }
 

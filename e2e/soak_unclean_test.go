@@ -76,21 +76,22 @@ func (s *soak) truncateTarget(victim int32, state []soakcheck.Lane, meanwhile fu
 	s.observer.askForPlan()
 	s.repair = func() {
 		loss.Repair = time.Now()
-		loss.LastLost = make(map[soakcheck.Lane]int64)
+		loss.FirstLost = make(map[soakcheck.Lane]int64)
 		for lane, log := range s.readLanes(s.target, loss.Lanes).records() {
-			lost := had[lane][len(had[lane])-1].ID
-			if !slices.ContainsFunc(log, func(r soakcheck.Record) bool { return r.ID == lost || lane.Topic == soakCompacted && r.ID > lost }) {
-				loss.Lacking = append(loss.Lacking, lane)
-				source := s.observer.source.of(lane).records
-				if i := slices.IndexFunc(source, func(r soakcheck.Record) bool { return r.ID == lost }); i >= 0 {
-					loss.LastLost[lane] = source[i].Offset
-				}
+			lost := slices.DeleteFunc(soakcheck.Vanished(had[lane], log, lane.Topic == soakCompacted), s.lostToApps)
+			if len(lost) == 0 {
+				continue
+			}
+			loss.Lacking = append(loss.Lacking, lane)
+			source := s.observer.source.of(lane).records
+			if i := slices.IndexFunc(source, func(r soakcheck.Record) bool { return r.ID == lost[0].ID }); i >= 0 {
+				loss.FirstLost[lane] = source[i].Offset
 			}
 		}
 		if !loss.InState && len(loss.Lacking) < len(loss.Lanes) {
 			s.t.Errorf("of %v, the election took records only from %v", loss.Lanes, loss.Lacking)
 		}
-		loss.Rebuilt = s.rebuildStoppedLanes()
+		loss.Rebuilt = s.rebuildStoppedLanes(loss.InState)
 		loss.Ended = time.Now()
 		s.observer.addLoss(loss)
 	}
@@ -142,13 +143,16 @@ func (c *soakCluster) electUncleanly(stale int32, lanes []soakcheck.Lane, leader
 }
 
 // rebuildStoppedLanes returns the lanes that it has rebuilt, or adopted because their whole state was lost, once they copy again.
-func (s *soak) rebuildStoppedLanes() (rebuilt []soakcheck.Lane) {
+func (s *soak) rebuildStoppedLanes(stateLost bool) (rebuilt []soakcheck.Lane) {
 	s.nodes[0].command("status").show(s.t)
 	deleteTopic(s.t, s.dst, soakCompacted)
 	stopped := s.awaitLanes(func(l api.Lane) bool {
 		return l.Reason == "target_lost" || l.Topic != soakCompacted && (l.State == "copying" || l.State == "stopped")
 	})
 	stateless := xslices.Filter(stopped, func(l api.Lane) bool { return l.Reason == "not_empty" })
+	if len(stateless) > 0 && !stateLost {
+		s.t.Errorf("the state topic has lost nothing, and these lanes have no state: %+v", stateless)
+	}
 	for _, topic := range xslices.SortedKeys(stateless, func(l api.Lane) string { return l.Topic }) {
 		code := 0
 		if slices.ContainsFunc(stopped, func(l api.Lane) bool { return l.Topic == topic && l.Reason != "not_empty" }) {

@@ -11,15 +11,15 @@ type Loss struct {
 	Lanes []Lane
 	// Lacking are the mirrors that lacked records until the repair. A lane whose state was lost too may copy them again.
 	Lacking []Lane
-	// LastLost is the source offset of the newest record that such a mirror lacked.
-	LastLost map[Lane]int64
-	Rebuilt  []Lane // by the operator; a compacted mirror can only be rebuilt as a whole
-	OnTarget bool
-	InState  bool      // the state topic lost records too, so any lane may need an operator
-	Began    time.Time // before the old leader was killed
-	Elected  time.Time
-	Repair   time.Time // when the operator began to repair the mirrors
-	Ended    time.Time
+	// FirstLost is the source offset of the oldest record that such a mirror lacked.
+	FirstLost map[Lane]int64
+	Rebuilt   []Lane // by the operator; a compacted mirror can only be rebuilt as a whole
+	OnTarget  bool
+	InState   bool      // the state topic lost records too, so any lane may need an operator
+	Began     time.Time // before the old leader was killed
+	Elected   time.Time
+	Repair    time.Time // when the operator began to repair the mirrors
+	Ended     time.Time
 }
 
 func (l Loss) changed(lane Lane) bool {
@@ -44,8 +44,8 @@ func (l Loss) stops(r Report, lane Lane) bool {
 
 // wentBack reports whether a lane has lost its state with its records, and shows that it has yet to copy them. It may wait for a cut.
 func (l Loss) wentBack(lane LaneReport) bool {
-	last, known := l.LastLost[lane.Lane]
-	return l.InState && known && lane.SourceOffset <= last
+	first, known := l.FirstLost[lane.Lane]
+	return l.InState && known && lane.SourceOffset <= first
 }
 
 // check wants a report to show records that the target has lacked for the grace period.
@@ -61,6 +61,16 @@ func (l Loss) check(r Report, add func(Kind, string)) {
 			add(FalseStatus, fmt.Sprintf("%s is copying, but its mirror lost records at %s", lane.Lane, clock(l.Elected)))
 		}
 	}
+}
+
+// Vanished returns the records that a log had and lacks now. In a compacted log, a later record with its key replaces one.
+func Vanished(had, log []Record, compacted bool) []Record {
+	kept, latest := map[int]bool{}, map[string]int{}
+	for _, r := range log {
+		kept[r.ID] = true
+		latest[r.Key] = r.ID
+	}
+	return slices.DeleteFunc(slices.Clone(had), func(r Record) bool { return kept[r.ID] || compacted && latest[r.Key] > r.ID })
 }
 
 // Truncate marks the records of a lane that its log lacks after an unclean election, and returns how many there are.

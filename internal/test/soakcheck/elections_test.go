@@ -37,6 +37,16 @@ func TestCheckLeftovers_FindsPlantedFaults(t *testing.T) {
 	}
 }
 
+func TestVanished_OnlyALaterRecordOfItsKeyReplacesOne(t *testing.T) {
+	t.Parallel()
+	had, log := []Record{{ID: 1, Key: "x"}, {ID: 2, Key: "y"}, {ID: 3, Key: "z"}}, []Record{{ID: 3, Key: "z"}, {ID: 4, Key: "x"}}
+	for compacted, want := range map[bool][]Record{false: had[:2], true: had[1:2]} {
+		if got := Vanished(had, log, compacted); !slices.Equal(got, want) {
+			t.Errorf("compacted: %t; found %v, want %v", compacted, got, want)
+		}
+	}
+}
+
 func TestCheckReports_FindsPlantedFaultsAroundALoss(t *testing.T) {
 	t.Parallel()
 	in := func(state string, lane Lane) Report {
@@ -94,7 +104,7 @@ func TestCheckReports_ALaneThatLostItsStateMayGoBack(t *testing.T) {
 	} {
 		h := History{
 			Reports: []Report{{Asked: second(40), Answered: second(41), Verdict: "no", Lanes: []LaneReport{{Lane: orders, State: "copying", SourceOffset: c.offset}}}},
-			Losses: []Loss{{Lanes: []Lane{orders}, Lacking: []Lane{orders}, LastLost: map[Lane]int64{orders: 7}, OnTarget: true, InState: c.inState,
+			Losses: []Loss{{Lanes: []Lane{orders}, Lacking: []Lane{orders}, FirstLost: map[Lane]int64{orders: 7}, OnTarget: true, InState: c.inState,
 				Began: second(10), Elected: second(20), Repair: second(50), Ended: second(55)}},
 		}
 		if got := h.CheckReports(); !slices.Equal(kinds(got), c.want) {

@@ -14,7 +14,7 @@ type History struct {
 	Moments        []Moment             // in order
 	Reports        []Report
 	CutTopic       string // its lanes wait for cuts, and so for every lane that a Loss has stopped
-	// HoleTopics have lanes that write markers for each hole, and so take long for a backlog. They stall only while they copy nothing.
+	// HoleTopics have lanes that write markers for each hole, and so may take holeTime for each record of a backlog.
 	HoleTopics []string
 	Losses     []Loss
 	Wave       Wave // zero if there was none
@@ -126,22 +126,26 @@ func (s Stall) String() string {
 	return fmt.Sprintf("%s did not copy offset %d for %s from %s", s.Lane, s.Offset, s.Duration.Round(100*time.Millisecond), clock(s.From))
 }
 
+// holeTime is what two round trips to a busy target may take.
+const holeTime = 400 * time.Millisecond
+
 // LongestStalls returns the longest stall while all nodes ran, and the longest while one was away. Each can be too short by two
 // intervals between polls.
 func (h *History) LongestStalls() (allNodes, nodeAway Stall) {
 	for lane := range h.Source {
 		waits := h.waits(lane)
 		for i, w := range waits {
-			if i > 0 && slices.Contains(h.HoleTopics, lane.Topic) && waits[i-1].until.After(w.from) {
-				w.from = waits[i-1].until
-			}
 			run := h.undisturbed(lane, w.from, w.until)
+			stalled := span(run)
+			if stalled > 0 && slices.Contains(h.HoleTopics, lane.Topic) {
+				stalled -= holeTime * time.Duration(len(pending(waits[:i], run[0].At)))
+			}
 			longest := &allNodes
 			if slices.ContainsFunc(run, func(m Moment) bool { return m.NodeAway }) {
 				longest = &nodeAway
 			}
-			if span(run) > longest.Duration {
-				*longest = Stall{Lane: lane, Offset: w.offset, From: run[0].At, Duration: span(run)}
+			if stalled > longest.Duration {
+				*longest = Stall{Lane: lane, Offset: w.offset, From: run[0].At, Duration: stalled}
 			}
 		}
 	}

@@ -94,15 +94,15 @@ func (h *History) throughout(from, until time.Time, holds func(Moment) bool) boo
 	return first >= 0 && last >= 0 && !slices.ContainsFunc(h.Moments[first:last+1], func(m Moment) bool { return !holds(m) })
 }
 
-// pending returns the waits of the records that were not on the target when the report was made.
-func pending(waits []wait, r Report) []wait {
-	i, _ := slices.BinarySearchFunc(waits, r.Answered, func(w wait, t time.Time) int { return w.until.Compare(t) })
+// pending returns the waits of the records that were not on the target at a time.
+func pending(waits []wait, at time.Time) []wait {
+	i, _ := slices.BinarySearchFunc(waits, at, func(w wait, t time.Time) int { return w.until.Compare(t) })
 	return waits[i:]
 }
 
 // checkLag returns how many records of the lane have waited for so long that Lockstep must know of them.
 func (h *History) checkLag(r Report, l LaneReport, waits []wait, add func(Kind, string)) (overdue int64) {
-	waits = pending(waits, r)
+	waits = pending(waits, r.Answered)
 	for _, w := range waits {
 		if r.Asked.Sub(w.from) < lagGrace {
 			break
@@ -160,7 +160,7 @@ func (h *History) checkCopying(r Report, l LaneReport, waits []wait, add func(Ki
 		}
 		grace = cutGrace
 	}
-	since, left := r.Asked.Add(-grace), pending(waits, r)
+	since, left := r.Asked.Add(-grace), pending(waits, r.Answered)
 	copied := waits[:len(waits)-len(left)]
 	stalled := len(left) > 0 && left[0].from.Before(since) && (len(copied) == 0 || copied[len(copied)-1].until.Before(since))
 	moved := h.recently(r, func(m Moment) bool { return m.NodeAway }) // its new node counts from the start

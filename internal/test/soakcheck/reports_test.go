@@ -135,6 +135,18 @@ func TestLongestStalls_OnlyALaneWithHolesMayBeSlowWithABacklog(t *testing.T) {
 	}
 }
 
+func TestLongestStalls_HolesDoNotExcuseATrickle(t *testing.T) {
+	t.Parallel()
+	h := outage()
+	h.HoleTopics = []string{orders.Topic}
+	for s := 20; s < 100; s++ { // a record every ten seconds from second 67 on
+		h.Target[orders][s].Absent = second(67 + (s-20)*10)
+	}
+	if got, _ := h.LongestStalls(); got.Duration < 20*time.Second {
+		t.Errorf("found only %v", got)
+	}
+}
+
 func TestCheckReports_WantsALongWaitForACutNamed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
