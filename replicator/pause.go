@@ -175,9 +175,28 @@ func (dr *drainer) followPauses() {
 		case paused && l.pausable():
 			d := pausing(pause)
 			dr.departAll([]*lane{l}, &d)
-		case !paused:
+		case paused:
+			l.showReopened(dr.view)
+		default:
 			l.unpause()
 		}
+	}
+}
+
+// showReopened gives a paused lane the cursor that a discard or a failback has stored since, so that its lag is true.
+func (l *lane) showReopened(v *offsetsync.View) {
+	newest := v.Mapped(l.id).Opening
+	l.mu.Lock()
+	outdated := l.phase == phasePaused && l.opening.n < newest
+	l.mu.Unlock()
+	if !outdated {
+		return
+	}
+	st, ok := v.Lane(l.id)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ok && l.phase == phasePaused {
+		l.landing.cursor = st.Cursor
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,6 +73,11 @@ func explore(t *testing.T, jobs ...job) {
 			t.Parallel()
 			o := play(t, j)
 			sum.add(o)
+			if dir := os.Getenv("LOCKSTEP_E2E_LOGS"); dir != "" && len(o.Violations) > 0 { // another play may take another course
+				if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("seed-%d.log", j.Seed)), []byte(o.Log), 0o600); err != nil {
+					t.Error(err)
+				}
+			}
 			for _, v := range o.Violations {
 				t.Errorf("seed %d violates %s\n%s\n\n%s", j.Seed, v.Key(), v.Detail, sum.shrink(t, j, o.History, v.Key()))
 			}

@@ -130,7 +130,11 @@ func (s *simulation) followRemedies() {
 // followRemedy runs one command that Lockstep advises, and reports whether there was one. A command is used twice at most in each
 // direction. One that has failed is tried again only after another has worked.
 func (s *simulation) followRemedy(tried map[string]int, refused map[string]bool) bool {
-	s.moveHome(programsOf(s.selectedApps()))
+	if slices.ContainsFunc(s.unfinished, func(r oracle.Run) bool { return r.Plan.Kind == "discard" }) {
+		s.stopOnTarget() // as the discard says, which may be past its last chance of an abort
+	} else {
+		s.moveHome(programsOf(s.selectedApps()))
+	}
 	s.pass(3 * time.Second)
 	s.look()
 	var lines []string

@@ -73,12 +73,16 @@ func (s *simulation) groupActions() []*action {
 }
 
 func (s *simulation) endExercise() {
+	s.stopOnTarget()
+	s.command("failover discard " + s.link)
+}
+
+func (s *simulation) stopOnTarget() {
 	for _, p := range programsOf(s.selectedApps()) {
 		if p.at == s.target() {
 			s.stop(p)
 		}
 	}
-	s.command("failover discard " + s.link)
 }
 
 func (s *simulation) failoverActions() []*action {
@@ -186,6 +190,9 @@ func (s *simulation) tidyAction() *action {
 				_, err := s.sites[left].admin.DeleteGroups(s.t.Context(), p.name)
 				s.sites[left].check(err)
 				s.oracle.Replaced(p.name, left)
+				if left == p.app.home { // it has stayed behind at a failback, and now looks like one that moved early
+					p.earlyFrom = &left
+				}
 			})
 		}
 	}
