@@ -243,7 +243,7 @@ func (m *Map) firstUnknownSrc(known *Map) int64 {
 // inverseSpans yields the records at or after source offset from and below target offset to, with source and target swapped.
 func (m *Map) inverseSpans(from, to int64) iter.Seq[model.Span] {
 	return func(yield func(model.Span) bool) {
-		for s := range m.Spans() {
+		for s := range m.spansWithPrior() {
 			if d := from - s.Src; d > 0 {
 				s = model.Span{Src: s.Src + d, Dst: s.Dst + d, N: s.N - d}
 			}

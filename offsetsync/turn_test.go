@@ -283,6 +283,38 @@ func TestPrior_OutlivesTheNextTurn(t *testing.T) {
 	}
 }
 
+// The target had its offsets 8 and 9 when the source got them as a forwarded tail, and the lane has copied one other record to 10.
+func TestPrior_IsInvertedWhereItsOrderFits(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		tail   []model.Span
+		copied int64 // source offset
+		want   [3]int64
+	}{
+		"the tail came first":       {[]model.Span{{Src: 8, Dst: 8, N: 2}}, 10, [3]int64{8, 9, 10}},
+		"the record came between":   {[]model.Span{{Src: 8, Dst: 8, N: 1}, {Src: 10, Dst: 9, N: 1}}, 9, [3]int64{8, 9, 9}},
+		"the other record is first": {[]model.Span{{Src: 9, Dst: 8, N: 2}}, 8, [3]int64{8, 8, 8}},
+	} {
+		forth := NewMap(0, 0)
+		prior, err := NewPrior([]int64{1}, 8, c.tail)
+		if err := errors.Join(err, forth.Append(model.Span{N: 8}), forth.Append(model.Span{Src: c.copied, Dst: 10, N: 1})); err != nil {
+			t.Fatal(err)
+		}
+		forth.prior = prior
+		p := (&memLog{}).process("a")
+		lane := Turned{Lane: theLane, Identity: theIdentity, Forth: forth, At: model.Cursor{Src: 11, Dst: 11}}
+		if err := p.store.Turn(t.Context(), model.Term{N: 1, Owner: "failback/1"}, []Turned{lane}); err != nil {
+			t.Fatal(err)
+		}
+		st, _ := p.view.Lane(theLane)
+		for i, want := range c.want {
+			if got := st.Map.Translate(8 + int64(i)); got.Offset != want {
+				t.Errorf("%s: offset %d translates to %+v, want %d", name, 8+i, got, want)
+			}
+		}
+	}
+}
+
 // Where both orders differ a position on the target is in front of records that come early on the source: none is left out.
 func TestPrior_PositionsAmongCopiedRecords(t *testing.T) {
 	t.Parallel()
