@@ -94,10 +94,17 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 	return nil, ctx.Err()
 }
 
-// cursors returns the source offsets at which a stop's lanes have ended.
+// cursors returns the source offsets at which a stop's lanes have ended. That is 0 for a lane that had never started.
 func (w *Watch) cursors(stop offsetsync.Stop) map[kafka.Part]int64 {
 	scope := linkstate.Scope{Topics: stop.Topics}
 	out := make(map[kafka.Part]int64)
+	if run, ok := w.runs.Run(stop.ID); ok && run.Started(StepGroups) {
+		for id := range w.runs.Frozen(w.link, stop.ID) {
+			if w.view.Mapped(id).Map == nil && scope.Has(id.Topic) {
+				out[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = 0
+			}
+		}
+	}
 	for _, id := range w.view.Lanes() {
 		if st, ok := w.view.Lane(id); ok && scope.Has(id.Topic) && replicator.Ended(st) {
 			out[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = st.Cursor.Src
