@@ -108,7 +108,7 @@ func TestSchemas_IDsAreRewrittenAndRewrittenBack(t *testing.T) {
 	rewriting := "schemas: {sync: true, rewrite_values: ['" + exactly(topic) + "']}"
 	c := linkBetween(src, dst, []string{topic}, rewriting).withRegistries(from, to)
 	c.links[0].name = name
-	c.links = append(c.links, linkConf{include: c.links[0].include, back: true, more: []string{"reverse_of: " + name, rewriting}})
+	c.links = append(c.links, linkConf{name: name + "-back", include: c.links[0].include, back: true, more: []string{"reverse_of: " + name, rewriting}})
 	s := newService(t, c).start()
 	s.copied(src, topic)
 
@@ -126,6 +126,30 @@ func TestSchemas_IDsAreRewrittenAndRewrittenBack(t *testing.T) {
 	s.command("failback", "run", name, "--yes", "--tail", "forward").want(t, 3).says(t, "rewrites schema ids")
 	s.command("failback", "run", name, "--yes", "--quiet", "1s").want(t, 0)
 	wantIDs(t, src, topic, 1, 2, 3, 1)
+	if plan := s.command("failover", "plan", c.links[1].name, "-o", "json"); !strings.Contains(plan.stdout, `"safe"`) || strings.Contains(plan.stdout, "ids_not_rewritten") {
+		t.Errorf("the old source's own records have its ids: %s", plan)
+	}
+}
+
+func TestSchemas_AnAdoptedCopyKeepsTheSourcesIDs(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	topic := kafkatest.Topic(t, src)
+	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic})
+	from, to := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{ImmutableModes: true}), kafkatest.NewRegistry(t, kafkatest.RegistryOptions{ImmutableModes: true, FirstID: 100})
+	id := from.Register(topic+"-value", primitive("int"))
+	produceWithID(t, src, topic, id)
+	kafkatest.Produce(t, dst, topic, 0, kafkatest.Read(t, src, topic, 0, true))
+	c := linkBetween(src, dst, []string{topic}, "schemas: {sync: true, rewrite_values: ['"+exactly(topic)+"']}").withRegistries(from, to)
+	c.links[0].name = linkName()
+	s := newService(t, c).start()
+	s.awaitStatus("not_empty")
+	s.command("topics", "adopt", c.links[0].name+":"+topic, "--match", "--yes").want(t, 0)
+	produceWithID(t, src, topic, id)
+	wantIDs(t, dst, topic, id, 100)
+	s.awaitStatus("keep the source's schema ids")
+	s.command("failover", "plan").want(t, 0).says(t, "keep the source's schema ids", "safe: yes")
 }
 
 // avroRecord returns a record with one field of text, whose default makes versions compatible.

@@ -213,14 +213,20 @@ func (v *verdict) checkUnmapped(l *Lane) {
 		Text: "adopted, with older records that another program copied and lockstep has not compared"}, l.subject().Between(l.Seen.Start, to))
 }
 
-// checkMasked reports a mirror that still holds records which were filtered or masked by rules of an earlier configuration.
+// checkMasked reports a mirror that still holds records which were copied under other rules than the link has now. The rewriting
+// of schema ids is stored as a rule too, and another program's copy was made under none.
 func (v *verdict) checkMasked(l *Lane) {
 	m := l.State.Map
-	if m == nil || v.Link.Schemas.Rewrites() { // rewritten schema ids are stored as rules too
+	if m == nil {
 		return
 	}
 	start, _ := m.Start()
-	if rules, from := m.Rules(); rules != 0 || from > start && m.Translate(from).Offset > l.TargetStart {
+	rules, from := m.Rules()
+	older := from >= start && m.Translate(from).Offset > l.TargetStart
+	switch rewrites := v.Link.Schemas.Rewrites(); {
+	case rewrites && rules != 0 && older && from > l.State.Turned.Src: // what a failback has found there is the target's own
+		v.Add(finding.Draft{Kind: finding.IDsNotRewritten, Text: "with older records that keep the source's schema ids, which may mean other schemas on the target"}, l.subject())
+	case !rewrites && (rules != 0 || from > start && older):
 		v.Add(finding.Draft{Kind: finding.RecordsChanged, Text: "with records that were filtered, masked or given other schema ids under an earlier configuration",
 			Remedy: v.forceAdvice("copy the topics again into empty mirrors; or ")}, l.subject())
 	}

@@ -279,6 +279,9 @@ var (
 	SchemasUnknown = Failover.add(Kind{Name: "schemas_unknown", Level: unsafe,
 		Meaning: "The link has `schemas.sync`, but has never finished a sync, so any schema may be missing on the target. It is a warning if only newer schemas are in doubt: a registry's response was not understood, or syncs keep failing while the source's brokers are up.",
 		Action:  "Let the link finish a sync. `lockstep validate` checks both registries."})
+	IDsNotRewritten = Failover.add(Kind{Name: "ids_not_rewritten", Level: warning, Runbook: "schemas#rewriting-ids",
+		Meaning: "The link rewrites a topic's schema ids, but its mirror has older records with the source's ids. They were copied before you turned that on, or by another program.",
+		Action:  "Nothing if those ids mean the same schemas in both registries. Otherwise [copy the topic again](lanes.md#copy-a-topic-again)."})
 	SchemasDiffer = Failover.add(Kind{Name: "schemas_differ", Level: warning, Runbook: "schemas",
 		Meaning: "Some schema versions cannot be copied: the source's registry hides soft-deleted versions, or the target's cannot store their context. Or the target's registry is in a mode in which producers cannot register schemas.",
 		Action:  "If records still use those versions, register them on the target. Set the target registry's mode to READWRITE when the producers move."})
