@@ -136,7 +136,10 @@ groups:
           description: Nothing is copied to a target partition until its previous producer is fenced. Check that the partition has a leader and enough in-sync replicas for min.insync.replicas.
           runbook_url: https://lockstep.example/docs/lanes.md#temporary-conditions
       - alert: LockstepLinkHeld
-        expr: max by (link, reason) (lockstep_link_held{reason!="paused"}) > 0
+        expr: |
+          max by (link, reason) (lockstep_link_held{reason!~"paused|superseded"}) > 0
+            or max by (link, reason) (lockstep_link_held{reason="superseded"}) > 0
+            unless on (link) lockstep_lane_state{state="copying"} > 0
         for: 1m
         labels: {severity: page}
         annotations:

@@ -97,6 +97,18 @@ tests:
           - {value: 1, labels: '{alertname="LockstepThrottled", link="dr", side="target"}'}
           - {value: 1, labels: '{alertname="LockstepLinkHeld", link="replaced", reason="source_replaced"}'}
 
+  - name: an instance may stand by while another one copies
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_link_held{instance="n1", link="dr", reason="superseded"}', values: 1x70}
+      - {series: 'lockstep_lane_state{instance="n2", link="dr", state="copying", reason=""}', values: 4x10 stale}
+    promql_expr_test:
+      - {eval_time: 10m, expr: *fired}
+      - eval_time: 15m
+        expr: *fired
+        exp_samples: [{value: 1, labels: '{alertname="LockstepLinkHeld", link="dr", reason="superseded"}'}]
+
   - name: a cluster is down only if no node reaches it, and the old source may stay down after a failover
     interval: 1m
     input_series:
