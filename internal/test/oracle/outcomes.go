@@ -180,11 +180,15 @@ func (c *consumer) announce(missed []*record) {
 // Unannounced returns the violations of a status from just before the latest moment that does not count what a group would skip.
 func (o *Oracle) Unannounced(name string, l Link) []Violation {
 	o.Checks[ConsumersResume]++
-	said := l.claimOf(name)
-	if slices.ContainsFunc(l.Causes, func(c Cause) bool { return c.Kind == "group_no_offset" && mention(c.Items, name) }) {
-		clear(o.consumer(name).started) // what it skips at the latest offset is its own doing now
+	c, said, target := o.consumer(name), l.claimOf(name), o.now.Source.Other()
+	if said.anySkip {
+		clear(c.started) // what it skips at the latest offset is its own doing now
 	}
-	return prefixed("status does not say that ", o.skips(name, o.now.Source.Other(), o.missed(name, o.now.Copied(), said), said))
+	unset := o.acknowledged(func(r *record) bool {
+		_, committed := o.now.Offsets[target][name][r.lane]
+		return c.started[r.lane] && !committed && r.present[target] && !c.got[r.id] && !c.excused[r.id]
+	})
+	return prefixed("status does not say that ", o.skips(name, target, append(o.missed(name, o.now.Copied(), said), unset...), said))
 }
 
 func prefixed(text string, violations []Violation) []Violation {

@@ -34,6 +34,7 @@ type machine struct {
 type machines struct {
 	node, laptop machine // the operator's commands run on the laptop
 	nodeDead     bool
+	lastFault    time.Time    // when a cluster last failed or recovered
 	killAt       int64        // the request at which the next run is killed; 0 for none
 	requestsLeft atomic.Int64 // until the running command is killed, if positive
 }
@@ -107,6 +108,7 @@ func (s *simulation) applyFaults(m machine) {
 
 func (s *simulation) setFault(c oracle.Cluster, f fault) {
 	s.sites[c].fault = f
+	s.lastFault = time.Now()
 	s.applyFaults(s.node)
 	s.applyFaults(s.laptop)
 	for p := range s.programs() {

@@ -171,9 +171,10 @@ func (s *simulation) take(a *action, next step, noted func()) {
 	}
 }
 
-// appliesEdits reports whether a node copies, and so leaves a topic that is no longer selected.
+// appliesEdits reports whether a node copies, and so leaves a topic that is no longer selected. After an outage its requests take time to fail.
 func (s *simulation) appliesEdits() bool {
-	return !s.nodeDead && !s.failedOver && len(s.unfinished) == 0 && s.sites[oracle.A].fault == healthy && s.sites[oracle.B].fault == healthy
+	return !s.nodeDead && !s.failedOver && len(s.unfinished) == 0 && s.sites[oracle.A].fault == healthy && s.sites[oracle.B].fault == healthy &&
+		time.Since(s.lastFault) > 20*time.Second
 }
 
 // offered lists the steps that can happen next. Of a long series of numbers, it gives the start and the end.
