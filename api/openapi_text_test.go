@@ -282,7 +282,7 @@ func fieldNotes() map[string]string {
 
 		"Order.kind": "- `pause`: stops copying the link or `topics`, also across restarts.\n" +
 			"- `resume`: lifts the pause of the link or `topics`.\n" +
-			"- `acknowledge`: accepts the shifted offsets of `topics`, or of all shifted topics, on a link with `offsets: preserve`.\n" +
+			"- `acknowledge`: accepts the shifted offsets of `topics`, or of all shifted topics. With `offsets: map` it ends the warning of Connect sinks on `topics`.\n" +
 			"- `carry`: commits on the target what `groups`, or all groups, have committed on the old source since a failover.\n" +
 			"- `repair`: moves `groups`, or all groups that need it, to the target offsets at which they skip nothing that the target has.\n" +
 			"- `refresh`: empties the mirrors of a staging link or of its `topics`, and copies them again.\n" +

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -83,7 +84,7 @@ func (l *link) copyOnce(ctx context.Context) error {
 			if err := l.groups.syncOnce(ctx); err != nil {
 				return model.Partial(err)
 			}
-			if err := notCopied(failed, stopped); err != nil {
+			if err := notCopied(l.log, failed, stopped); err != nil {
 				return err
 			}
 			if err := cmp.Or(sinksErr, l.cutter.await(ctx, endsAt)); err != nil {
@@ -163,8 +164,8 @@ func (l *link) failedTopics() (failed []string) {
 	return failed
 }
 
-// notCopied returns an error that lists the first topics and lanes with their reasons, or nil if there are none.
-func notCopied(topics []string, lanes []model.LaneStatus) error {
+// notCopied returns an error that lists the first topics and lanes with their reasons, or nil if there are none. It logs the others.
+func notCopied(log *slog.Logger, topics []string, lanes []model.LaneStatus) error {
 	const shown = 10
 	var counts []string
 	if len(topics) > 0 {
@@ -181,6 +182,9 @@ func notCopied(topics []string, lanes []model.LaneStatus) error {
 		items = append(items, strings.TrimSuffix(fmt.Sprintf("%s (%s): %s", s.Lane, cmp.Or(string(s.Reason), string(s.State)), s.Detail), ": "))
 	}
 	if slices.Sort(items); len(items) > shown {
+		for _, item := range items[shown:] {
+			log.Warn("not copied", "detail", item)
+		}
 		items = append(items[:shown], fmt.Sprintf("%d more, which the log names", len(items)-shown))
 	}
 	return model.Partial(fmt.Errorf("%s could not be copied:\n  - %s", strings.Join(counts, " and "), strings.Join(items, "\n  - ")))

@@ -67,7 +67,8 @@ func (j *job) empty(ctx context.Context, run *model.FailoverRun) (failover.Resul
 			return failover.Result{}, err
 		}
 	}
-	return failover.Result{Detail: phrase.Count(len(below), "partition") + " emptied"}, j.reopen(ctx, run)
+	used := xslices.Count(j.emptied(), func(p partition) bool { return p.End > 0 })
+	return failover.Result{Detail: phrase.Count(used, "partition") + " emptied"}, j.reopen(ctx, run)
 }
 
 // reopen stores where each lane resumes. Nothing is copied in its term; a node takes a newer one.

@@ -106,7 +106,7 @@ var rules = []rule{
 		deny:   []string{self + "/cmd", self + "/api", self + "/bench", self + "/e2e", self + "/internal/app"},
 	},
 	{
-		name: "replication imports no feature", of: []string{"replicator", "offsetsync", "checkpoint", "topicsync", "cluster"},
+		name: "replication imports no feature", of: []string{"replicator", "offsetsync", "checkpoint", "topicsync", "cluster", "internal/outcome", "internal/slicelog"},
 		deny: []string{self + "/internal/feature", self + "/internal/schemas", self + "/verify", self + "/snapshot"},
 	},
 	{

@@ -2,6 +2,7 @@ package changetest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -107,6 +108,21 @@ func TestWave_KeepsItsCommitsWhenTheOldTopicIsDeleted(t *testing.T) {
 			}, orders)
 		})
 	}
+}
+
+func TestWave_ThatIsDonePredictsNothing(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.failOver("--topics", orders)
+		w.server().Line(0, "failover abort dr --dry-run", "is done, so an abort would be rejected")
+		w.server().Line(3, "failover abort dr --yes")
+		w.await(func() error {
+			if out := w.must("groups", "show", groupOf(orders)); !strings.Contains(out, "failed_over") || strings.Contains(out, "would skip") {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}, orders)
 }
 
 //lockstep:race

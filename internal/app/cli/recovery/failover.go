@@ -296,6 +296,9 @@ func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link 
 		runs = runs[:1]
 	}
 	if c.DryRun {
+		if c.req.Abort && runs[0].State == model.RunDone {
+			ui.WriteHanging(a.Stderr, "warning: ", "run "+runs[0].ID+" is done, so an abort would be rejected")
+		}
 		return nil, a.showFailoverRun(runs[0])
 	}
 	if a.Short() {

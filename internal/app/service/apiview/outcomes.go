@@ -30,9 +30,10 @@ func (v Groups) partitionOutcome(r checkpoint.Row) *model.ReadOutcome {
 	return &model.ReadOutcome{Skips: o.Skips(), Repeats: o.Repeats(), Cause: o.Cause()}
 }
 
-// lacksOffset reports whether one of a row's offsets is missing. That such a row has no outcome does not mean that it skips nothing.
+// lacksOffset reports whether one of a row's offsets is missing or no longer followed. That such a row has no outcome does not mean that it skips nothing.
 func lacksOffset(r checkpoint.Row) bool {
-	return r.Topic == "" || r.Source < 0 || r.Translated < 0 || r.Target < 0 || r.TargetUnknown || r.State == checkpoint.StateTargetUnreadable
+	return r.Topic == "" || r.Source < 0 || r.Translated < 0 || r.Target < 0 || r.TargetUnknown || r.State == checkpoint.StateTargetUnreadable ||
+		r.State == checkpoint.StateFailedOver
 }
 
 // outcomeRemedy says how to spare a group its skips or repeats. It is empty if only the remedy of the group's state can.
