@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -109,7 +110,8 @@ func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Acc
 	s.advanceOpenLanes(ctx, p.Lanes)
 	setTargetStarts(p.Lanes, s.Dst.ListOffsets(ctx, led, kafka.AtStart, false)) // also where nothing was copied
 	srcErr := s.readSourceLogs(ctx, &p)
-	a := Account{Source: p.Source, Unread: cmp.Or(p.unreadMirror(dstEnds), srcErr), lanes: make([]difference.Listed, len(p.Lanes))}
+	unclaimedErr := s.readUnclaimed(ctx, p.Lanes, dstEnds)
+	a := Account{Source: p.Source, Unread: cmp.Or(p.unreadMirror(dstEnds), srcErr, unclaimedErr), lanes: make([]difference.Listed, len(p.Lanes))}
 	frozen := s.Journal.FrozenIn(s.Link.Name, state)
 	var counted map[model.Lane][]model.Difference
 	if p.Source != nil {
@@ -143,6 +145,31 @@ func (s *Standby) listDifferences(ctx context.Context, limit time.Duration) (Acc
 		}
 	}
 	return a, r, ctx.Err()
+}
+
+// readUnclaimed gives lanes that have never had a mirror the target's partition of that name, if there is one, and adds its end offset.
+func (s *Standby) readUnclaimed(ctx context.Context, lanes []Lane, ends map[kafka.Part]kafka.Offset) error {
+	unclaimed := func(l *Lane) bool { return l.Part.Topic == "" && l.State.Map == nil }
+	names := make(map[string]string)
+	for i := range lanes {
+		if l := &lanes[i]; unclaimed(l) {
+			names[l.Topic] = s.Link.TargetTopic(l.Topic)
+		}
+	}
+	parts, _, err := s.partitionsOf(ctx, names)
+	if len(parts) == 0 {
+		return err
+	}
+	found := slices.Collect(maps.Values(parts))
+	maps.Copy(ends, s.Dst.ListOffsets(ctx, found, kafka.AtEnd, false))
+	for i := range lanes {
+		if part, exists := parts[lanes[i].Lane]; exists && unclaimed(&lanes[i]) {
+			lanes[i].Part = part
+			lanes[i].Led = true // otherwise its end offset has the error
+		}
+	}
+	setTargetStarts(lanes, s.Dst.ListOffsets(ctx, found, kafka.AtStart, false))
+	return nil
 }
 
 // withFailedOver adds the topics that failovers have moved without a mirror. Applications may have created them on the target since.

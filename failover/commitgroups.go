@@ -28,7 +28,7 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result,
 		if err != nil {
 			return Result{}, err
 		}
-		run.Plan.Groups = slices.Concat(withReads(outcomes(rows), j.readsAfter(rows), j.Link.Name), heldOutcomes(rows), xslices.Filter(run.Plan.Groups, readsOnSource))
+		run.Plan.Groups = slices.Concat(withReads(outcomes(rows), j.readsAfter(ctx, rows), j.Link.Name), heldOutcomes(rows), xslices.Filter(run.Plan.Groups, readsOnSource))
 		retry := checkpoint.IsMoving(unread) || slices.ContainsFunc(rows, func(r checkpoint.Row) bool {
 			return r.State == checkpoint.StatePending || r.State == checkpoint.StateTargetUnreadable || r.State == checkpoint.StateUnstable
 		})
@@ -98,10 +98,13 @@ func (j *job) endedLanes() []Lane {
 }
 
 // readsAfter returns what the groups skip and repeat with the offsets that the run has left them.
-func (j *job) readsAfter(rows []checkpoint.Row) []outcome.Group {
+func (j *job) readsAfter(ctx context.Context, rows []checkpoint.Row) []outcome.Group {
 	p := j.observed
 	p.Lanes, p.Groups, p.account = j.endedLanes(), rows, j.Differences.Account()
 	p.Inventory.Groups, p.FailedOver = nil, nil
+	if p.hasOtherProducer() { // it may have written more since the plan
+		p.counted = j.countUnread(ctx, &p)
+	}
 	v := newVerdict(p, j.opts)
 	return v.withUnset(byGroup(v.groupOffsets(v.lanesByKey())))
 }

@@ -160,6 +160,16 @@ func (s *Standby) countUnread(ctx context.Context, p *Picture) map[model.Lane]di
 	return counted
 }
 
+// hasOtherProducer reports whether countUnread has found another producer's records, written since the last failback.
+func (p *Picture) hasOtherProducer() bool {
+	for _, list := range p.counted {
+		if slices.ContainsFunc(list, func(d model.Difference) bool { return d.Reason == model.DiffersByProducer && !d.Earlier }) {
+			return true
+		}
+	}
+	return false
+}
+
 // splitAtGroups divides a lane's differences where groups have stopped reading them.
 func splitAtGroups(list difference.List, rows []*checkpoint.Row) difference.List {
 	at := make(map[model.Side][]int64)

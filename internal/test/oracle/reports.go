@@ -98,7 +98,7 @@ func (o *Oracle) FalseAlarms(causes []Cause) (out []Violation) {
 	return out
 }
 
-// checkWhole wants the target to have each transaction wholly or not at all, if the failover says so.
+// checkWhole wants the target to have each transaction of the source wholly or not at all, if the failover says so.
 func (o *Oracle) checkWhole(f Failover) {
 	if cut := f.After.Run.Plan.Transactions.Cut; cut == nil || !cut.Whole {
 		return
@@ -110,6 +110,8 @@ func (o *Oracle) checkWhole(f Failover) {
 			arrived[r.Transaction] = true
 		}
 	}
-	partial := slices.DeleteFunc(o.lacking(target, f.Topics), func(r *record) bool { return !arrived[r.Transaction] })
+	partial := slices.DeleteFunc(o.lacking(target, f.Topics), func(r *record) bool {
+		return !arrived[r.Transaction] || r.offset[o.now.Source] < 0 // a rebuild may have deleted a part of another producer's
+	})
 	o.Report(byOrigin(ReportsAreTrue, "a failover is called whole, and leaves transactions without", "records", partial)...)
 }
