@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"time"
+
+	"lockstep/offsetsync"
 )
 
 // A committed offset carries the leader epoch of the last record that was read. If that epoch ends below the offset, the log
@@ -170,6 +172,9 @@ func (pp *partitionPlan) truncationFromMap() (end int64, ok bool) {
 	m := pp.lane.Map
 	if _, first := m.Start(); b.Next <= first || m.Records(b.Next-1, b.Next) > 0 {
 		return 0, false
+	}
+	if t := m.Translate(b.Source); t.Kind != offsetsync.Ahead && m.Invert(t.Offset).Offset < b.Source {
+		return 0, false // the logs have another order there, because of a forwarded tail
 	}
 	at := m.Invert(b.Next)
 	_, last := m.End()

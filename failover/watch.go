@@ -65,13 +65,16 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 		return nil, nil // a failback writes to the deleted topics that it restores
 	}
 	cursors := w.cursors(stop)
-	maps.DeleteFunc(cursors, func(p kafka.Part, _ int64) bool { return w.Ignores != nil && w.Ignores(p.Topic) })
-	if len(cursors) == 0 || w.runs.Returning(stop) {
+	unstarted := w.unstarted(stop)
+	if len(cursors)+len(unstarted) == 0 || w.runs.Returning(stop) {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
 	if err := w.src.Reachable(ctx); err != nil {
+		return nil, err
+	}
+	if err := w.addUnstarted(ctx, cursors, unstarted); err != nil {
 		return nil, err
 	}
 	since := w.firstOffsetsAfter(ctx, stop, cursors)
@@ -94,23 +97,48 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 	return nil, ctx.Err()
 }
 
-// cursors returns the source offsets at which a stop's lanes have ended. That is 0 for a lane that had never started.
+// cursors returns the source offsets at which a stop's lanes have ended.
 func (w *Watch) cursors(stop offsetsync.Stop) map[kafka.Part]int64 {
 	scope := linkstate.Scope{Topics: stop.Topics}
 	out := make(map[kafka.Part]int64)
-	if run, ok := w.runs.Run(stop.ID); ok && run.Started(StepGroups) {
-		for id := range w.runs.Frozen(w.link, stop.ID) {
-			if w.view.Mapped(id).Map == nil && scope.Has(id.Topic) {
-				out[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = 0
-			}
-		}
-	}
 	for _, id := range w.view.Lanes() {
-		if st, ok := w.view.Lane(id); ok && scope.Has(id.Topic) && replicator.Ended(st) {
+		if st, ok := w.view.Lane(id); ok && scope.Has(id.Topic) && w.watches(id.Topic) && replicator.Ended(st) {
 			out[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = st.Cursor.Src
 		}
 	}
 	return out
+}
+
+func (w *Watch) watches(topic string) bool { return w.Ignores == nil || !w.Ignores(topic) }
+
+// unstarted returns the topics that a stop's run has failed over before any of their lanes had started.
+func (w *Watch) unstarted(stop offsetsync.Stop) (topics []string) {
+	run, ok := w.runs.Run(stop.ID)
+	if !ok || !run.Started(StepGroups) {
+		return nil
+	}
+	scope := linkstate.Scope{Topics: stop.Topics}
+	for _, r := range run.Plan.RPO {
+		if w.view.Mapped(model.Lane{Link: w.link, Topic: r.Topic}).Map == nil && scope.Has(r.Topic) && w.watches(r.Topic) {
+			topics = append(topics, r.Topic)
+		}
+	}
+	return topics
+}
+
+// addUnstarted adds the partitions of those topics to cursors.
+func (w *Watch) addUnstarted(ctx context.Context, cursors map[kafka.Part]int64, topics []string) error {
+	if len(topics) == 0 {
+		return nil // a metadata request without names would return all topics
+	}
+	meta, err := w.src.Metadata(ctx, topics...)
+	for name, t := range meta.Topics {
+		for _, p := range t.Parts {
+			part := kafka.Part{Topic: name, Partition: p.Partition}
+			cursors[part] = max(cursors[part], 0)
+		}
+	}
+	return err
 }
 
 // firstOffsetsAfter returns each partition's first uncopied offset that was written after the stop, found by timestamp. It

@@ -91,7 +91,7 @@ func (m *Map) inverseUnmapped() *Unmapped {
 	return &Unmapped{SrcFrom: m.unmapped.DstFrom, SrcTo: m.Translate(m.start.Src).Offset, DstFrom: m.unmapped.SrcFrom}
 }
 
-// inherit carries Adoption, Unmapped, PadTo, ShiftedBelow, KeptBelow, TurnedStart and, unless the rules changed, RulesFrom over
+// inherit carries Adoption, Unmapped, Late, PadTo, ShiftedBelow, KeptBelow, TurnedStart and, unless the rules changed, RulesFrom over
 // from the previous opening. A failback resets TurnedStart. Nothing is inherited after a rebuild, or if either topic was recreated.
 func (o *Opening) inherit(prev Opening) {
 	if _, same := mergeIdentity(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
@@ -115,6 +115,9 @@ func (o *Opening) inherit(prev Opening) {
 	}
 	if o.Unmapped == nil {
 		o.Unmapped = prev.Unmapped
+	}
+	if o.Late == nil {
+		o.Late = prev.Late
 	}
 	if o.TurnedStart == nil && !strings.HasPrefix(o.Term.Owner, FailbackOwner) {
 		o.TurnedStart = prev.TurnedStart

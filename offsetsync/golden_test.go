@@ -49,6 +49,8 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 	if err != nil {
 		t.Fatal(err)
 	}
+	late := goldenOpening()
+	late.Late = (&Map{prior: prior}).inversePrior()
 	behind := int64(10_003)
 	adopted, provisional := goldenOpening(), goldenOpening()
 	adopted.Adoption, adopted.Unmapped = &Adoption{To: 12_000}, &Unmapped{SrcFrom: 100, SrcTo: adopted.Origin.Src, DstFrom: 70}
@@ -69,6 +71,7 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 		"opening_provisional":  s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(provisional)),
 		"opening":              s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(o)),
 		"opening_prior":        s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(turned)),
+		"opening_late":         s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(late)),
 		"trim":                 s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}), statelog.Marshal(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 10_000})),
 		"trim_behind": s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}),
 			statelog.Marshal(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 12_340, Behind: &behind})),

@@ -449,12 +449,15 @@ func (l *lane) startMap(src, dst int64) {
 }
 
 // mapSnapshot returns a clone of the map. As long as the target holds any of them, it includes the copies that spans cannot
-// describe: those that a failback left out of order (Prior), and those from before the map's start (Unmapped).
+// describe: those that a failback left out of order (Prior and Late), and those from before the map's start (Unmapped).
 func (l *lane) mapSnapshot() *Map {
 	m := l.offsetMap.Clone()
 	o := l.newest()
 	if p := o.Prior; p != nil && p.Where.end.Dst > l.dstLogStart {
 		m.prior = p
+	}
+	if o.Late != nil && o.Late.end.Dst > l.dstLogStart {
+		m.late = o.Late
 	}
 	if u := o.Unmapped; u != nil && m.start.Src <= u.SrcTo { // a later start means that the target has deleted mapped records too
 		m.unmapped = u.remaining(l.dstLogStart, m.start.Dst)

@@ -26,6 +26,7 @@ type Map struct {
 	last     model.Span   // the newest span, which may still grow; valid if hasLast
 	hasLast  bool
 	prior    *Prior // records that are out of order, and so not in the spans; may be nil
+	late     *Map   // see Late; set only in snapshots
 
 	// Set only in snapshots of an adopted lane, or of its reverse.
 	adoption *Adoption

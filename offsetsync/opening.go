@@ -44,6 +44,8 @@ type Opening struct {
 	Adoption *Adoption
 	// Unmapped is nil unless the target holds copies before the map's start. Store.Open carries it over.
 	Unmapped *Unmapped
+	// Late is nil unless a failback has found records that [Map.Late] describes. Store.Open carries it over.
+	Late *Map
 	// TurnedStart is the target's log start offset when the lane first started after a failback; nil before that, and after a
 	// failback by an earlier release. Store.Open carries it over.
 	TurnedStart *int64

@@ -1,7 +1,6 @@
 package offsetsync
 
 import (
-	"iter"
 	"slices"
 
 	"lockstep/internal/model"
@@ -57,39 +56,6 @@ func (m *Map) PriorSpans() []model.Span {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Collect(m.prior.Where.Spans()), func(s model.Span) bool { return s.N == 0 })
-}
-
-// spansWithPrior yields the spans, and between them the prior records that the lane has passed and that are in the same order on both
-// clusters after all. Without those, an inverted map would translate their offsets to the record after them.
-func (m *Map) spansWithPrior() iter.Seq[model.Span] {
-	var prior []model.Span
-	for p := m.prior; p != nil; p = p.Earlier {
-		prior = append(slices.Collect(p.Where.Spans()), prior...)
-	}
-	return func(yield func(model.Span) bool) {
-		var end offsetPair // of the last span
-		before := func(src, dst int64) bool {
-			for ; len(prior) > 0 && prior[0].Src+prior[0].N <= src; prior = prior[1:] {
-				if p := prior[0]; p.N > 0 && p.Src >= end.Src && p.Dst >= end.Dst && p.Dst+p.N <= dst {
-					end.Src, end.Dst = spanEnd(p)
-					if !yield(p) {
-						return false
-					}
-				}
-			}
-			return true
-		}
-		for s := range m.Spans() {
-			if s.N == 0 {
-				continue
-			}
-			if !before(s.Src, s.Dst) || !yield(s) {
-				return
-			}
-			end.Src, end.Dst = spanEnd(s)
-		}
-		before(m.end.Src, m.end.Dst)
-	}
 }
 
 // findByDst returns the Prior that has the record at target offset dst, or nil, and that record's source offset.

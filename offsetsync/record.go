@@ -41,6 +41,7 @@ type openingValue struct {
 	// Epochs are the leader epochs of the records copied below the origin.
 	Epochs []model.EpochStart `json:"epochs,omitempty"`
 	Prior  *priorValue        `json:"prior,omitempty"`
+	Late   []byte             `json:"late,omitempty"`
 
 	Recreated   bool      `json:"recreated,omitempty"`
 	Adoption    *Adoption `json:"adoption,omitempty"`
@@ -152,6 +153,9 @@ func encodeOpening(o Opening) []byte {
 		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional, RulesFrom: o.RulesFrom, EpochsFirst: o.EpochsFirst, TurnedStart: o.TurnedStart,
 		PadTo: o.PadTo, Dense: o.Dense, Continued: o.Continued, Fills: o.Fills, ShiftCause: o.ShiftCause, ShiftedBelow: o.ShiftedBelow, HeldFrom: o.HeldFrom, KeptBelow: o.KeptBelow,
 		EmptiedBelow: o.EmptiedBelow}
+	if o.Late != nil {
+		v.Late = o.Late.Encode(nil)
+	}
 	if c := o.Closed; c != nil {
 		v.Closed = &closedValue{Cursor: c.Cursor, PlanN: c.PlanN, LandN: c.LandN}
 		if len(c.Landings) > 0 {
@@ -175,6 +179,9 @@ func decodeOpening(key string, r parsedKey, b []byte) (Opening, error) {
 	}
 	prior, err := v.Prior.prior()
 	o.Prior = prior
+	if err == nil && len(v.Late) > 0 {
+		o.Late, err = DecodeMap(v.Late)
+	}
 	if err != nil {
 		return o, errorWithKey(key, err)
 	}

@@ -61,7 +61,9 @@ type Translation struct {
 
 // Translate returns the target offset at which a group with committed offset src resumes: that of the same record, or of the
 // next copied one. The result never skips a copied record at or after src.
-func (m *Map) Translate(src int64) Translation {
+func (m *Map) Translate(src int64) Translation { return m.translateLate(src, m.translate(src)) }
+
+func (m *Map) translate(src int64) Translation {
 	if t, ok := m.prior.translate(src); ok {
 		return t
 	}
@@ -109,7 +111,9 @@ func (m *Map) skipMarks(next model.Span) model.Span {
 
 // Invert is Translate in the other direction: it returns the source offset at which a group with target offset dst resumes.
 // Other producers' records and transaction markers are holes.
-func (m *Map) Invert(dst int64) Translation {
+func (m *Map) Invert(dst int64) Translation { return m.invertLate(dst, m.invert(dst)) }
+
+func (m *Map) invert(dst int64) Translation {
 	if t, ok := m.prior.invert(dst, m); ok {
 		return t
 	}

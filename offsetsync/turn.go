@@ -93,6 +93,7 @@ func (s *Store) reverseLanes(ctx context.Context, t model.Term, lanes []Turned) 
 		resume.KeptBelow = l.KeptBelow
 		if !l.Anew {
 			resume.Unmapped = l.Forth.inverseUnmapped()
+			resume.Late = l.Forth.inversePrior()
 			resume.ShiftedBelow = l.Forth.reorderedEqualFrom()
 		}
 		if f := l.Forth; f != nil && !l.Anew && (f.rules != 0 || f.rulesFrom > 0) { // the forward lane applied rules, so the earlier records may differ
@@ -243,7 +244,7 @@ func (m *Map) firstUnknownSrc(known *Map) int64 {
 // inverseSpans yields the records at or after source offset from and below target offset to, with source and target swapped.
 func (m *Map) inverseSpans(from, to int64) iter.Seq[model.Span] {
 	return func(yield func(model.Span) bool) {
-		for s := range m.spansWithPrior() {
+		for s := range m.Spans() {
 			if d := from - s.Src; d > 0 {
 				s = model.Span{Src: s.Src + d, Dst: s.Dst + d, N: s.N - d}
 			}

@@ -284,16 +284,17 @@ func TestPrior_OutlivesTheNextTurn(t *testing.T) {
 }
 
 // The target had its offsets 8 and 9 when the source got them as a forwarded tail, and the lane has copied one other record to 10.
-func TestPrior_IsInvertedWhereItsOrderFits(t *testing.T) {
+// After the next failback, an offset must translate to the earliest record that is unread, in either direction.
+func TestPrior_IsLateAfterTheNextTurn(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		tail   []model.Span
-		copied int64 // source offset
-		want   [3]int64
+		tail        []model.Span
+		copied      int64 // source offset
+		there, back [4]int64
 	}{
-		"the tail came first":       {[]model.Span{{Src: 8, Dst: 8, N: 2}}, 10, [3]int64{8, 9, 10}},
-		"the record came between":   {[]model.Span{{Src: 8, Dst: 8, N: 1}, {Src: 10, Dst: 9, N: 1}}, 9, [3]int64{8, 9, 9}},
-		"the other record is first": {[]model.Span{{Src: 9, Dst: 8, N: 2}}, 8, [3]int64{8, 8, 8}},
+		"the tail came first":       {[]model.Span{{Src: 8, Dst: 8, N: 2}}, 10, [4]int64{8, 9, 10, 11}, [4]int64{8, 9, 10, 11}},
+		"the record came between":   {[]model.Span{{Src: 8, Dst: 8, N: 1}, {Src: 10, Dst: 9, N: 1}}, 9, [4]int64{8, 9, 9, 11}, [4]int64{8, 9, 9, 11}},
+		"the other record is first": {[]model.Span{{Src: 9, Dst: 8, N: 2}}, 8, [4]int64{8, 8, 8, 11}, [4]int64{8, 8, 9, 11}},
 	} {
 		forth := NewMap(0, 0)
 		prior, err := NewPrior([]int64{1}, 8, c.tail)
@@ -301,15 +302,21 @@ func TestPrior_IsInvertedWhereItsOrderFits(t *testing.T) {
 			t.Fatal(err)
 		}
 		forth.prior = prior
-		p := (&memLog{}).process("a")
+		log := &memLog{}
+		p := log.process("a")
 		lane := Turned{Lane: theLane, Identity: theIdentity, Forth: forth, At: model.Cursor{Src: 11, Dst: 11}}
 		if err := p.store.Turn(t.Context(), model.Term{N: 1, Owner: "failback/1"}, []Turned{lane}); err != nil {
 			t.Fatal(err)
 		}
 		st, _ := p.view.Lane(theLane)
-		for i, want := range c.want {
-			if got := st.Map.Translate(8 + int64(i)); got.Offset != want {
-				t.Errorf("%s: offset %d translates to %+v, want %d", name, 8+i, got, want)
+		next := Opening{Lane: theLane, N: st.Opening.N + 1, Prev: st.Opening.Nonce, Identity: theIdentity, Origin: st.Cursor, Closed: &Closed{Cursor: st.Cursor}}
+		if err := p.store.openAll(t.Context(), []Opening{next}); err != nil {
+			t.Fatal(err)
+		}
+		st, _ = replay(log.entries).Lane(theLane)
+		for i := range int64(4) {
+			if there, back := st.Map.Translate(8+i).Offset, st.Map.Invert(8+i).Offset; there != c.there[i] || back != c.back[i] {
+				t.Errorf("%s: offset %d translates to %d and back to %d, want %d and %d", name, 8+i, there, back, c.there[i], c.back[i])
 			}
 		}
 	}

@@ -80,6 +80,7 @@ func (p Partition) Of(g Offsets) Outcome {
 	if m.Reorders(g.Source) && g.Target >= 0 {
 		out.Reordered = m.Records(max(g.Translated, g.Target), m.SpanFrom(g.Source).Dst)
 	}
+	p.addLate(&out, g)
 	if jump := g.Past.Jump; jump.From < jump.To {
 		p.addJump(&out, g, max(m.Translate(jump.From).Offset, start), min(m.Translate(jump.To).Offset, g.Translated))
 	}
@@ -100,6 +101,19 @@ func (p Partition) AtLatest(source int64) Outcome {
 	out := p.Of(p.At(source, math.MaxInt64))
 	out.Unset, out.Ahead, out.OnSource = out.Ahead, 0, nil
 	return out
+}
+
+// addLate accounts for a forwarded tail after the next failback, which the map's spans lack.
+func (p Partition) addLate(out *Outcome, g Offsets) {
+	late := p.Map.Late()
+	if late == nil || g.Target < 0 {
+		return
+	}
+	unread := late.SpanFrom(g.Source).Dst
+	out.Reordered += late.Records(max(g.Target, p.TargetStart), unread)
+	if !g.ByMember {
+		out.Ahead += late.Records(max(unread, g.Translated), g.Target)
+	}
 }
 
 // addJump accounts for the copies at the target offsets [from, to), which the group has not read.

@@ -17,7 +17,7 @@ type consumer struct {
 	pipeline  bool
 	job       bool          // it has no group
 	untraced  bool          // it has lost commits, from which Lockstep could tell what it has read, or they look like those of a test
-	started   map[Lane]bool // the lanes in which it has started without a commit
+	started   map[Lane]bool // the lanes in which it has started without a commit; false until Lockstep can see that
 	warned    bool          // the latest failover said that it may skip records, without a count
 	left      [2]Offsets    // its commits on the cluster where it ran last, which Lockstep must not change
 }
@@ -91,7 +91,7 @@ func (o *Oracle) StartsAtEnd(name string, c Cluster, lane Lane, moved bool) (end
 	})
 	consumer.excuse(skipped)
 	moved = moved && consumer.started[lane]
-	consumer.started[lane] = true
+	consumer.started[lane] = consumer.started[lane] || c != o.now.Source || !o.now.SourceDown
 	if moved && !consumer.warned && len(skipped) > 0 {
 		o.Report(Violation{ConsumersResume, "a group that starts at the latest offset skips records in a partition where it had no commit",
 			fmt.Sprintf("%s on %s: %d, such as %s", name, c, len(skipped), skipped[0])})
@@ -100,6 +100,13 @@ func (o *Oracle) StartsAtEnd(name string, c Cluster, lane Lane, moved bool) (end
 		return log[len(log)-1].Offset + 1
 	}
 	return 0
+}
+
+// noteSeen notes that Lockstep can see which lanes a running consumer is assigned.
+func (c *consumer) noteSeen() {
+	for lane := range c.started {
+		c.started[lane] = true
+	}
 }
 
 // checkCommits wants the commits of members to stay.

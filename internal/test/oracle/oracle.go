@@ -195,6 +195,9 @@ func (o *Oracle) Observe(m Moment) {
 	o.checkCommits()
 	for name, c := range m.Consumers {
 		o.checkSkips(name, c)
+		if c == m.Source && !m.SourceDown {
+			o.consumer(name).noteSeen()
+		}
 	}
 }
 

@@ -1,0 +1,68 @@
+package changetest
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+// withForwardedTail returns a reversed link whose logs end in the same five records, in another order:
+//
+//	offset  end+0  end+1  end+2  end+3  end+4
+//	a       t0     t1     t2     n0     n1
+//	b       n0     n1     t0     t1     t2
+func withForwardedTail(w *world) (end int64) {
+	w.synced()
+	w.failOver()
+	end = kafkatest.End(w.t, w.dst.Target, orders, 0)
+	kafkatest.Produce(w.t, w.src.Target, orders, 0, kafkatest.Records(3, 7))
+	kafkatest.Produce(w.t, w.dst.Target, orders, 0, kafkatest.Records(2, 8))
+	w.failBackWith("forward")
+	w.await(func() error {
+		if got := kafkatest.Read(w.t, w.dst.Target, orders, 0, true); int64(len(got)) < end+5 {
+			return fmt.Errorf("a has %d records", len(got))
+		}
+		return nil
+	})
+	return end
+}
+
+func (w *world) resumesAt(want int64) func() error {
+	return func() error {
+		if got := w.dst.committed(orders); got != want {
+			return fmt.Errorf("the group resumes at %d, want %d", got, want)
+		}
+		return nil
+	}
+}
+
+func TestForwardedTail_AGroupWithinItDoesNotBlockAFailover(t *testing.T) {
+	simulate(t, func(w *world) {
+		end := withForwardedTail(w)
+		w.src.commit(orders, end+3)
+		w.await(w.resumesAt(end + 1))
+		w.awaitPasses()
+		w.must("failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes")
+		w.await(w.resumesAt(end + 1))
+	}, orders)
+}
+
+func TestForwardedTail_IsCountedAfterTheNextFailback(t *testing.T) {
+	simulate(t, func(w *world) {
+		end := withForwardedTail(w)
+		w.failOver()
+		w.failBackWith("keep")
+		w.src.commit(orders, end+2)
+		w.await(w.resumesAt(end), func() error {
+			p, err := w.plan()
+			if len(p.Groups) != 1 || p.Groups[0].Again != 2 || p.Groups[0].Skips.Records != 0 {
+				return errors.Join(err, fmt.Errorf("want two repeats, t0 and t1: %+v", p.Groups))
+			}
+			return nil
+		})
+		w.says(w.must("translate", w.link, "--reverse", "--topic", orders, "--partition", "0", "--offset", fmt.Sprint(end+3), "-o", "csv"),
+			fmt.Sprintf("%s,0,%d", orders, end+1))
+	}, orders)
+}
