@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -232,9 +233,29 @@ func heldFor(s *model.LaneStatus) model.Reason {
 func (l *link) groupView() apiview.Groups {
 	hold, pass := l.holdsGroups(), l.groups.Last()
 	if l.state().Stop != nil {
+		if pass.At.IsZero() { // the node has started since
+			pass = l.storedPass()
+		}
 		pass = pass.FailedOver()
 	}
 	return apiview.Groups{Link: l.cfg.Name, Pass: l.lossWatch.withLateCommits(pass), Ages: l.groups, Alarms: l.groups.alarms, Paused: hold.Writes != "", Now: time.Now()}
+}
+
+// storedPass returns the offsets that were synced last, without those that the target has now.
+func (l *link) storedPass() (pass checkpoint.Pass) {
+	bases := l.Bases.All()
+	pass.Groups = checkpoint.LastSource(bases, nil).Groups
+	for _, group := range slices.Sorted(maps.Keys(bases)) {
+		for _, key := range slices.SortedFunc(maps.Keys(bases[group]), checkpoint.Key.Compare) {
+			b := bases[group][key]
+			pass.Rows = append(pass.Rows, checkpoint.Row{Group: group, DstGroup: cmp.Or(b.DstGroup, group), Key: key, DstTopic: l.cfg.TargetTopic(key.Topic),
+				Source: b.Source, Translated: b.Next, Target: -1, TargetUnknown: true, Base: b})
+			if b.At.After(pass.At) {
+				pass.At = b.At
+			}
+		}
+	}
+	return pass
 }
 
 // groupOffsets returns the committed offsets to translate: the source's as of the last pass or, in reverse, the target's

@@ -1,7 +1,9 @@
 package changetest
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,6 +34,23 @@ func TestServer_DiscardsAFailover(t *testing.T) {
 		w.server().Line(0, "failover discard dr --quiet 3 --yes")
 		w.await(w.copied, w.shows("copying", "yes", ""))
 		w.says(w.must("failback", "export", w.link), `"value":"test-order"`)
+	}, orders)
+}
+
+func TestServer_ShowsTheGroupsOfAFailoverAfterARestart(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.failOver()
+		w.node.Stop()
+		w.node.Run(w.links)
+		w.await(func() error {
+			out, _, _ := w.server().Run("groups", "show", w.link, groupOf(orders))
+			if !strings.Contains(out, "failed_over") || !strings.Contains(out, orders+" ") {
+				return errors.New(out)
+			}
+			w.t.Log(out)
+			return nil
+		})
 	}, orders)
 }
 
