@@ -19,6 +19,7 @@ type consumer struct {
 	untraced  bool          // it has lost commits, from which Lockstep could tell what it has read, or they look like those of a test
 	started   map[Lane]bool // the lanes in which it has started without a commit; false until Lockstep can see that
 	warned    bool          // the latest failover said that it may skip records, without a count
+	deleted   [2]bool       // the operator has deleted its offsets there, and no failover or failback has followed
 	left      [2]Offsets    // its commits on the cluster where it ran last, which Lockstep must not change
 }
 
@@ -66,6 +67,12 @@ func (o *Oracle) Replaced(name string, c Cluster) {
 	consumer.untraced = true
 }
 
+// Deleted notes that the operator has deleted a group on a cluster.
+func (o *Oracle) Deleted(name string, c Cluster) {
+	o.Replaced(name, c)
+	o.consumer(name).deleted[c] = true
+}
+
 // Returned notes that a group which had moved early runs on the source again.
 func (o *Oracle) Returned(name string) { o.consumer(name).untraced = true }
 
@@ -90,7 +97,7 @@ func (o *Oracle) StartsAtEnd(name string, c Cluster, lane Lane, moved bool) (end
 		return r.lane == lane && r.present[c] && !consumer.got[r.id] && !consumer.excused[r.id]
 	})
 	consumer.excuse(skipped)
-	moved = moved && consumer.started[lane]
+	moved = moved && consumer.started[lane] && !consumer.deleted[c]
 	consumer.started[lane] = consumer.started[lane] || c != o.now.Source || !o.now.SourceDown
 	if moved && !consumer.warned && len(skipped) > 0 {
 		o.Report(Violation{ConsumersResume, "a group that starts at the latest offset skips records in a partition where it had no commit",

@@ -168,6 +168,7 @@ func (o *Oracle) FailedBack(topics []string, began time.Time, ofSwitchover bool)
 	}
 	for _, c := range o.consumers {
 		clear(c.announced)
+		c.deleted = [2]bool{}
 	}
 	for name, offsets := range o.now.Offsets[o.now.Source] { // a failback hands over only where a group has commits on both clusters
 		for lane := range offsets {

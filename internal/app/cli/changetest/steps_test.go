@@ -189,10 +189,7 @@ func (s *simulation) tidyAction() *action {
 			tidy.add(fmt.Sprintf("delete the group %s on %s", p.name, left), func() {
 				_, err := s.sites[left].admin.DeleteGroups(s.t.Context(), p.name)
 				s.sites[left].check(err)
-				s.oracle.Replaced(p.name, left)
-				if left == p.app.home { // it has stayed behind at a failback, and now looks like one that moved early
-					p.earlyFrom = &left
-				}
+				s.oracle.Deleted(p.name, left)
 			})
 		}
 	}
