@@ -60,6 +60,9 @@ func (s *soak) acknowledgeShifts() {
 		if n := len(copies); n > 0 && !realigns && copies[n-1].Offset != s.ledger.Entry(copies[n-1].ID).Offset {
 			shifted[lane.Topic] = true
 		}
+		if h.Damaged(lane, time.Time{}) && s.observer.target.of(lane).next > s.observer.source.of(lane).next { // its next record will be
+			shifted[lane.Topic] = true
+		}
 	}
 	for topic := range shifted {
 		names := func(reason string) bool {
