@@ -185,8 +185,7 @@ func (o *Oracle) Unannounced(name string, l Link) []Violation {
 		clear(c.started) // what it skips at the latest offset is its own doing now
 	}
 	unset := o.acknowledged(func(r *record) bool {
-		_, committed := o.now.Offsets[target][name][r.lane]
-		return c.started[r.lane] && !committed && r.present[target] && !c.got[r.id] && !c.excused[r.id]
+		return c.started[r.lane] && !o.hasCommit(name, target, r.lane) && alone(r.present, target) && !c.got[r.id] && !c.excused[r.id]
 	})
 	return prefixed("status does not say that ", o.skips(name, target, append(o.missed(name, o.now.Copied(), said), unset...), said))
 }
@@ -200,7 +199,16 @@ func prefixed(text string, violations []Violation) []Violation {
 
 // MovesEarly notes that a group starts on the standby at the latest moment, which Unannounced has judged.
 func (o *Oracle) MovesEarly(name string) {
-	o.consumer(name).announce(o.missed(name, o.now.Copied(), claim{}))
+	c, source := o.consumer(name), o.now.Source
+	c.announce(o.missed(name, o.now.Copied(), claim{}))
+	c.excuse(o.acknowledged(func(r *record) bool { // a restart on the source would skip these too
+		return c.started[r.lane] && !o.hasCommit(name, source, r.lane) && r.present[source]
+	}))
+}
+
+func (o *Oracle) hasCommit(name string, c Cluster, lane Lane) bool {
+	_, committed := o.now.Offsets[c][name][lane]
+	return committed
 }
 
 // checkConsumers judges where the consumers of a failover's topics resume, whether or not they ever start.

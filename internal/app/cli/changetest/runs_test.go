@@ -168,7 +168,7 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 	case "failover":
 		f := s.aftermath(r.ID)
 		s.lastFailover = r.ID
-		s.noteStoredOffsets(r, f.Topics)
+		s.noteStoredOffsets(r, f)
 		s.oracle.FailedOver(f)
 		s.repairable = f.After.Run.Plan.Repairable()
 	case "discard":
@@ -194,12 +194,16 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 	}
 }
 
-// noteStoredOffsets lets jobs keep their offsets in the topics of a failover that its result does not warn of.
-func (s *simulation) noteStoredOffsets(r oracle.Run, topics []string) {
+// noteStoredOffsets lets jobs keep their offsets in the topics of a failover that its result does not warn of. A planned one has no
+// reserve for the records that producers have written since its stop, as before it was resumed.
+func (s *simulation) noteStoredOffsets(r oracle.Run, f oracle.Failover) {
+	if r.Plan.Options.Planned && f.After.SplitBrain != "" {
+		return
+	}
 	if s.offsetsValid == nil {
 		s.offsetsValid = map[string]bool{}
 	}
-	for _, topic := range topics {
+	for _, topic := range f.Topics {
 		if s.history.has(withPreserve) && r.State == "done" && !r.StoredOffsets.Names(topic) {
 			s.offsetsValid[topic] = true
 			s.reached["a failover leaves stored offsets valid"]++
