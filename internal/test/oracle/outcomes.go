@@ -51,7 +51,7 @@ func (f Finding) count(group string) (n int64, exact bool) {
 // claimOf returns what the findings of a plan say of a group.
 func (p Plan) claimOf(group string) (c claim) {
 	for _, f := range p.Findings {
-		if mention(f.Items, group) || f.Kind == "groups_unread" {
+		if mention(f.Items, group) || f.Kind == "groups_unread" || f.Kind == "not_listed" { // these say that a check could not be made
 			n, _ := f.count(group)
 			c.add(f.Kind, n)
 		}
