@@ -225,8 +225,9 @@ func (o *Oracle) checkConsumers(f Failover) {
 		said.skips, said.again = max(said.skips, ran.Skips.Records), max(said.again, ran.Again)
 		c.warned = said.anySkip
 		c.deleted[o.now.Source.Other()] = false
-		_, runs := o.now.Consumers[name] // it may have read more since
-		if f.Plan.Options.Planned && !runs && !said.anySkip && ran.State != "active_on_source" && ran.State != "held" {
+		_, runs := o.now.Consumers[name]                     // it may have read more since
+		drained := f.Plan.Options.Planned && !f.SourceUnseen // a resumed run may have had only the stored offsets
+		if drained && !runs && !said.anySkip && ran.State != "active_on_source" && ran.State != "held" {
 			o.checkRepeats(name, said)
 			o.checkExact(name, ran)
 		}
