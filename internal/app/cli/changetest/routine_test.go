@@ -3,6 +3,7 @@ package changetest
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"lockstep/internal/base/xslices"
@@ -14,6 +15,9 @@ func (s *simulation) routineActions() []*action {
 	for _, topic := range topicsOf(s.copied()) {
 		s.offer(pause, "topics pause "+s.link+":"+topic)
 		s.offer(rebuild, "lanes rebuild "+s.link+":"+topic+"/0")
+	}
+	if slices.ContainsFunc(s.advice, func(line string) bool { return strings.Contains(line, "--acknowledge") }) {
+		rebuild.weight = 8 // only now has it records to export
 	}
 	rewind := &action{name: "rewind a group", weight: 1}
 	for _, p := range xslices.Filter(programsOf(s.copied()), (*program).isGroup) {

@@ -405,7 +405,7 @@ func TestRoundTrip_AfterTheStandbyLostItsLogEnd(t *testing.T) {
 		w.says(w.must("failback", "plan", w.link), "b has lost copied records from the end of the log", "t.orders/0")
 	})
 	w.src.use(orders)
-	w.await(w.copied, w.shows("copying", "yes", ""))
+	w.await(w.copied, w.shows("copying", "yes", "group_misses")) // it has never read the records that b lost
 }
 
 func TestAdoption_TakesOverEqualACLsAndQuotas(t *testing.T) {
