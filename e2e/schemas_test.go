@@ -149,8 +149,10 @@ func TestSchemas_AnAdoptedCopyKeepsTheSourcesIDs(t *testing.T) {
 	s.command("topics", "adopt", c.links[0].name+":"+topic, "--match", "--yes").want(t, 0)
 	produceWithID(t, src, topic, id)
 	wantIDs(t, dst, topic, id, 100)
-	s.awaitStatus("keep the source's schema ids")
-	s.command("failover", "plan").want(t, 0).says(t, "keep the source's schema ids", "safe: yes")
+	s.awaitVerdicts("yes", "keep the source's schema ids")
+	if status := s.status(); strings.Contains(status.stdout, "mask key") {
+		t.Errorf("the link has no rules: %s", status)
+	}
 }
 
 // avroRecord returns a record with one field of text, whose default makes versions compatible.

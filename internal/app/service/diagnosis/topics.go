@@ -102,10 +102,10 @@ func (d *diagnosis) selection() {
 		d.add(finding.WithoutRule, model.Cause{Items: l.WithoutRule,
 			Summary: "not copied, because no rule matches: " + phrase.ListUpTo(listedItems, l.WithoutRule), Next: model.Say("add a rule, or name them in unmasked or topics.exclude").Steps()})
 	}
-	if r := l.Rules; r != nil && r.OlderLanes > 0 {
+	if r := l.Rules; l.Staging && r != nil && r.OlderLanes > 0 { // on other links the verdict judges such records
 		d.add(finding.RulesChanged, model.Cause{Summary: "the rules or the mask key changed",
 			Cost: "older records of " + phrase.GroupedCount(r.OlderLanes, "lane") + " stay as they are",
-			Next: model.CmdRefresh.With(l.Name).In("on a staging link, ", " copies them again").Steps()})
+			Next: model.CmdRefresh.With(l.Name).In("", " copies them again").Steps()})
 	}
 	for _, c := range OfRuleEntries(l.RuleEntries) {
 		c.Next = model.CmdTestRules.With(l.Name).In("", " names the fields in recent records").Steps()
