@@ -32,6 +32,7 @@ func parts() []part {
 		{"links", `e2e/Care_* e2e/Claims_* e2e/Commands_* e2e/Ownership_* e2e/Refuse_* e2e/Reload_* e2e/Silence_* e2e/StateTopic_*
 			e2e/TakeOver_* e2e/Wait_*`},
 		{"topics", `e2e/ACLs_* e2e/Configs_* e2e/Renames_* e2e/Settings_* e2e/Topics_* topicsync/* topicsync/*/* config/*`},
+		{"plants", `internal/app/cli/changetest/Changes_CatchPlantedFaults`},
 		{"changes", `internal/app/cli/changetest/*`},
 		{"groups", `e2e/Groups_* e2e/Pipelines_* e2e/TwoWay_*`},
 		{"offsets", `e2e/Offsets_* e2e/Snapshot_* checkpoint/* checkpoint/*/* offsetsync/*`},
