@@ -55,8 +55,9 @@ func (j *job) awaitMembers(ctx context.Context, run *model.FailoverRun) error {
 	}
 	wait := waiting.BeginUnlimited(ctx, "the members of groups to leave cluster "+j.Forth.Src.Name())
 	defer wait.End(ctx)
-	waitCtx, done := waiting.Optional(ctx, min(sessionWait, time.Until(run.Began.Add(sessionWait)))) // another machine's clock may be ahead
-	defer done()
+	limit := min(sessionWait, time.Until(run.Began.Add(sessionWait))) // another machine's clock may be ahead
+	waitCtx, cancel := context.WithTimeout(ctx, waiting.AtMost(ctx, limit))
+	defer cancel()
 	for {
 		newGroups, oldGroups, _, err := j.readGroupsWithRetry(ctx)
 		if err != nil {

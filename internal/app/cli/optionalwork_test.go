@@ -121,6 +121,18 @@ func TestOptionalWork_MembersLetAFailbackFinishItsSteps(t *testing.T) {
 	})
 }
 
+// A killed member's session ends after 45 seconds.
+func TestOptionalWork_FailbackOutwaitsASessionThatFitsItsTimeout(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.run(ui.ExitOK, plannedRun)
+		member := s.join(s.src, "one")
+		commitOne(s.T, s.dst, "app", "one", 50)
+		defer time.AfterFunc(45*time.Second, member.Close).Stop()
+		s.run(ui.ExitOK, "failback run dr --yes --quiet 10ms --timeout 1m", "a is now the standby")
+	})
+}
+
 func TestOptionalWork_SearchForPartialTransactionsFailsNoFailback(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {

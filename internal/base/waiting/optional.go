@@ -47,6 +47,20 @@ func Optional(ctx context.Context, limit time.Duration) (_ context.Context, done
 	})
 }
 
+// finishMargin is the time that [AtMost] leaves for the rest of a command.
+const finishMargin = 10 * time.Second
+
+// AtMost returns how long a wait may take on which the command's exit code depends. Unlike optional work, it gets all of limit if
+// that leaves time to finish before the deadline that [ShareTime] has seen.
+func AtMost(ctx context.Context, limit time.Duration) time.Duration {
+	b, _ := ctx.Value(budgetKey{}).(*budget)
+	if b == nil || time.Now().After(b.deadline) { // a service's run outlives its request
+		return limit
+	}
+	left := time.Until(b.deadline)
+	return min(limit, max(left/2, left-finishMargin))
+}
+
 // begin returns how long a piece may take. It leaves time for later pieces, and most of it for the work that is needed.
 func (b *budget) begin(limit time.Duration) time.Duration {
 	if b == nil {

@@ -51,6 +51,20 @@ func TestOptional_Shares(t *testing.T) {
 	}
 }
 
+func TestAtMost_LeavesTimeToFinish(t *testing.T) {
+	t.Parallel()
+	const s = time.Second
+	for timeout, want := range map[time.Duration]time.Duration{time.Hour: 50 * s, 60 * s: 50 * s, 30 * s: 20 * s, 10 * s: 5 * s, -s: 50 * s} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			if got := AtMost(ShareTime(ctx), 50*s); got != want {
+				t.Errorf("with a timeout of %s, a wait gets %s, want %s", timeout, got, want)
+			}
+		})
+	}
+}
+
 func TestOptional_OverlappingWorkCountsOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
