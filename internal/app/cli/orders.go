@@ -35,7 +35,7 @@ func (a *app) give(cmd *cobra.Command, c *ui.Consent, orders ...linkOrder) error
 		orders[i].order.By, orders[i].order.Reason = by, c.Reason
 	}
 	o := &confirmedOrders{svc: svc, orders: orders}
-	change := ui.Change{Plan: o.plan, Recheck: o.recheck, Do: o.do, Next: a.Line("status")}
+	change := ui.Change{Plan: o.plan, Recheck: o.recheck, Do: o.do, Next: a.Line("status"), OfGroups: len(orders) > 0 && len(orders[0].order.Groups) > 0}
 	if len(orders) == 1 && orders[0].order.Kind == model.OrderRebuild {
 		change.WhyNothing = "--all selects only stopped lanes. If a lane started after the source's log start: " +
 			model.HistoryAdvice(model.Lane{Link: orders[0].link, Topic: "its topic"}).String()

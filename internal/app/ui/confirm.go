@@ -31,6 +31,8 @@ type Change struct {
 	Next    string // the command to suggest when all is done; optional
 	// WhyNothing is the note for an empty plan; optional.
 	WhyNothing string
+	// OfGroups says that the steps move groups. Their texts say what a group skips, since the column SKIPS counts a lane's gap.
+	OfGroups bool
 }
 
 // View shows a change in words of its own, for people before it is done and after, and as JSON.
@@ -143,7 +145,7 @@ func showPlan(w io.Writer, ch Change, steps []model.OrderStep) error {
 	if ch.View != nil {
 		return ch.View.ShowPlan(w)
 	}
-	if err := planTable(steps).Write(w); err != nil {
+	if err := planTable(steps, ch.OfGroups).Write(w); err != nil {
 		return err
 	}
 	for _, s := range steps {

@@ -44,7 +44,7 @@ func TestPlanTable_ManyStepsAreCounted(t *testing.T) {
 	}
 	isFailed(&steps[1999])
 	steps[1999].Done = false
-	plan, result := planTable(steps), resultTable(steps)
+	plan, result := planTable(steps, false), resultTable(steps)
 	if len(plan.Rows) > MaxSteps*4 || plan.Rows[len(plan.Rows)-1][0] != "and 1,980 more" {
 		t.Errorf("%d rows, the last %q", len(plan.Rows), plan.Rows[len(plan.Rows)-1])
 	}

@@ -33,13 +33,16 @@ func outcome(s model.OrderStep) string {
 const MaxSteps = 20
 
 // planTable shows what is going to happen.
-func planTable(steps []model.OrderStep) *Table {
+func planTable(steps []model.OrderStep, ofGroups bool) *Table {
 	t := &Table{Head: []string{"SUBJECT", "STATE", "DOES", "SKIPS", "DELETES"}}
 	shown := steps[:min(len(steps), MaxSteps)]
 	for _, s := range shown {
 		does, costs := s.Does, []string{phrase.Grouped(s.Leaves), phrase.Grouped(s.Deletes)}
 		if s.Refused != "" {
-			does, costs = "refused: "+s.Refused, []string{"-", "-"}
+			does = "refused: " + s.Refused
+		}
+		if s.Refused != "" || ofGroups {
+			costs = []string{"-", "-"}
 		}
 		t.Add(s.Subject, s.State, does, costs[0], costs[1])
 	}

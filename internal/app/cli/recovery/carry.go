@@ -29,7 +29,7 @@ that they do not read those records again. It never moves a group back. Stop its
 			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
 				carry := &groupsOrder{changed: "has committed while the prompt was open", keeper: d, link: command.Link(cmd), warnings: a.Stderr,
 					order: model.Order{Kind: model.OrderCarry, Groups: groups, By: standby.Operator(), Reason: c.Reason}}
-				return a.CarryOut(cmd, &c, ui.Change{Plan: carry.plan, Recheck: carry.recheck, Do: carry.do, Next: a.Line("status")})
+				return a.CarryOut(cmd, &c, ui.Change{Plan: carry.plan, Recheck: carry.recheck, Do: carry.do, Next: a.Line("status"), OfGroups: true})
 			})
 		},
 	}

@@ -42,7 +42,7 @@ until groups accept. It needs neither the source nor a running service, and work
 			return a.withRunner(cmd, standby.RunOptions{}, func(keeper api.FailoverKeeper) error {
 				order := model.Order{Kind: model.OrderRepair, Groups: groups, By: standby.Operator(), Reason: c.Reason}
 				r := &groupsOrder{keeper: keeper, link: command.Link(cmd), order: order, warnings: a.Stderr, changed: "has to be moved too, since the prompt was opened"}
-				return a.CarryOut(cmd, &c, ui.Change{Plan: r.plan, Recheck: r.recheck, Do: r.do, Next: a.Line("status"),
+				return a.CarryOut(cmd, &c, ui.Change{Plan: r.plan, Recheck: r.recheck, Do: r.do, Next: a.Line("status"), OfGroups: true,
 					WhyNothing: "no other offset on the target would spare a group a skip or a repeat"})
 			})
 		},
