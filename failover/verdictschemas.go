@@ -74,14 +74,12 @@ func (v *verdict) checkSchemaComparison() {
 }
 
 // promoteSchemas takes the target's subjects out of IMPORT mode; after an error, producers may be unable to register schemas.
-// The note counts missing versions. It first copies the newest schemas, unless the last sync failed or the whole link was
-// already failed over (ended[""]), as in a resumed run: applications may use the target by then.
+// The note counts missing versions. It first copies the newest schemas, unless the last sync failed.
 func (j *job) promoteSchemas(ctx context.Context) (note string, _ error) {
 	if j.Registry == nil {
 		return "", nil
 	}
-	ended := xslices.SetOf(j.observed.FailedOver)
-	missing, err := j.Registry.Promote(ctx, j.Link, ended, j.observed.Schemas.Error == "" && !ended[""])
+	missing, err := j.Registry.Promote(ctx, j.Link, xslices.SetOf(j.observed.FailedOver), j.observed.Schemas.Error == "")
 	if missing > 0 {
 		note = "the target lacks " + phrase.Count(missing, "schema version")
 	}
