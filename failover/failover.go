@@ -68,7 +68,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	if o.Transactions == config.TransactionsWhole && p.cut == nil && !o.Planned && !s.Link.KeepsTransactions() {
 		return nil, fmt.Errorf("--transactions whole needs transactions: whole, which link %s does not have", s.Link.Name)
 	}
-	j := &job{Standby: s, opts: o, observed: p, completes: p.cut != nil, reserves: s.Link.PreservesOffsets()}
+	j := &job{Standby: s, opts: o, observed: p, drains: o.Planned, completes: p.cut != nil, reserves: s.Link.PreservesOffsets()}
 	state := s.State()
 	switch r := state.Check(linkstate.RunFailover, o.Topics...); {
 	case r == nil:
@@ -128,13 +128,19 @@ func (s *Standby) Resume(ctx context.Context) (*Job, error) {
 // JobOf checks both clusters and returns the job of a stored failover.
 func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error) {
 	scope := linkstate.ScopeOf(run.Plan)
-	if freeze := run.Step(StepFreeze); freeze != nil && freeze.State != model.RunDone && !run.Started(StepStop) {
+	if freeze := run.Step(StepFreeze); freeze != nil && freeze.State != model.RunDone && !run.Started(StepStop) || s.mustRedrain(run) {
 		scope = s.newScope(scope.Topics) // an operator may have excluded a topic that the run was waiting for
 	}
 	p, err := s.look(ctx, run.Plan.Options, scope)
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true, completes: run.Step(StepComplete) != nil, reserves: run.Step(StepReserve) != nil}
-	return &Job{Plan: run.Plan, Standby: s, Picture: &j.observed, Unfinished: &run, Actions: j.actions}, nil
+	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true,
+		drains: run.Step(StepDrain) != nil, completes: run.Step(StepComplete) != nil, reserves: run.Step(StepReserve) != nil}
+	if p.Source != nil && s.mustRedrain(run) && run.Step(StepDrain).State == model.RunDone {
+		if err := j.becomeUnplanned(ctx, scope); err != nil {
+			return nil, err
+		}
+	}
+	return &Job{Plan: run.Plan, Standby: s, Picture: &j.observed, Unfinished: &run, Actions: j.actions, replan: j.replan}, nil
 }

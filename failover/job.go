@@ -23,6 +23,8 @@ type Job struct {
 	Unfinished *model.FailoverRun
 	// Actions returns the steps. They use the lease to store their data with the run.
 	Actions func(*Hold) []Action
+
+	replan func(*model.FailoverRun) // changes a stored run before it is resumed; nil for none
 }
 
 // Unfinished returns the link's newest unfinished run. It fails if there is none, or if that run is of another kind.
@@ -97,6 +99,9 @@ func (f *Job) run(ctx context.Context, r Request, changed func(model.FailoverRun
 		case model.RunAborted:
 			return run, fmt.Errorf("run %s was aborted on %s", run.ID, run.Host)
 		}
+	}
+	if f.replan != nil {
+		f.replan(&run)
 	}
 	runner := Runner{Log: f.Standby.Log, Changed: changed}
 	return runner.Run(ctx, hold, cloneRun(run), f.Actions(hold))

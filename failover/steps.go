@@ -42,7 +42,8 @@ type job struct {
 	observed  Picture
 	hold      *Hold // nil in a plan
 	resumed   bool
-	completes bool // the run has the step complete
+	drains    bool // the run has the step drain
+	completes bool // likewise
 	reserves  bool // likewise
 }
 
@@ -54,7 +55,7 @@ func (j *job) actions(h *Hold) []Action {
 	if len(j.Hooks.BeforeFailover) > 0 {
 		out = append(out, j.hook(StepBefore, j.Hooks.BeforeFailover, true))
 	}
-	if j.opts.Planned {
+	if j.drains {
 		out = append(out, j.plannedActions()...)
 	}
 	what := "link " + j.Link.Name
@@ -138,7 +139,7 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 		all = append(all, Frozen{Topic: l.Topic, Partition: l.Partition, Src: l.State.Cursor.Src, Dst: l.State.Cursor.Dst, Readable: l.Readable,
 			DeletedBelow: j.observed.accounted(&l).DeletedBelow()})
 	}
-	return Result{Detail: phrase.Count(len(all), "lane")}, KeepAll(ctx, j.hold, keptFrozen, all)
+	return Result{Detail: phrase.Clauses(phrase.Count(len(all), "lane"), j.warnIfUnplanned(run))}, KeepAll(ctx, j.hold, keptFrozen, all)
 }
 
 // stop stores the record that makes nodes stop copying. It is durable before the run takes a term, so any node that takes a

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
 
@@ -39,7 +40,7 @@ func (s *Standby) waveLosses() map[string]waveLoss {
 		for _, r := range f.Run.Plan.RPO {
 			counted := r.Records != nil && !r.AtLeast
 			drained := counted && f.Run.Plan.Options.Planned
-			losses[r.Topic] = waveLoss{TopicRisk: r, drained: drained, lacking: !drained && (!counted || *r.Records > 0 || r.AsOf.Before(f.Run.Plan.At))}
+			losses[r.Topic] = waveLoss{TopicRisk: r, drained: drained, lacking: !drained && (!counted || *r.Records > 0 || r.AsOf.Before(linkstate.EndsFinalFrom(f.Run)))}
 		}
 	}
 	return losses

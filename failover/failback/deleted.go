@@ -4,6 +4,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -77,7 +78,7 @@ func (j *job) topicsWithKnownEnds() map[string]bool {
 	seen := make(map[string]bool)
 	for _, f := range j.state.Failovers {
 		for _, r := range f.Run.Plan.RPO {
-			if r.Records != nil && !r.AsOf.Before(f.Run.Plan.At) {
+			if r.Records != nil && !r.AsOf.Before(linkstate.EndsFinalFrom(f.Run)) {
 				seen[r.Topic] = true
 			}
 		}

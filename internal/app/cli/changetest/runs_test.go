@@ -197,7 +197,7 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 // noteStoredOffsets lets jobs keep their offsets in the topics of a failover that its result does not warn of. A planned one has no
 // reserve for the records that producers have written since its stop, as before it was resumed.
 func (s *simulation) noteStoredOffsets(r oracle.Run, f oracle.Failover) {
-	if r.Plan.Options.Planned && (f.After.SplitBrain != "" || len(f.After.Lost) > 0) {
+	if r.Plan.Options.Planned && f.After.SplitBrain != "" {
 		return
 	}
 	if s.offsetsValid == nil {

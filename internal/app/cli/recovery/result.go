@@ -142,9 +142,7 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link, tai
 	case run.State == model.RunAborted:
 		ui.WriteNext(w, "", a.Line("status"))
 	case p.Kind == model.KindFailover && (run.State == model.RunDone || run.State == model.RunPartly):
-		if !p.Options.Planned {
-			p.At = run.Began // producers may have written since the plan, so its end offsets give only a minimum
-		}
+		p.At = linkstate.EndsFinalFrom(run)
 		writeStoredOffsets(w, run)
 		a.writeFailedOver(w, p, l, tail)
 	case run.State != model.RunDone && run.State != model.RunPartly:

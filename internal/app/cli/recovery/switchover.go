@@ -119,6 +119,9 @@ func (s *switchover) plan(m move) (plan model.FailoverPlan, _ error) {
 // nextMove reads the state of the links, and plans the next run. Its kind is "" if the switchover is complete.
 func (s *switchover) nextMove() (m move, err error) {
 	m, err = s.unfinished()
+	if err == nil && m.mayTurnUnplanned() {
+		err = s.checkSource(m)
+	}
 	if err != nil || m.kind != "" {
 		return m, err
 	}
@@ -163,6 +166,16 @@ func (s *switchover) unfinished() (m move, _ error) {
 		return nil
 	})
 	return m, err
+}
+
+// checkSource rejects resuming a failover whose source does not respond.
+func (s *switchover) checkSource(m move) error {
+	plan, err := s.plan(m)
+	if err != nil || !hasFinding(plan, finding.SourceNeeded) {
+		return err
+	}
+	return ui.Refused(fmt.Errorf("%s does not respond, and may have taken records since failover %s was interrupted\nnext: to continue it as an unplanned failover, which loses those:\n%s",
+		m.link.Source, m.resumes.ID, ui.CommandIndent+s.Line("failover resume", m.link.Name)))
 }
 
 // refuseWithout says what to do about a cluster that does not respond. It may be the active one, whichever link ends there.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/api"
+	"lockstep/failover"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
@@ -85,6 +86,15 @@ func resumption(link api.Link, open []model.FailoverRun, to string) (move, error
 		remedy += fmt.Sprintf(" or lockstep %s abort %s", run.Plan.Kind.Command(), link.Name)
 	}
 	return move{}, ui.Refused(fmt.Errorf("%s %s of link %s is %s, and is no part of a switchover to %s: end it first, with %s", run.Plan.Kind, run.ID, link.Name, run.State, to, remedy))
+}
+
+// mayTurnUnplanned reports whether the move resumes a failover between its drain and its stop, which is unplanned without its source.
+func (m move) mayTurnUnplanned() bool {
+	done := func(name string) bool {
+		step := m.resumes.Step(name)
+		return step != nil && step.State == model.RunDone
+	}
+	return m.resumes != nil && done(failover.StepDrain) && !done(failover.StepStop)
 }
 
 // kindAfter returns the kind of the next run of the active link, or "" if the applications' cluster is to, and has a standby.

@@ -1,0 +1,117 @@
+package changetest
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/api"
+	"lockstep/internal/app/cli"
+	"lockstep/internal/app/cli/clitest"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
+)
+
+// interrupter is a command's standard error. It cancels the command when that prints a text.
+type interrupter struct {
+	at     string
+	cancel func()
+}
+
+func (i interrupter) Write(text []byte) (int, error) {
+	if strings.Contains(string(text), i.at) {
+		i.cancel()
+	}
+	return len(text), nil
+}
+
+// interruptPlanned interrupts a planned failover when it prints a text, and returns the run.
+func (w *world) interruptPlanned(at string) model.FailoverRun {
+	w.t.Helper()
+	ctx, cancel := context.WithCancel(w.t.Context())
+	defer cancel()
+	program := func(e *command.Env, args []string) int { return cli.RunContext(ctx, e, args) }
+	clitest.New(w.t, program).With("-c", w.node.File).WithStderr(interrupter{at, cancel}).Run(strings.Fields("failover run dr --planned --quiet 1s --yes")...)
+	return clitest.JSON[api.FailoverRuns](w.lockstep(), "failover", "list", "dr").Runs[0]
+}
+
+// interruptAfterDrain leaves a planned failover that has copied everything, and has not stopped the link.
+func (w *world) interruptAfterDrain() {
+	w.t.Helper()
+	if run := w.interruptPlanned("everything is on b"); run.Step("drain").State != "done" || run.Started("stop") {
+		w.t.Fatalf("the run was not interrupted between drain and stop: %+v", run.Plan.Steps)
+	}
+}
+
+// restartProducers writes to the source, first while the node copies and then without it.
+func (w *world) restartProducers() {
+	w.t.Helper()
+	w.src.use(trimmed)
+	w.await(w.copied)
+	<-time.After(3 * time.Second)
+	w.node.Stop()
+	w.src.use(trimmed)
+}
+
+func TestResumePlanned_CopiesWhatProducersHaveWrittenSince(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withTrimmed(t).start()
+		w.interruptAfterDrain()
+		w.restartProducers()
+		w.lockstep().Line(ui.ExitTimeout, "failover resume dr --yes --timeout 30s", "not copied up to the end offset")
+		w.node.Run(w.links)
+		w.prints("failover resume dr --yes", "lacks 0 records")
+		w.await(w.copied)
+	})
+}
+
+func TestResumePlanned_WithoutItsSourceIsUnplanned(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ links, says string }{
+		"map":      {bothLinks, "what it lacks is not known yet"},
+		"preserve": {linksThatPreserve, "if their jobs had stopped reading from the source"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				w := withTrimmed(t)
+				w.links = c.links
+				w.start().interruptAfterDrain()
+				w.restartProducers()
+				w.src.Target.(*kafkatest.Fake).Close()
+				w.says(w.refused("switchover", "--to", "b", "--yes"), "a does not respond", "failover resume dr")
+				w.lockstep().Line(ui.ExitOK, "failover resume dr --yes", "continues as an unplanned failover", "when the source was last reachable", c.says)
+				w.prints("failover status dr", "the loss is not known yet")
+			})
+		})
+	}
+}
+
+// Nothing that the source takes after the stop is copied, so a resumed run has nothing to wait for.
+func TestResumePlanned_AfterItsStopNeedsNoSource(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withTrimmed(t).start()
+		if run := w.interruptPlanned("settle: reads"); run.State != model.RunInterrupted || !run.Started("seal") {
+			t.Fatalf("the run was not interrupted after its stop: %+v", run)
+		}
+		w.src.Target.(*kafkatest.Fake).Close()
+		w.prints("failover resume dr --yes", "lacks 0 records")
+	})
+}
+
+func TestResumePlanned_WithoutItsSourceEndsAtTheCut(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		w.interruptAfterDrain()
+		w.interleave()
+		w.crash()
+		w.source.Close()
+		w.prints("failover resume dr --yes", "transactions are whole")
+		w.wantMirrors("0 kept", "0 kept")
+		w.wantUnread(2)
+	})
+}
