@@ -243,15 +243,18 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 	if err != nil {
 		return nil, err
 	}
-	w, parts := s.newWatch(), sourceParts(p.Lanes)
-	cursors, starts := w.cursors(stop), s.Src.ListOffsets(ctx, parts, kafka.AtStart, false)
-	for i, part := range parts {
-		if l := &p.Lanes[i]; !l.Found && l.Err == nil {
+	parts := sourceParts(p.Lanes)
+	cursors, starts := make(map[kafka.Part]int64), s.Src.ListOffsets(ctx, parts, kafka.AtStart, false)
+	for i, part := range parts { // also those of a topic that has been excluded since, which the watch ignores
+		switch l := &p.Lanes[i]; {
+		case l.Found && replicator.Ended(l.State):
+			cursors[part] = l.State.Cursor.Src
+		case !l.Found && l.Err == nil:
 			l.Seen.Start, l.Seen.StartKnown = starts[part].Offset, starts[part].Err == nil
 			cursors[part] = 0 // never copied, so any offset may be the first after the stop
 		}
 	}
-	since := w.firstOffsetsAfter(ctx, stop, cursors)
+	since := s.newWatch().firstOffsetsAfter(ctx, stop, cursors)
 	ends := capEnds(s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false), since)
 	readable := s.listSourceEnds(ctx, p, parts)
 	s.applySourceEnds(ctx, p, capEnds(readable, since))
