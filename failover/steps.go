@@ -110,10 +110,10 @@ func promotionText(byKind map[drift.Kind]drift.Outcome) string {
 	return strings.Join(out, ", ")
 }
 
-// freeze stores the run's scope and the lanes' cursors. Once the stop step has started they are not stored again, because by then the mirrors may
+// freeze stores the run's scope and the lanes' cursors. Once the link is stopped they are not stored again, because by then the mirrors may
 // hold other producers' records.
 func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	if len(j.Journal.Kept(run.ID, keptFrozen)) > 0 && run.Started(StepStop) {
+	if len(j.Journal.Kept(run.ID, keptFrozen)) > 0 && j.hasStopped(*run) {
 		return Result{Detail: "already recorded when the run started"}, nil
 	}
 	if run.Step(StepDrain) != nil || run.Step(StepBefore) != nil { // those steps can take minutes, in which topics may be created

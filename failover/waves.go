@@ -6,7 +6,6 @@ import (
 
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
 
@@ -40,7 +39,7 @@ func (s *Standby) waveLosses() map[string]waveLoss {
 		for _, r := range f.Run.Plan.RPO {
 			counted := r.Records != nil && !r.AtLeast
 			drained := counted && f.Run.Plan.Options.Planned
-			losses[r.Topic] = waveLoss{TopicRisk: r, drained: drained, lacking: !drained && (!counted || *r.Records > 0 || r.AsOf.Before(linkstate.EndsFinalFrom(f.Run)))}
+			losses[r.Topic] = waveLoss{TopicRisk: r, drained: drained, lacking: !drained && (!counted || *r.Records > 0 || r.AsOf.Before(f.Run.Plan.At))}
 		}
 	}
 	return losses

@@ -4,7 +4,6 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -78,7 +77,7 @@ func (j *job) topicsWithKnownEnds() map[string]bool {
 	seen := make(map[string]bool)
 	for _, f := range j.state.Failovers {
 		for _, r := range f.Run.Plan.RPO {
-			if r.Records != nil && !r.AsOf.Before(linkstate.EndsFinalFrom(f.Run)) {
+			if r.Records != nil && !r.AsOf.Before(f.Run.Plan.At) {
 				seen[r.Topic] = true
 			}
 		}

@@ -7,7 +7,6 @@ package linkstate
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"lockstep/config"
 	"lockstep/internal/base/xslices"
@@ -81,15 +80,6 @@ func (f Failover) topicState() TopicState {
 		return Moved
 	}
 	return Moving
-}
-
-// EndsFinalFrom returns the time from which the source's end offsets show all that a failover lacks. Older ones give only a minimum,
-// because producers may write until the stop of an unplanned run, however long after its plan that comes.
-func EndsFinalFrom(run model.FailoverRun) time.Time {
-	if run.Plan.Options.Planned {
-		return run.Plan.At
-	}
-	return run.Stopped()
 }
 
 // State is the state of a link and of its topics.

@@ -142,7 +142,9 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link, tai
 	case run.State == model.RunAborted:
 		ui.WriteNext(w, "", a.Line("status"))
 	case p.Kind == model.KindFailover && (run.State == model.RunDone || run.State == model.RunPartly):
-		p.At = linkstate.EndsFinalFrom(run)
+		if !p.Options.Planned {
+			p.At = run.Stopped() // producers may have written until then, so older end offsets give only a minimum
+		}
 		writeStoredOffsets(w, run)
 		a.writeFailedOver(w, p, l, tail)
 	case run.State != model.RunDone && run.State != model.RunPartly:

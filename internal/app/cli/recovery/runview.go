@@ -11,7 +11,6 @@ import (
 	"lockstep/failover/failback"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/finding"
-	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 )
 
@@ -104,8 +103,6 @@ func (v *runView) writeOutcome(w io.Writer, run model.FailoverRun) {
 	}
 	if run.State != model.RunDone && run.State != model.RunPartly {
 		run.Plan.Clients = ""
-	} else if run.Plan.Kind == model.KindFailover {
-		run.Plan.At = linkstate.EndsFinalFrom(run)
 	}
 	if run.State != model.RunAborted {
 		v.writeEffects(w, run.Plan)

@@ -13,11 +13,15 @@ import (
 // the link keeps copying and producers may restart. So a resumed run repeats those steps. Without the source it cannot, and a run
 // that had completed them continues as an unplanned one.
 
+// hasStopped reports whether a run has stored its stop. Its step may have been interrupted before or after that.
+func (s *Standby) hasStopped(run model.FailoverRun) bool {
+	return run.Started(StepSeal) || slices.ContainsFunc(s.View.Stops(), func(x offsetsync.Stop) bool { return x.ID == run.ID })
+}
+
 // mustRedrain reports whether a planned run has found the source quiet, and has not stopped the link.
 func (s *Standby) mustRedrain(run model.FailoverRun) bool {
 	quiet := run.Step(StepQuiet)
-	stopped := run.Started(StepSeal) || slices.ContainsFunc(s.View.Stops(), func(x offsetsync.Stop) bool { return x.ID == run.ID })
-	return run.Plan.Options.Planned && quiet != nil && quiet.State == model.RunDone && !stopped
+	return run.Plan.Options.Planned && quiet != nil && quiet.State == model.RunDone && !s.hasStopped(run)
 }
 
 // becomeUnplanned observes the link again, as an unplanned failover does.
@@ -28,8 +32,11 @@ func (j *job) becomeUnplanned(ctx context.Context, scope linkstate.Scope) (err e
 	return err
 }
 
-// replan replaces the steps that an interruption has outdated. Another machine may have continued the run since the job was made.
+// replan replaces what an interruption has outdated. Another machine may have continued the run since the job was made.
 func (j *job) replan(run *model.FailoverRun) {
+	if !j.hasStopped(*run) {
+		run.Plan.At = j.observed.At.UTC() // end offsets from before this time give only a minimum of the loss
+	}
 	if !j.mustRedrain(*run) {
 		return
 	}
@@ -40,8 +47,11 @@ func (j *job) replan(run *model.FailoverRun) {
 	isFirst := func(s model.FailoverStep) bool { return s.Name == first }
 	steps := Steps(j.actions(nil))
 	steps = steps[slices.IndexFunc(steps, isFirst):]
-	for i := range steps {
+	for i, s := range steps {
 		steps[i].State = model.RunWaiting
+		if s.Name == StepStop && run.Started(StepStop) { // its write may still arrive, so an abort must lift it
+			steps[i].State = model.RunInterrupted
+		}
 	}
 	run.Plan.Steps = slices.Concat(run.Plan.Steps[:slices.IndexFunc(run.Plan.Steps, isFirst)], steps)
 	run.Plan.Options = j.opts
