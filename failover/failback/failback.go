@@ -136,6 +136,7 @@ type job struct {
 	unsearched   *connect.Unsearched // nil unless the search may have missed sinks
 	earlier      model.Tally         // what a plan has found to export besides the tail
 	hold         *failover.Hold      // the right to write to the run's journal; nil in a plan
+	awaited      bool                // this process has waited for the members on the old source
 }
 
 func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {

@@ -77,6 +77,9 @@ func (j *job) handOverGroups(ctx context.Context, run *model.FailoverRun) (failo
 	if err := j.reverseState.Sinks.Store(ctx, j.sinks); err != nil {
 		return failover.Result{}, err
 	}
+	if err := j.awaitMembers(ctx, run); err != nil { // a short timeout may have ended the wait of an earlier attempt
+		return failover.Result{}, err
+	}
 	filter, err := j.Back.Groups.Filter()
 	if err != nil {
 		return failover.Result{}, err

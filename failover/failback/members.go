@@ -47,12 +47,13 @@ func (j *job) checkMembers(f *checks, blocked []string, oldGroups checkpoint.Pic
 }
 
 // awaitMembers waits until no group is blocked, or the sessions of members that were killed before the run began must have
-// timed out. The groups step reports the groups that are still blocked.
+// timed out. It waits once in each attempt of a run. The groups step reports the groups that are still blocked.
 func (j *job) awaitMembers(ctx context.Context, run *model.FailoverRun) error {
 	filter, err := j.Back.Groups.Filter()
-	if err != nil || !j.Back.Groups.Sync {
+	if err != nil || !j.Back.Groups.Sync || j.awaited {
 		return err
 	}
+	j.awaited = true
 	wait := waiting.BeginUnlimited(ctx, "the members of groups to leave cluster "+j.Forth.Src.Name())
 	defer wait.End(ctx)
 	limit := min(sessionWait, time.Until(run.Began.Add(sessionWait))) // another machine's clock may be ahead

@@ -133,6 +133,18 @@ func TestOptionalWork_FailbackOutwaitsASessionThatFitsItsTimeout(t *testing.T) {
 	})
 }
 
+func TestOptionalWork_ResumedFailbackOutwaitsTheRestOfASession(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.run(ui.ExitOK, plannedRun)
+		member := s.join(s.src, "one")
+		commitOne(s.T, s.dst, "app", "one", 50)
+		defer time.AfterFunc(45*time.Second, member.Close).Stop()
+		s.run(ui.ExitPartial, "failback run dr --yes --quiet 10ms --timeout 20s")
+		s.run(ui.ExitOK, "failback resume dr --yes --timeout 1m")
+	})
+}
+
 func TestOptionalWork_SearchForPartialTransactionsFailsNoFailback(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
