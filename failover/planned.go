@@ -124,12 +124,13 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	if !known {
 		return nil // nothing was changed
 	}
+	step := run.Step(StepFence)
 	if j.observed.Source != nil { // the source has gone down, and an unplanned failover must not wait for it
-		step := run.Step(StepFence)
 		step.Detail = "the fence stays, because the source is unreachable: " + j.observed.Source.Error()
-		step.Warning = step.Detail
+		step.Warning = step.Detail + "; if it returns without a failover, lockstep failover abort " + j.Link.Name + " removes the fence"
 		return nil
 	}
+	step.Detail = "the fence is removed"
 	if len(f.Topics) > 0 {
 		return acl.Unfence(ctx, j.Fence, f.Topics)
 	}

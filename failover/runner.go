@@ -164,9 +164,10 @@ func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, acti
 	}
 	for _, a := range slices.Backward(actions) {
 		s := run.Step(a.Name)
-		if a.Undo == nil || !run.Started(a.Name) || s.State == model.RunAborted {
+		if a.Undo == nil || !run.Started(a.Name) || s.State == model.RunAborted && s.Warning == "" {
 			continue
 		}
+		s.Warning = "" // an Undo sets one if it has to be repeated
 		if err := a.Undo(ctx, &run); err != nil {
 			return run, errors.Join(fmt.Errorf("undo step %s: %w", a.Name, err), h.Save(ctx, run))
 		}

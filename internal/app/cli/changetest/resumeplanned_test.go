@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+
 	"lockstep/api"
 	"lockstep/internal/app/cli"
 	"lockstep/internal/app/cli/clitest"
@@ -29,19 +32,19 @@ func (i interrupter) Write(text []byte) (int, error) {
 }
 
 // interruptPlanned interrupts a planned failover when it prints a text, and returns the run.
-func (w *world) interruptPlanned(at string) model.FailoverRun {
+func (w *world) interruptPlanned(at, flags string) model.FailoverRun {
 	w.t.Helper()
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
 	program := func(e *command.Env, args []string) int { return cli.RunContext(ctx, e, args) }
-	clitest.New(w.t, program).With("-c", w.node.File).WithStderr(interrupter{at, cancel}).Run(strings.Fields("failover run dr --planned --quiet 1s --yes")...)
+	clitest.New(w.t, program).With("-c", w.node.File).WithStderr(interrupter{at, cancel}).Run(strings.Fields("failover run dr --planned --quiet 1s --yes " + flags)...)
 	return clitest.JSON[api.FailoverRuns](w.lockstep(), "failover", "list", "dr").Runs[0]
 }
 
 // interruptAfterDrain leaves a planned failover that has copied everything, and has not stopped the link.
 func (w *world) interruptAfterDrain() {
 	w.t.Helper()
-	if run := w.interruptPlanned("everything is on b"); run.Step("drain").State != "done" || run.Started("stop") {
+	if run := w.interruptPlanned("everything is on b", ""); run.Step("drain").State != "done" || run.Started("stop") {
 		w.t.Fatalf("the run was not interrupted between drain and stop: %+v", run.Plan.Steps)
 	}
 }
@@ -96,7 +99,7 @@ func TestResumePlanned_AfterItsStopNeedsNoSource(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		w := withTrimmed(t).start()
-		if run := w.interruptPlanned("settle: reads"); run.State != model.RunInterrupted || !run.Started("seal") {
+		if run := w.interruptPlanned("settle: reads", ""); run.State != model.RunInterrupted || !run.Started("seal") {
 			t.Fatalf("the run was not interrupted after its stop: %+v", run)
 		}
 		w.src.Target.(*kafkatest.Fake).Close()
@@ -113,5 +116,31 @@ func TestResumePlanned_WithoutItsSourceEndsAtTheCut(t *testing.T) {
 		w.prints("failover resume dr --yes", "transactions are whole")
 		w.wantMirrors("0 kept", "0 kept")
 		w.wantUnread(2)
+	})
+}
+
+func TestResumePlanned_RepeatedAbortRemovesTheFence(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		a, b := kafkatest.FakePair(t, kfake.NumBrokers(1))
+		source := kafkatest.NewRelay(t, a)
+		w := worldBetween(t, source, b).start()
+		wantFence := func(want bool) {
+			t.Helper()
+			got, err := w.src.admin.DescribeACLs(t.Context(), kadm.NewACLs().Topics(steady).ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite).Deny().DenyHosts())
+			w.src.check(err, got[0].Err)
+			if fenced := len(got[0].Described) > 0; fenced != want {
+				t.Errorf("the source denies writes: %t, want %t", fenced, want)
+			}
+		}
+		w.interruptPlanned("quiet: waits", "--fence acl")
+		source.Refuse()
+		w.lockstep().Line(ui.ExitTimeout, "failover resume dr --yes --timeout 20s", "lockstep failover abort dr, and fail over without --planned")
+		w.lockstep().Line(ui.ExitOK, "failover abort dr --yes", "the fence stays", "lockstep failover abort dr removes the fence")
+		source.Restore()
+		wantFence(true)
+		w.must("failover", "abort", "dr", "--yes")
+		wantFence(false)
+		w.says(w.refused("failover", "abort", "dr", "--yes"), "no unfinished run")
 	})
 }

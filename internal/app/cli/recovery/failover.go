@@ -372,6 +372,9 @@ func newReason(confirmed, now model.FailoverPlan) string {
 
 // failoverVerdict gives the end of a run its exit code. again says how to resume it.
 func failoverVerdict(ctx context.Context, run model.FailoverRun, err error, again string) error {
+	if run.Plan.Options.Planned && run.Started(failover.StepQuiet) && !run.Started(failover.StepFreeze) {
+		again += "; if the source is lost, abort it with lockstep failover abort " + run.Plan.Link + ", and fail over without --planned"
+	}
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return ui.WithExitCode(ui.ExitTimeout, fmt.Errorf("%w; %s", err, again))

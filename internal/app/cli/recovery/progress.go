@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
 
@@ -42,7 +43,7 @@ func (r *stepReporter) report(run model.FailoverRun) {
 		case s.State == model.RunRunning:
 			ui.WriteHanging(r.w, now, s.Name+": "+s.Does)
 		case s.State == model.RunAborted:
-			ui.WriteHanging(r.w, now, s.Name+": aborted")
+			ui.WriteHanging(r.w, now, phrase.Clauses(s.Name+": aborted", s.Warning))
 		case was == model.RunRunning && stepOutcome(s) != "":
 			ui.WriteHanging(r.w, strings.Repeat(" ", len(now)+2), stepOutcome(s))
 		}

@@ -222,6 +222,9 @@ func (r *Runner) job(ctx context.Context, link string, req api.FailoverRequest) 
 		return nil, err
 	}
 	if s, ok := p.(*failover.Standby); ok {
+		if run, ok := abortedWithFence(s.Journal.Runs()); ok && req.Abort {
+			return s.JobOf(ctx, run)
+		}
 		if open, _ := s.Journal.Open(); open.Plan.Kind == model.KindDiscard {
 			if p, err = r.discarder(ctx, s); err != nil {
 				return nil, err
@@ -233,6 +236,19 @@ func (r *Runner) job(ctx context.Context, link string, req api.FailoverRequest) 
 		return nil, api.Refused("lockstep failover list "+link+" shows the runs", "%v", err)
 	}
 	return job, nil
+}
+
+// abortedWithFence returns a failover whose abort could not remove its fence, if only aborted runs have followed it.
+func abortedWithFence(runs []model.FailoverRun) (model.FailoverRun, bool) {
+	for _, run := range slices.Backward(runs) {
+		if run.State != model.RunAborted {
+			break
+		}
+		if fence := run.Step(failover.StepFence); run.Plan.Kind == model.KindFailover && fence != nil && fence.Warning != "" {
+			return run, true
+		}
+	}
+	return model.FailoverRun{}, false
 }
 
 // FailoverRuns implements api.FailoverKeeper.
