@@ -114,7 +114,7 @@ func (c *icebergScene) resumeOn(on *kafkatest.Cluster) {
 
 func (c *icebergScene) failOver(link, flags string) {
 	c.t.Helper()
-	c.lockstep("failover run "+link+flags).says(c.t, "Connect sink lake", "offsets of "+controlTopic, "lockstep runbook connect")
+	c.lockstep("failover run "+link+flags).says(c.t, "WARNING: Connect sink lake on "+controlTopic, "offsets differ on the target", "lockstep runbook connect")
 }
 
 func (c *icebergScene) returnToSource() {
