@@ -316,13 +316,17 @@ func (s *simulation) commit(group string, c oracle.Cluster, member *kgo.Client, 
 		next[oracle.Lane{Topic: r.Topic, Partition: r.Partition}] = r.Offset + 1
 	}
 	for lane, offset := range next {
-		if site.fake != nil && s.history.has(withWhole) { // kfake keeps no log of commits
-			kafkatest.Produce(s.t, site.Target, cut.OffsetsTopic, 0, []*kgo.Record{{
-				Key:   (&kmsg.OffsetCommitKey{Version: 1, Group: group, Topic: lane.Topic, Partition: lane.Partition}).AppendTo(nil),
-				Value: (&kmsg.OffsetCommitValue{Version: 4, Offset: offset}).AppendTo(nil)}})
-		}
+		s.logOffset(group, c, lane, (&kmsg.OffsetCommitValue{Version: 4, Offset: offset}).AppendTo(nil))
 	}
 	return next
+}
+
+// logOffset writes a commit to __consumer_offsets, or a tombstone for a nil value, since kfake keeps no such log.
+func (s *simulation) logOffset(group string, c oracle.Cluster, lane oracle.Lane, value []byte) {
+	if site := s.sites[c]; site.fake != nil && s.history.has(withWhole) {
+		key := (&kmsg.OffsetCommitKey{Version: 1, Group: group, Topic: lane.Topic, Partition: lane.Partition}).AppendTo(nil)
+		kafkatest.Produce(s.t, site.Target, cut.OffsetsTopic, 0, []*kgo.Record{{Key: key, Value: value}})
+	}
 }
 
 // offsetsOf returns a consumer's committed or stored offsets on a cluster.

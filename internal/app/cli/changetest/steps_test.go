@@ -187,8 +187,12 @@ func (s *simulation) tidyAction() *action {
 		left := p.at.Other()
 		if p.isGroup() && p.on && p.at == s.target() && s.sites[left].fault != lost {
 			tidy.add(fmt.Sprintf("delete the group %s on %s", p.name, left), func() {
+				offsets := s.offsetsOf(p, left)
 				_, err := s.sites[left].admin.DeleteGroups(s.t.Context(), p.name)
 				s.sites[left].check(err)
+				for lane := range offsets {
+					s.logOffset(p.name, left, lane, nil)
+				}
 				s.oracle.Deleted(p.name, left)
 			})
 		}
