@@ -167,8 +167,10 @@ func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, acti
 		if a.Undo == nil || !run.Started(a.Name) || s.State == model.RunAborted && s.Warning == "" {
 			continue
 		}
+		before := *s
 		s.Warning = "" // an Undo sets one if it has to be repeated
 		if err := a.Undo(ctx, &run); err != nil {
+			*s = before
 			return run, errors.Join(fmt.Errorf("undo step %s: %w", a.Name, err), h.Save(ctx, run))
 		}
 		s.State = model.RunAborted

@@ -50,6 +50,7 @@ func (j *job) checkChanges(ctx context.Context, f *checks) {
 		}
 	}
 	j.checkDeletedTopics(f)
+	j.checkNeverMirrored(f)
 	j.checkDeletedRecords(f)
 	j.checkUndeletedOnNewSource(ctx, f)
 }

@@ -35,6 +35,15 @@ func (j *job) checkDeletedTopics(f *checks) {
 		model.Say("if a former topic is not needed, delete it on "+oldSource+", and the failback copies the new one"))
 }
 
+// checkNeverMirrored warns of the tails that the new source has no partition for, and never had.
+func (j *job) checkNeverMirrored(f *checks) {
+	lanes := xslices.Filter(j.strandedLanes(), func(l *lane) bool { return !l.hasState })
+	oldSource, newSource := j.Forth.Src.Name(), j.Forth.Dst.Name()
+	f.Count(finding.NeverMirrored, "partition", xslices.Map(lanes, (*lane).subject),
+		newSource+" never got {count} ({names}): the run exports their records and leaves them on "+oldSource+", whatever --tail says",
+		model.Say("create those topics or partitions on "+newSource+" before the failback, so that --tail applies to them"))
+}
+
 // checkDeletedRecords names the partitions in which either cluster has deleted or lost records.
 func (j *job) checkDeletedRecords(f *checks) {
 	var kept, missed, truncated []model.Subject

@@ -30,7 +30,12 @@ func (j *job) forward(ctx context.Context, run *model.FailoverRun) (failover.Res
 	lanes, _ := j.lanesToForward()
 	tails := xslices.Map(lanes, (*lane).tailRange)
 	n, err := j.tailAppender(run).appendAll(ctx, tails)
-	return failover.Result{Detail: phrase.Count(n, "record") + " appended"}, err
+	detail := phrase.Count(n, "record") + " appended"
+	if stranded := j.strandedLanes(); err == nil && len(stranded) > 0 {
+		names := xslices.Map(stranded, func(l *lane) string { return l.oldPart.String() })
+		detail = phrase.Clauses(detail, run.Warn("the uncopied records of "+phrase.List(names)+" are not appended: "+j.Forth.Dst.Name()+" has no such partition"))
+	}
+	return failover.Result{Detail: detail}, err
 }
 
 // checkTailFits reads the tail, and returns an error for the first record that is too large for its topic on the new source.

@@ -44,6 +44,11 @@ func (j *job) lanesToForward() (lanes []*lane, topics []string) {
 	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.newPart.Topic }))
 }
 
+// strandedLanes returns the lanes with a tail that the reverse link would copy, if the new source had their partitions.
+func (j *job) strandedLanes() []*lane {
+	return xslices.Filter(j.observed.lanes, func(l *lane) bool { return !l.onNewSource && j.copiesBack(l) && l.tailOffsets() > 0 })
+}
+
 // noteKeptTail notes what differs between the clusters if the tail is not deleted: the values of keys in compacted topics.
 // It advises no rebuild: the export of a compacted topic can be incomplete if the old source was restored from a backup.
 func (j *job) noteKeptTail(ctx context.Context, f *checks) {

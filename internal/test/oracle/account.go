@@ -3,6 +3,7 @@ package oracle
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Account is the output of lockstep gaps.
@@ -45,7 +46,7 @@ func (o *Oracle) Accounted(a Account) {
 			switch n := len(slices.DeleteFunc(slices.Clone(a.Differences), func(d Difference) bool { return !d.has(r, c) })); {
 			case n > 1:
 				twice = append(twice, r)
-			case n == 0 && t.Selected && !t.Joining && (len(a.Incomplete) == 0 || c != o.now.Source):
+			case n == 0 && t.Selected && !t.Joining && !o.isStranded(r) && (len(a.Incomplete) == 0 || c != o.now.Source):
 				unlisted = append(unlisted, r)
 			}
 		}
@@ -57,6 +58,20 @@ func (o *Oracle) Accounted(a Account) {
 			}
 		}
 	}
+}
+
+// Stranded notes the records that a failback's plan has said to have no partition on the new source. A stored plan has only sentences.
+func (o *Oracle) Stranded(p Plan) {
+	warnings := slices.DeleteFunc(slices.Clone(p.Notes), func(text string) bool { return !strings.Contains(text, " never got ") })
+	for _, r := range o.records {
+		r.stranded = mention(warnings, r.lane.String())
+	}
+}
+
+// isStranded reports whether a failback has warned of a record, and the source still lacks its partition.
+func (o *Oracle) isStranded(r *record) bool {
+	_, exists := o.now.Logs[o.now.Source][r.lane]
+	return r.stranded && !exists
 }
 
 func alone(present [2]bool, c Cluster) bool { return present[c] && !present[c.Other()] }

@@ -33,7 +33,7 @@ type Cause struct {
 // Plan is the plan of a failover, a failback or a discard.
 type Plan struct {
 	Link, Kind, Safe string
-	Because          []string
+	Because, Notes   []string
 	Options          struct {
 		Planned        bool
 		Topics         []string

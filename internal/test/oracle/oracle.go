@@ -130,6 +130,7 @@ type record struct {
 	adopted  bool // a mirror had it before its lane, and groups were said to resume after it
 	// leftBehind says that a failback has taken effect while the new source lacked it, or has exported it from there.
 	leftBehind bool
+	stranded   bool // a failback has warned that the new source lacks its partition
 }
 
 // Oracle accumulates a history. The zero value is not usable; call New.

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
 	"lockstep/internal/app/cli"
@@ -139,6 +141,15 @@ func TestResumePlanned_RepeatedAbortRemovesTheFence(t *testing.T) {
 		w.lockstep().Line(ui.ExitOK, "failover abort dr --yes", "the fence stays", "lockstep failover abort dr removes the fence")
 		source.Restore()
 		wantFence(true)
+		a.ControlKey(kmsg.DeleteACLs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
+			for range req.(*kmsg.DeleteACLsRequest).Filters {
+				resp.Results = append(resp.Results, kmsg.DeleteACLsResponseResult{ErrorCode: kerr.ClusterAuthorizationFailed.Code})
+			}
+			return resp, nil, true
+		})
+		w.lockstep().Line(ui.ExitFailed, "failover abort dr --yes", "undo step fence")
+		w.says(w.must("failover", "status", "dr"), "the fence stays")
 		w.must("failover", "abort", "dr", "--yes")
 		wantFence(false)
 		w.says(w.refused("failover", "abort", "dr", "--yes"), "no unfinished run")

@@ -178,6 +178,7 @@ func (s *simulation) judge(r oracle.Run, current []oracle.Run) {
 	case "failback":
 		s.observe()
 		s.oracle.FailedBack(topicsOf(s.selectedApps()), note.began, note.lossless)
+		s.oracle.Stranded(r.Plan)
 		if r.Plan.Options.Tail == "rebuild" {
 			s.oracle.Rebuilt(s.target(), topicsOf(s.selectedApps()))
 		}
