@@ -114,6 +114,12 @@ func TestLagCheck_LineAndExitCode(t *testing.T) {
 	more.LagAtLeast = true
 	moved := groupBehind("moved", 1_000_000, 9000)
 	moved.State = "active_on_target"
+	afterWave := func(movedPartitions int, onSource string) lagBackend {
+		g := groupBehind("billing", 5000, 90)
+		g.State, g.SourceState = "failed_over", onSource
+		g.Partitions = api.Counts{Total: 2, ByState: map[string]int{"failed_over": movedPartitions, "synced": 2 - movedPartitions}}
+		return lagBackend{link: dr, groups: []api.Group{g}}
+	}
 	closed := deafLane()
 	closed.State, closed.Reason = "closed", "source_deleted"
 	lanes := []api.Lane{laneBehind("orders", 3, 0.25), closed}
@@ -171,15 +177,18 @@ func TestLagCheck_LineAndExitCode(t *testing.T) {
 			"LAG UNKNOWN - topic dr:payments: the topic is not copied: no CREATE | lanes_records=3;1000;;0 lanes_seconds=0.25s;;;0\n"},
 		"groups not read": {lagBackend{link: api.Link{Name: "dr", GroupsUnread: "no DESCRIBE"}, lanes: lanes}, "--warn 1000", 3,
 			"LAG UNKNOWN - groups of link dr: the groups cannot be read: no DESCRIBE | lanes_records=3;1000;;0 lanes_seconds=0.25s;;;0\n"},
-		"no threshold":     {lagBackend{link: dr}, "--warn=", 3, "LAG UNKNOWN - --warn \"\": a number of records, such as 10000, or a duration with its unit, such as 30s or 5m\n"},
-		"two choices":      {lagBackend{link: dr}, "--groups --group a --warn 1", 3, "LAG UNKNOWN - --groups and --group exclude each other\n"},
-		"a word too much":  {lagBackend{link: dr}, "30s --warn 1", 3, "LAG UNKNOWN - \"30s\" is no flag (see lockstep lag --help)\n"},
-		"no such flag":     {lagBackend{link: dr}, "--critical 1 --warn 1", 3, "LAG UNKNOWN - unknown flag: --critical\n"},
-		"no such link":     {lagBackend{link: dr}, "--link nothing --warn 1", 3, "LAG UNKNOWN - no link \"nothing\": lockstep status lists the links\n"},
-		"no unit":          {lagBackend{link: dr}, "--warn 10k", 3, "LAG UNKNOWN - --warn 10k: a number of records, such as 10000, or a duration with its unit, such as 30s or 5m\n"},
-		"negative":         {lagBackend{link: dr}, "--crit -5", 3, "LAG UNKNOWN - --crit -5: a number of records, such as 10000, or a duration with its unit, such as 30s or 5m\n"},
-		"upside down":      {lagBackend{link: dr}, "--warn 5m --crit 30s", 3, "LAG UNKNOWN - --warn 5m is above --crit 30s\n"},
-		"service in ruins": {lagBackend{link: dr, err: errors.New("out of | order\nreally")}, "--warn 1", 3, ""},
+		"a wave has moved a group":         {afterWave(2, "Stable"), "--groups --crit 1000", 0, ""},
+		"a moved group has left an offset": {afterWave(1, "Empty"), "--groups --crit 1000", 0, ""},
+		"a group has stayed after a wave":  {afterWave(1, "Stable"), "--groups --crit 1000", 2, ""},
+		"no threshold":                     {lagBackend{link: dr}, "--warn=", 3, "LAG UNKNOWN - --warn \"\": a number of records, such as 10000, or a duration with its unit, such as 30s or 5m\n"},
+		"two choices":                      {lagBackend{link: dr}, "--groups --group a --warn 1", 3, "LAG UNKNOWN - --groups and --group exclude each other\n"},
+		"a word too much":                  {lagBackend{link: dr}, "30s --warn 1", 3, "LAG UNKNOWN - \"30s\" is no flag (see lockstep lag --help)\n"},
+		"no such flag":                     {lagBackend{link: dr}, "--critical 1 --warn 1", 3, "LAG UNKNOWN - unknown flag: --critical\n"},
+		"no such link":                     {lagBackend{link: dr}, "--link nothing --warn 1", 3, "LAG UNKNOWN - no link \"nothing\": lockstep status lists the links\n"},
+		"no unit":                          {lagBackend{link: dr}, "--warn 10k", 3, "LAG UNKNOWN - --warn 10k: a number of records, such as 10000, or a duration with its unit, such as 30s or 5m\n"},
+		"negative":                         {lagBackend{link: dr}, "--crit -5", 3, "LAG UNKNOWN - --crit -5: a number of records, such as 10000, or a duration with its unit, such as 30s or 5m\n"},
+		"upside down":                      {lagBackend{link: dr}, "--warn 5m --crit 30s", 3, "LAG UNKNOWN - --warn 5m is above --crit 30s\n"},
+		"service in ruins":                 {lagBackend{link: dr, err: errors.New("out of | order\nreally")}, "--warn 1", 3, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -362,14 +362,23 @@ func (s *lagSeen) readGroups(ctx context.Context, svc *api.Client, link api.Link
 	if link.GroupsUnread != "" {
 		s.missing = append(s.missing, unknown("groups of link "+link.Name, "the groups cannot be read: "+link.GroupsUnread))
 	}
-	for _, g := range api.GroupLagOf(groups) {
-		if only != "" && g.Group != only || g.State == api.GroupActiveOnTarget || g.State == string(checkpoint.StateFailedOver) {
+	for _, g := range api.GroupLagOf(slices.DeleteFunc(groups, hasLeftSource)) {
+		if only != "" && g.Group != only {
 			continue
 		}
 		s.groups = append(s.groups, lagSubject{name: fmt.Sprintf("group %s:%s", g.Link, ui.Printable(g.Group)), state: g.State,
 			records: g.Records, seconds: g.Seconds, more: g.AtLeast})
 	}
 	return nil
+}
+
+// hasLeftSource reports whether a group has moved to the target. After a wave it has not, if it reads other topics too and has members on the source.
+func hasLeftSource(g api.Group) bool {
+	if g.State != string(checkpoint.StateFailedOver) {
+		return g.State == api.GroupActiveOnTarget
+	}
+	hasMembers := g.SourceState != "" && !checkpoint.Group{State: g.SourceState}.Idle()
+	return !hasMembers || g.Partitions.ByState[g.State] == g.Partitions.Total
 }
 
 // checkShown is how many findings are shown where --top does not say.
