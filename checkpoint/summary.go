@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"slices"
 	"time"
 )
 
@@ -15,7 +16,7 @@ type Summary struct {
 	// Positions counts the group's partitions in the link's topics, by state.
 	Positions map[State]int
 	// LagRecords is the group's total lag on the source, in offsets. It is -1 if any partition's lag is unknown, since a partial
-	// sum would understate it.
+	// sum would understate it. Topics that have failed over count only if the group has no others.
 	LagRecords int64
 	// LagSeconds is how long the oldest unread record has been readable; -1 if unknown. With LagAtLeast it is a lower bound.
 	LagSeconds float64
@@ -57,12 +58,16 @@ func (p Pass) summarize(rows []Row, ages Ages) Summary {
 		s.Read = t
 	}
 	known := true
+	stays := slices.ContainsFunc(rows, func(r Row) bool { return r.Key != Key{} && r.State != StateFailedOver })
 	for i := range rows {
 		if rows[i].Key == (Key{}) {
 			continue
 		}
 		s.Positions[rows[i].State]++
 		s.Again += max(0, rows[i].Again)
+		if stays && rows[i].State == StateFailedOver {
+			continue
+		}
 		records, seconds, atLeast := p.Lag(rows[i], ages)
 		known = known && records >= 0
 		s.LagRecords = max(0, s.LagRecords) + records

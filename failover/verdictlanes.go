@@ -165,7 +165,11 @@ func (v *verdict) missingHead(l *Lane) (head, bool) {
 		return head{}, false
 	}
 	h, known := l.State.Head(l.TargetStart, v.Link.StartsEarliest()) // checkUnmapped reports an unknown head
-	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen, asSource: h.AsSource}, known && l.Seen.Start < h.From
+	missing := known && l.Seen.Start < h.From
+	if missing && !h.Deleted && !h.Chosen { // after a failback, the offset map may start after a forwarded tail or a marker
+		missing = v.accounted(l).MayHaveLeft(model.SideSource, l.Seen.Start, h.From)
+	}
+	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen, asSource: h.AsSource}, missing
 }
 
 // checkLogStart reports records at the start of the source's log that the mirror lacks, and says why it lacks them.

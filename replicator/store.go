@@ -206,6 +206,7 @@ func (rc *recorder) save(ctx context.Context, of []*lane, clean bool) {
 	if len(ps) == 0 {
 		return
 	}
+	rc.mirrors.storeForeign(ctx, of) // a recovery does not read the mirror below a stored cursor
 	failpoint.Pass("before_state")
 	ps, err := rc.saveGood(ctx, ps)
 	if ctx.Err() == nil {

@@ -57,7 +57,7 @@ var (
 		Meaning: "A topic was deleted on the new source, but the old source keeps it. After the applications have returned, the next failback copies the topic to the other cluster again.",
 		Action:  "To retire the topic, delete it on the old source too. Keep it if its mirror was lost before the failover: the old source then has the only copy."})
 	NeverMirrored = Failback.add(Kind{Name: "never_mirrored", Level: warning, Runbook: "failback#topics-that-the-new-source-lacks",
-		Meaning: "The old source has records in a topic or partition that the new source never got. The failback exports them and leaves them there, whatever `--tail` says, and `gaps` no longer lists them.",
+		Meaning: "The old source has records in a topic or partition that the new source never got. The failback exports them and leaves them there, whatever `--tail` says.",
 		Action:  "Create the topic or partition on the new source before the failback. Its records are then part of the tail."})
 	TailDeleted = Failback.add(Kind{Name: "tail_deleted", Level: warning,
 		Meaning: "The old source has deleted or lost part of the tail, for example by retention. Those records are on neither cluster, and cannot be exported.",

@@ -24,12 +24,13 @@ func TestFailback_NeverMirrored(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		add     func(*cluster) (topic string, partition int32)
-		advised bool
+		tail    string // after the advice is followed
 	}{
-		{"a topic", addTopic, false},
-		{"a topic that is created on the new source", addTopic, true},
-		{"a partition", addPartition, false},
-		{"a partition that is added on the new source", addPartition, true},
+		{"a topic", addTopic, ""},
+		{"a topic that is created on the new source", addTopic, "forward"},
+		{"a topic that is created on the new source and rebuilt", addTopic, "rebuild"},
+		{"a partition", addPartition, ""},
+		{"a partition that is added on the new source", addPartition, "forward"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -39,20 +40,28 @@ func TestFailback_NeverMirrored(t *testing.T) {
 				w.node.Stop()
 				topic, partition := c.add(w.src)
 				kafkatest.Produce(t, a, topic, partition, []*kgo.Record{kgo.StringRecord("stranded")})
+				w.src.commitFor("late-reader", topic, partition, 0)
 				w.must("failover", "run", "dr", "--yes", "--force")
 				w.node.Run(w.links)
 				w.says(w.must("failback", "plan", "dr"), "never got 1 partition", "before the failback")
-				if !c.advised {
-					w.says(w.must("failback", "run", "dr", "--tail", "forward", "--quiet", "0.1", "--yes", "--export", t.TempDir()+"/tail"), "are not appended")
+				if c.tail == "" {
+					out := w.must("failback", "run", "dr", "--tail", "forward", "--quiet", "0.1", "--yes", "--export", t.TempDir()+"/tail")
+					w.says(out, "are not appended")
+					w.omits(out, "FORWARDED")
 					return
 				}
 				c.add(w.dst)
-				w.omits(w.failBackWith("forward"), "never got")
+				w.omits(w.failBackWith(c.tail), "never got")
 				kafkatest.Produce(t, b, topic, partition, []*kgo.Record{kgo.StringRecord("new")})
 				w.await(w.copied)
-				if got, want := w.src.values(topic, partition, 0), []string{"stranded", "new"}; !slices.Equal(got, want) {
+				want := map[string][]string{"forward": {"stranded", "new"}, "rebuild": {"new"}}[c.tail]
+				if got := w.src.values(topic, partition, 0); !slices.Equal(got, want) {
 					t.Errorf("the new source has %q, want %q", got, want)
 				}
+				w.failOver()
+				w.failBackWith("keep")
+				w.awaitPasses()
+				w.omits(w.must("failover", "plan", "dr")+w.must("status"), "never copied")
 			})
 		})
 	}

@@ -153,5 +153,13 @@ func TestResumePlanned_RepeatedAbortRemovesTheFence(t *testing.T) {
 		w.must("failover", "abort", "dr", "--yes")
 		wantFence(false)
 		w.says(w.refused("failover", "abort", "dr", "--yes"), "no unfinished run")
+
+		w.interruptPlanned("quiet: waits", "--fence acl")
+		source.Refuse()
+		w.must("failover", "abort", "dr", "--yes")
+		source.Restore()
+		w.interruptPlanned("quiet: waits", "--fence acl --force")
+		w.must("failover", "abort", "dr", "--yes")
+		wantFence(false)
 	})
 }

@@ -109,10 +109,12 @@ func writeRisks(w io.Writer, p model.FailoverPlan) {
 	fmt.Fprintln(w)
 }
 
-// forwarded reports whether a failback has appended its tail to the new source.
+// forwarded reports whether a failback has appended all of its tail to the new source.
 func forwarded(p model.FailoverPlan) bool {
 	return p.Options.Tail == failback.TailForward &&
-		slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failback.StepTail && s.State == model.RunDone })
+		slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool {
+			return s.Name == failback.StepTail && s.State == model.RunDone && s.Warning == ""
+		})
 }
 
 func writeUncounted(w io.Writer, p model.FailoverPlan) {

@@ -202,6 +202,12 @@ func (r *Runner) Failover(ctx context.Context, link string, req api.FailoverRequ
 			return model.FailoverRun{}, api.Refused("", "%v; %s", err, map[model.FailoverKind]string{model.KindDiscard: "the failover is not discarded", model.KindFailback: "the failback is aborted"}[run.Plan.Kind])
 		}
 	}
+	if req.Abort && err == nil && run.Plan.Kind == model.KindFailover {
+		if earlier, ok := abortedWithFence(job.Standby.Journal.Runs()); ok && earlier.ID != run.ID {
+			_, err = r.Failover(ctx, link, req)
+			return run, err
+		}
+	}
 	if run.Plan.Kind != model.KindDiscard && (run.State == model.RunDone || run.State == model.RunPartly) {
 		run.Plan.Causes = unarchivedCauses(r.Offline.cfg, job.Standby)
 	}
