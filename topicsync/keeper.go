@@ -35,6 +35,8 @@ type Keeper struct {
 	passLock chan struct{} // holds an element while a pass runs
 	wake     chan struct{} // holds an element when the next pass should start early
 
+	rechecked time.Time // when recheckFailures last ran a pass; passLock guards it
+
 	mu   sync.Mutex // guards last
 	last Report
 }
@@ -120,7 +122,11 @@ func (k *Keeper) regularPass(ctx context.Context, failures passFailures) bool {
 	}
 	defer k.unlockPass()
 	scope, ok := k.o.Scope()
-	if !ok || k.checkWritesAllowed() != nil {
+	if !ok {
+		return false
+	}
+	if k.checkWritesAllowed() != nil {
+		k.recheckFailures(ctx, scope)
 		return false
 	}
 	r := k.runParts(ctx, scope)
@@ -134,6 +140,33 @@ func (k *Keeper) regularPass(ctx context.Context, failures passFailures) bool {
 	k.mu.Unlock()
 	k.logConditionChanges(was, r)
 	return true
+}
+
+// recheckFailures repeats, as a dry run, the parts that have failed transiently. While writes are suspended no regular pass would end their failure.
+func (k *Keeper) recheckFailures(ctx context.Context, scope drift.Scope) {
+	was := k.Report()
+	var failed []drift.Kind
+	for kind, o := range was.Outcomes {
+		if isTransientFailure(o) {
+			failed = append(failed, kind)
+		}
+	}
+	if len(failed) == 0 || k.o.Now().Sub(k.rechecked) < k.o.Interval {
+		return
+	}
+	scope.Order = &drift.Order{Kinds: failed, DryRun: true}
+	r := k.runParts(ctx, scope)
+	if ctx.Err() != nil {
+		return
+	}
+	k.rechecked = r.At
+	now := was
+	now.Outcomes = maps.Clone(was.Outcomes)
+	maps.Copy(now.Outcomes, r.Outcomes)
+	k.mu.Lock()
+	k.last = now
+	k.mu.Unlock()
+	k.logConditionChanges(was, now)
 }
 
 func (k *Keeper) checkWritesAllowed() error {

@@ -39,6 +39,7 @@ func (a Account) Reported(p Plan, source Cluster) []Range {
 // Accounted judges the differences of the active link, which were listed between the last two moments. The copy may have advanced meanwhile.
 func (o *Oracle) Accounted(a Account) {
 	o.Checks[DifferencesAreListed]++
+	known := o.knownWithoutSource()
 	for _, c := range []Cluster{A, B} {
 		var unlisted, twice []*record
 		for _, r := range o.acknowledged(func(r *record) bool { return alone(r.was, c) && alone(r.present, c) }) {
@@ -46,7 +47,7 @@ func (o *Oracle) Accounted(a Account) {
 			switch n := len(slices.DeleteFunc(slices.Clone(a.Differences), func(d Difference) bool { return !d.has(r, c) })); {
 			case n > 1:
 				twice = append(twice, r)
-			case n == 0 && t.Selected && !t.Joining && !o.isStranded(r) && (len(a.Incomplete) == 0 || c != o.now.Source):
+			case n == 0 && t.Selected && !t.Joining && !o.isStranded(r) && (len(a.Incomplete) == 0 || c != o.now.Source && known[r.lane.Topic]):
 				unlisted = append(unlisted, r)
 			}
 		}
@@ -58,6 +59,16 @@ func (o *Oracle) Accounted(a Account) {
 			}
 		}
 	}
+}
+
+// knownWithoutSource returns the topics that a link has copied or failed over. Only the source can tell that another topic is the link's.
+func (o *Oracle) knownWithoutSource() map[string]bool {
+	known := make(map[string]bool)
+	for _, r := range o.records {
+		copied := r.offset[A] >= 0 && r.offset[B] >= 0
+		known[r.lane.Topic] = known[r.lane.Topic] || copied || o.now.Topics[r.lane.Topic].Home != o.now.Source
+	}
+	return known
 }
 
 // Stranded notes the records that a failback's plan has said to have no partition on the new source. A stored plan has only sentences.
