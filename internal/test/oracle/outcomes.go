@@ -270,6 +270,15 @@ func (o *Oracle) Accepted(name string) {
 	clear(c.announced)
 }
 
+// Carried judges a group that a carry has moved, with a warning that it skips some records.
+func (o *Oracle) Carried(name string, skips int64) {
+	o.Checks[ConsumersResume]++
+	target := o.now.Source.Other()
+	missed := o.unread(name, target)
+	o.Report(prefixed("a carry does not say that ", o.skips(name, target, missed, claim{skips: skips}))...)
+	o.consumer(name).announce(missed)
+}
+
 // Adopted notes that a command has said that groups resume after the records that a mirror's partition has at the latest moment.
 func (o *Oracle) Adopted(lane string) {
 	held := o.acknowledged(func(r *record) bool { return r.lane.String() == lane && alone(r.present, o.now.Source.Other()) })

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/cli"
 	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/oracle"
 )
@@ -102,6 +103,8 @@ var (
 	runLine     = regexp.MustCompile(`^(failover|failback) (run|resume|abort|discard) (\w+)`)
 	printedLine = regexp.MustCompile(`lockstep (fail(?:over|back) (?:run|resume|carry) \w+(?: --planned| --tail \w+)?|switchover (?:\w+ )?--to \w+|groups repair [\w -]+? --link \w+)`)
 	adoptedLine = regexp.MustCompile(`(?m)^\w+:(\S+) .*groups resume after them`)
+	doneLine    = regexp.MustCompile(`(?m)^\w+:(\S+) .*  done\b`)
+	skipWarning = regexp.MustCompile(`group (\S+) would skip (?:up to )?(\d+) record`)
 	readingLine = regexp.MustCompile(`^(run|status|validate|lag|runbook|gaps|\w+ (plan|show|list|diff|status))\b`)
 )
 
@@ -149,9 +152,12 @@ func (s *simulation) moveOffsets(name, line string) int {
 	s.observe()
 	judgeRepair := s.oracle.Repairs(groups)
 	output, code := s.runLogged(line)
-	if name == "groups accept" && code == 0 {
+	if name == "groups accept" && (code == ui.ExitOK || code == ui.ExitPartial) {
 		s.observeMoved()
-		for _, group := range groups {
+		if code == ui.ExitPartial {
+			groups = xslices.Map(doneLine.FindAllStringSubmatch(output, -1), func(match []string) string { return match[1] })
+		}
+		for _, group := range slices.Compact(groups) {
 			s.oracle.Replaced(group, s.target())
 			if strings.Contains(output, "the group skips") {
 				s.reached["a skip is accepted"]++
@@ -161,6 +167,13 @@ func (s *simulation) moveOffsets(name, line string) int {
 	}
 	s.pass(3 * time.Second) // the node commits at its next pass
 	s.observeMoved()
+	if name == "failover carry" {
+		for _, warning := range skipWarning.FindAllStringSubmatch(output, -1) {
+			count, err := strconv.ParseInt(warning[2], 10, 64)
+			s.sites[oracle.A].check(err)
+			s.oracle.Carried(warning[1], count)
+		}
+	}
 	if name == "groups repair" && code == 0 {
 		if strings.Contains(output, "->") {
 			s.reached[fmt.Sprintf("a repair moves a group (source responds: %t, failed over: %t)", s.responds(s.source), s.failedOver)]++
