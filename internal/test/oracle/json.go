@@ -86,6 +86,16 @@ type Run struct {
 	StoredOffsets StoredOffsets `json:"stored_offsets"`
 }
 
+// HasStopped reports whether a failover has reached the step that stops the copy.
+func (r Run) HasStopped() bool {
+	for _, s := range r.Plan.Steps {
+		if s.Name == "stop" {
+			return s.State != "waiting"
+		}
+	}
+	return false
+}
+
 // StoredOffsets is what a run says of the offsets that are stored outside Kafka.
 type StoredOffsets struct {
 	Doubts []struct{ Topics []string }

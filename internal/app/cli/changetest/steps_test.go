@@ -229,7 +229,9 @@ func (s *simulation) applicationActions() []*action {
 			producer.add(text, func() { s.start(p, s.target()) })
 		case p.isGroup():
 			consumer.add(text+", if its group is synced", func() { s.moveIfSynced(p) })
-			test.add(fmt.Sprintf("read %s on %s as %s, for a test", p.reads, s.target(), p.name), func() { s.testRead(p) })
+			if !slices.ContainsFunc(s.unfinished, oracle.Run.HasStopped) { // from then on, a member on the target is the application
+				test.add(fmt.Sprintf("read %s on %s as %s, for a test", p.reads, s.target(), p.name), func() { s.testRead(p) })
+			}
 		}
 	}
 	return []*action{all, one, stop, test, producer, consumer}
