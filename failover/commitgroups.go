@@ -136,13 +136,13 @@ func (j *job) groupsResult(rows []checkpoint.Row, unread error) Result {
 	}
 	all := countGroups(rows)
 	detail := phrase.Count(all, "group")
-	switch held := len(outcomes(rows)); {
+	switch kept := xslices.Map(outcomes(rows), func(o model.GroupOutcome) string { return o.Group }); {
 	case len(left) > 0:
 		return Result{Left: fmt.Sprintf("the offsets of %d of %s could not be committed: %s%s", len(left), detail, phrase.List(left), remedy)}
 	case kafka.Transient(unread):
 		return Result{Left: fmt.Sprintf("the newest offsets could not be read from %s, so groups have those that were synced last: %v", j.Src.Name(), unread)}
-	case held > 0:
-		detail += fmt.Sprintf(", %d of them keep their committed offsets on %s", held, j.Dst.Name())
+	case len(kept) > 0:
+		detail += fmt.Sprintf(", %d of them keep their committed offsets on %s (%s)", len(kept), j.Dst.Name(), phrase.List(kept))
 	}
 	if names := heldGroups(rows); len(names) > 0 {
 		detail += fmt.Sprintf("; %s held before the committed offsets (%s)", phrase.Count(len(names), "pipeline"), phrase.List(names))

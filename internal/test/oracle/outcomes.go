@@ -223,6 +223,9 @@ func (o *Oracle) checkConsumers(f Failover) {
 			said.anySkip, said.anyRepeat = true, true
 		}
 		said.skips, said.again = max(said.skips, ran.Skips.Records), max(said.again, ran.Again)
+		for _, step := range f.After.Run.Plan.Steps { // a test may have read since the plan, as before a resume
+			said.readAhead = said.readAhead || step.Name == "groups" && mention([]string{step.Detail}, name)
+		}
 		c.warned = said.anySkip
 		c.deleted[o.now.Source.Other()] = false
 		_, runs := o.now.Consumers[name]                     // it may have read more since
