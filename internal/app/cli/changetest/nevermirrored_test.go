@@ -22,9 +22,9 @@ func TestFailback_NeverMirrored(t *testing.T) {
 		return steady, c.topics()[steady] - 1
 	}
 	for _, c := range []struct {
-		name    string
-		add     func(*cluster) (topic string, partition int32)
-		tail    string // after the advice is followed
+		name string
+		add  func(*cluster) (topic string, partition int32)
+		tail string // after the advice is followed
 	}{
 		{"a topic", addTopic, ""},
 		{"a topic that is created on the new source", addTopic, "forward"},
