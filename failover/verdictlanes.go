@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -166,8 +167,10 @@ func (v *verdict) missingHead(l *Lane) (head, bool) {
 	}
 	h, known := l.State.Head(l.TargetStart, v.Link.StartsEarliest()) // checkUnmapped reports an unknown head
 	missing := known && l.Seen.Start < h.From
-	if missing && !h.Deleted && !h.Chosen { // after a failback, the offset map may start after a forwarded tail or a marker
-		missing = v.accounted(l).MayHaveLeft(model.SideSource, l.Seen.Start, h.From)
+	if missing && !h.Deleted && !h.Chosen && l.State.Turned.Src > 0 { // after a failback, the offset map may start after a tail or a marker
+		missing = slices.ContainsFunc(v.accounted(l).All(), func(d model.Difference) bool {
+			return d.Side == model.SideSource && d.From < h.From && !leftByFailback(d)
+		})
 	}
 	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen, asSource: h.AsSource}, missing
 }

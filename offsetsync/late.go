@@ -35,6 +35,9 @@ func (m *Map) translateLate(src int64, t Translation) Translation {
 		return t
 	}
 	s := m.late.SpanFrom(src)
+	if t.Kind == BeforeStart && s.N > 0 && s.Src == src && m.unmapped == nil { // the target has that record
+		t.Kind = Hole
+	}
 	return t.lowerTo(s.Dst, s.N > 0, s.Src == src)
 }
 

@@ -43,7 +43,7 @@ func (l *lane) excusedOnTarget(dst int64, count bool) bool {
 // beforeFailback notes a record from before the last failback that the map lacks.
 func (l *lane) beforeFailback(side model.Side, offset int64) {
 	n, detail := &l.uncopied, "some records in this range were on one cluster only at the failback, and were left there"
-	if !l.account.MayHaveLeft(side, offset, offset+1) {
+	if !l.account.MayHaveLeft(side, offset) {
 		n, detail = &l.forwarded, "a failback has forwarded some records in this range, so the clusters have them in different places"
 	}
 	n.Reason, n.Detail = FailedOver, detail

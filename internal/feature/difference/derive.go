@@ -127,9 +127,9 @@ func (l Lane) Carried() List {
 	return l.kept(l.carried.List)
 }
 
-// MayHaveLeft reports whether the last failback may have left a record in the offsets [from, to) on one side only. Without a failback, it may.
-func (l Lane) MayHaveLeft(side model.Side, from, to int64) bool {
-	return l.carried == nil || slices.ContainsFunc(l.carried.List, func(d model.Difference) bool { return d.Side == side && d.From < to && from < d.To })
+// MayHaveLeft reports whether the last failback may have left the record at an offset on one side only.
+func (l Lane) MayHaveLeft(side model.Side, offset int64) bool {
+	return l.carried == nil || slices.ContainsFunc(l.carried.List, func(d model.Difference) bool { return d.Side == side && d.From <= offset && offset < d.To })
 }
 
 // kept returns the parts of candidates that their clusters still have. Where two cover the same offsets, the first counts.

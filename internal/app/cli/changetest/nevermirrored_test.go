@@ -29,6 +29,7 @@ func TestFailback_NeverMirrored(t *testing.T) {
 		{"a topic", addTopic, ""},
 		{"a topic that is created on the new source", addTopic, "forward"},
 		{"a topic that is created on the new source and rebuilt", addTopic, "rebuild"},
+		{"a topic that is created on the new source and kept", addTopic, "keep"},
 		{"a partition", addPartition, ""},
 		{"a partition that is added on the new source", addPartition, "forward"},
 	} {
@@ -51,17 +52,25 @@ func TestFailback_NeverMirrored(t *testing.T) {
 					return
 				}
 				c.add(w.dst)
-				w.omits(w.failBackWith(c.tail), "never got")
 				kafkatest.Produce(t, b, topic, partition, []*kgo.Record{kgo.StringRecord("new")})
-				w.await(w.copied)
-				want := map[string][]string{"forward": {"stranded", "new"}, "rebuild": {"new"}}[c.tail]
+				w.omits(w.failBackWith(c.tail), "never got")
+				want := []string{"new"}
+				if c.tail == "forward" {
+					want = append(want, "stranded")
+				}
 				if got := w.src.values(topic, partition, 0); !slices.Equal(got, want) {
 					t.Errorf("the new source has %q, want %q", got, want)
 				}
 				w.failOver()
 				w.failBackWith("keep")
 				w.awaitPasses()
+				if c.tail == "keep" {
+					w.says(w.must("status"), "late-reader skips 1 record that only the source has")
+				}
 				w.omits(w.must("failover", "plan", "dr")+w.must("status"), "never copied")
+				if c.tail == "forward" {
+					w.omits(w.must("groups", "show", "late-reader", "--link", "dr"), "never copied")
+				}
 			})
 		})
 	}
