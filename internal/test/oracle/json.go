@@ -96,6 +96,18 @@ func (r Run) HasStopped() bool {
 	return false
 }
 
+// stepSays reports whether a clause in the detail of a step has a text, and names a group.
+func (r Run) stepSays(text, group string) bool {
+	for _, s := range r.Plan.Steps {
+		for clause := range strings.SplitSeq(s.Detail, "; ") {
+			if strings.Contains(clause, text) && mention([]string{clause}, group) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // StoredOffsets is what a run says of the offsets that are stored outside Kafka.
 type StoredOffsets struct {
 	Doubts []struct{ Topics []string }

@@ -223,10 +223,8 @@ func (o *Oracle) checkConsumers(f Failover) {
 			said.anySkip, said.anyRepeat = true, true
 		}
 		said.skips, said.again = max(said.skips, ran.Skips.Records), max(said.again, ran.Again)
-		for _, step := range f.After.Run.Plan.Steps { // a test may have read since the plan, as before a resume
-			said.readAhead = said.readAhead || step.Name == "groups" && mention([]string{step.Detail}, name)
-		}
-		c.warned = said.anySkip
+		said.readAhead = said.readAhead || f.After.Run.stepSays("keep their committed offsets", name) // a test may have read since the plan
+		c.warned = said.anySkip || f.After.Run.stepSays("no offset could be committed", name)
 		c.deleted[o.now.Source.Other()] = false
 		_, runs := o.now.Consumers[name]                     // it may have read more since
 		drained := f.Plan.Options.Planned && !f.SourceUnseen // a resumed run may have had only the stored offsets
