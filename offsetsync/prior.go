@@ -58,6 +58,14 @@ func (m *Map) PriorSpans() []model.Span {
 	return slices.DeleteFunc(slices.Collect(m.prior.Where.Spans()), func(s model.Span) bool { return s.N == 0 })
 }
 
+// PriorRecords is [Map.Records] for the records of all Priors, which that omits.
+func (m *Map) PriorRecords(dstFrom, dstTo int64) (n int64) {
+	for p := m.prior; p != nil; p = p.Earlier {
+		n += p.Where.Records(dstFrom, dstTo)
+	}
+	return n
+}
+
 // findByDst returns the Prior that has the record at target offset dst, or nil, and that record's source offset.
 func (p *Prior) findByDst(dst int64) (part *Prior, src int64) {
 	for ; p != nil; p = p.Earlier {

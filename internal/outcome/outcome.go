@@ -66,16 +66,16 @@ func (p Partition) Of(g Offsets) Outcome {
 	out := Outcome{Best: g.Translated}
 	switch _, end := m.End(); {
 	case g.Target < 0:
-		out.Unset = m.Records(g.Translated, end)
+		out.Unset = p.passed(g, end)
 	case g.Target > g.Translated && g.ByMember && g.Past.Visit.Tested > g.Translated:
-		out.Tested = m.Records(g.Translated, min(g.Past.Visit.Tested, g.Target))
+		out.Tested = p.copies(g.Translated, min(g.Past.Visit.Tested, g.Target))
 	case g.Target > g.Translated && g.ByMember:
-		out.ReadAhead = m.Records(g.Translated, g.Target)
+		out.ReadAhead = p.copies(g.Translated, g.Target)
 		out.Best = g.Target
 	case g.Target > g.Translated:
-		out.Ahead = m.Records(g.Translated, g.Target)
+		out.Ahead = p.passed(g, g.Target)
 	case g.Target < g.Translated:
-		out.Behind = m.Records(g.Target, g.Translated)
+		out.Behind = p.copies(g.Target, g.Translated)
 	}
 	if m.Reorders(g.Source) && g.Target >= 0 {
 		out.Reordered = m.Records(max(g.Translated, g.Target), m.SpanFrom(g.Source).Dst)
@@ -94,6 +94,20 @@ func (p Partition) Of(g Offsets) Outcome {
 		}
 	}
 	return out
+}
+
+// copies counts the records at the target offsets [from, to) that both clusters have, including a forwarded tail.
+func (p Partition) copies(from, to int64) int64 {
+	return p.Map.Records(from, to) + p.Map.PriorRecords(from, to)
+}
+
+// passed counts the copies that a group skips if it resumes at a target offset. It may have read a forwarded tail before the failover.
+func (p Partition) passed(g Offsets, to int64) int64 {
+	n := p.Map.Records(g.Translated, to)
+	for _, unread := range g.Past.unread(g.Translated, to) {
+		n += p.Map.PriorRecords(unread.From, unread.To)
+	}
+	return n
 }
 
 // AtLatest returns the outcome of a group that has read the source up to an offset, has none on the target, and starts at the latest there.

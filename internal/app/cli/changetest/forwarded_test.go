@@ -66,3 +66,20 @@ func TestForwardedTail_IsCountedAfterTheNextFailback(t *testing.T) {
 			fmt.Sprintf("%s,0,%d", orders, end+1))
 	}, orders)
 }
+
+func TestForwardedTail_AnOffsetPastItSkipsIt(t *testing.T) {
+	simulate(t, func(w *world) {
+		end := withForwardedTail(w)
+		w.src.commit(orders, end+2)
+		w.await(w.resumesAt(end))
+		w.dst.commit(orders, end+3)
+		w.awaitPasses()
+		w.await(func() error {
+			p, err := w.plan()
+			if len(p.Groups) != 1 || p.Groups[0].Skips.Records != 3 {
+				return errors.Join(err, fmt.Errorf("want three skips, t0 to t2: %+v", p.Groups))
+			}
+			return nil
+		})
+	}, orders)
+}

@@ -289,7 +289,7 @@ func (s *simulation) consume(p *program) {
 			s.oracle.Acknowledged(time.Now(), s.produce(p, oracle.Write{Input: id}))
 		}
 		s.oracle.Got(p.name, id, p.writes != "")
-		p.late = p.at != p.app.home
+		p.late = p.at != p.app.home || slices.ContainsFunc(s.unfinished, oracle.Run.HasStopped)
 		if s.originOf(p.app, p.at) == oracle.OnStandby {
 			p.onStandby = append(p.onStandby, id)
 		}
