@@ -94,8 +94,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		a.raiseTo(run.Plan.RPO)
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
-		a.Risks = run.Plan.RPO // a planned run read the end offsets after the producers had stopped
-		a.lost = nil
+		a.takePlannedCounts(run.Plan.RPO, counted)
 		lackingWave := false // the run did not wait for the topics of earlier waves
 		for _, r := range a.Risks {
 			lackingWave = lackingWave || p.waves[r.Topic].lacking
@@ -112,6 +111,19 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	a.sumRecords(run.Plan.RPO)
 	return a, ctx.Err()
+}
+
+// takePlannedCounts uses the counts of a planned run, which read the end offsets after the producers had stopped. If the source was
+// counted since, they only replace the counts that it can no longer give. An open transaction may still add records.
+func (a *Aftermath) takePlannedCounts(ofRun []model.TopicRisk, counted bool) {
+	fresh, unknown := risksByTopic(a.Risks), a.unknown()
+	a.lost = nil
+	a.Risks = xslices.Map(ofRun, func(planned model.TopicRisk) model.TopicRisk {
+		if r, ok := fresh[planned.Topic]; ok && counted && (!slices.Contains(unknown, r.Topic) || a.uncertain[r.Topic] == openTransaction) {
+			return r
+		}
+		return planned
+	})
 }
 
 // StoreLoss stores a known loss that has changed, so that it stays known if the source fails again.
