@@ -127,7 +127,7 @@ func (r *resumption) restoreCommitted(rows []Row) {
 			row.State, row.Detail = StatePending, e.pending.Error()
 		}
 		if m := r.lanes[row.Key].Map; m != nil && e.waits != "" && e.detail == "" && row.Translated >= 0 {
-			row.Again += m.Records(row.Translated, m.Translate(row.Source).Offset)
+			row.Again += m.Copies(row.Translated, m.Translate(row.Source).Offset)
 		}
 	}
 }

@@ -345,6 +345,7 @@ func (pp *partitionPlan) rereadCount() int64 {
 		_, onTarget = pp.lane.Map.Start()
 		onTarget = max(onTarget, pp.lane.DstStart)
 	}
-	o := outcome.Partition{Map: pp.lane.Map}.Of(outcome.Offsets{Source: pp.row.Source, Translated: translated, Target: onTarget})
+	g := outcome.Offsets{Source: pp.row.Source, Translated: translated, Target: onTarget, Past: outcome.Past{Read: pp.past.Read}}
+	o := outcome.Partition{Map: pp.lane.Map}.Of(g)
 	return o.Behind - o.Ahead
 }

@@ -102,7 +102,7 @@ func unreadRecords(st offsetsync.LaneState, from int64) int64 {
 		return 0
 	}
 	_, end := st.Map.End()
-	return st.Map.Records(st.Map.Translate(from).Offset, end)
+	return st.Map.Records(st.Map.SpanFrom(from).Dst, end) + st.Map.PriorRecords(st.Map.Translate(from).Offset, end)
 }
 
 // recordConsumers adds to a run the groups with unread records on the source. It returns a text that names all groups with

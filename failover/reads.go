@@ -88,7 +88,7 @@ func (p *Picture) readOf(group string, part reads.Partition, l *Lane) uncommitte
 		r.targetOffset, r.records = r.Best, r.Skips().Records
 		_, first := m.Start()
 		start = min(max(start, first), r.Best)
-		empty = l.Err == nil && !m.HasUnmapped() && m.Records(start, logs.At(part.Offset, -1).Translated) == 0
+		empty = l.Err == nil && !m.HasUnmapped() && m.Copies(start, logs.At(part.Offset, -1).Translated) == 0
 	}
 	// The group may have read those records long ago, and would read all of them again.
 	replays := r.records > 0 && p.At.Sub(g.Since) > neverCommitsAfter

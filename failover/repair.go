@@ -203,10 +203,10 @@ func (s *Standby) hasMembers() string {
 
 func repairEffect(o *groupOffset, l *Lane, to int64) string {
 	if to > o.target {
-		return "past " + phrase.GroupedCount(l.State.Map.Records(o.target, to), "record") + " that it has read"
+		return "past " + phrase.GroupedCount(l.State.Map.Copies(o.target, to), "record") + " that it has read"
 	}
 	effect := "before " + phrase.Records(o.Avoidable()) + " that it would skip"
-	if again := l.State.Map.Records(to, o.target) - o.Ahead - o.Jumped - o.Tested; again > 0 {
+	if again := l.State.Map.Copies(to, o.target) - o.Ahead - o.Jumped - o.Tested; again > 0 {
 		effect += "; it reads " + phrase.GroupedCount(again, "record") + " again"
 	}
 	if _, end := l.State.Map.End(); replicator.Ended(l.State) && o.target > end {

@@ -64,7 +64,7 @@ func markHeld(r *checkpoint.Row, h heldOffset, m *offsetsync.Map) {
 	if m == nil || r.Source < 0 || r.Translated < 0 || r.State != checkpoint.StateSynced && r.State != checkpoint.StatePending {
 		return
 	}
-	if again := m.Records(r.Translated, m.Translate(h.committed).Offset); again > 0 {
+	if again := m.Copies(r.Translated, m.Translate(h.committed).Offset); again > 0 {
 		r.Resume = &checkpoint.Resume{Offset: r.Source, Waits: h.waits}
 		r.Source = h.committed
 		r.Detail = fmt.Sprintf("it resumes %s before its committed offset in %s, since its output may not be copied: it waits for %s",

@@ -66,6 +66,11 @@ func (m *Map) PriorRecords(dstFrom, dstTo int64) (n int64) {
 	return n
 }
 
+// Copies counts the records at the target offsets [dstFrom, dstTo) that both clusters have, including those of Priors.
+func (m *Map) Copies(dstFrom, dstTo int64) int64 {
+	return m.Records(dstFrom, dstTo) + m.PriorRecords(dstFrom, dstTo)
+}
+
 // findByDst returns the Prior that has the record at target offset dst, or nil, and that record's source offset.
 func (p *Prior) findByDst(dst int64) (part *Prior, src int64) {
 	for ; p != nil; p = p.Earlier {

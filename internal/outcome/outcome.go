@@ -68,14 +68,14 @@ func (p Partition) Of(g Offsets) Outcome {
 	case g.Target < 0:
 		out.Unset = p.passed(g, end)
 	case g.Target > g.Translated && g.ByMember && g.Past.Visit.Tested > g.Translated:
-		out.Tested = p.copies(g.Translated, min(g.Past.Visit.Tested, g.Target))
+		out.Tested = m.Copies(g.Translated, min(g.Past.Visit.Tested, g.Target))
 	case g.Target > g.Translated && g.ByMember:
-		out.ReadAhead = p.copies(g.Translated, g.Target)
+		out.ReadAhead = m.Copies(g.Translated, g.Target)
 		out.Best = g.Target
 	case g.Target > g.Translated:
 		out.Ahead = p.passed(g, g.Target)
 	case g.Target < g.Translated:
-		out.Behind = p.copies(g.Target, g.Translated)
+		out.Behind = m.Copies(g.Target, g.Translated)
 	}
 	if m.Reorders(g.Source) && g.Target >= 0 {
 		out.Reordered = m.Records(max(g.Translated, g.Target), m.SpanFrom(g.Source).Dst)
@@ -94,11 +94,6 @@ func (p Partition) Of(g Offsets) Outcome {
 		}
 	}
 	return out
-}
-
-// copies counts the records at the target offsets [from, to) that both clusters have, including a forwarded tail.
-func (p Partition) copies(from, to int64) int64 {
-	return p.Map.Records(from, to) + p.Map.PriorRecords(from, to)
 }
 
 // passed counts the copies that a group skips if it resumes at a target offset. It may have read a forwarded tail before the failover.
@@ -132,14 +127,25 @@ func (p Partition) addLate(out *Outcome, g Offsets) {
 
 // addJump accounts for the copies at the target offsets [from, to), which the group has not read.
 func (p Partition) addJump(out *Outcome, g Offsets, from, to int64) {
+	// A forwarded tail puts records that the group has read among them.
+	unreadIn := func(m *offsetsync.Map, from, to int64) int64 {
+		if m == nil {
+			return 0
+		}
+		return m.Records(max(from, m.SpanFrom(g.Past.Jump.From).Dst), to)
+	}
+	copies := func(from, to int64) int64 { return unreadIn(p.Map, from, to) + p.Map.PriorRecords(from, to) }
+	jumped := func(from, to int64) int64 { return copies(from, to) + unreadIn(p.Map.Late(), from, to) }
 	for _, unread := range g.Past.unread(from, to) {
-		if p.Map.Records(unread.From, unread.To) == 0 {
+		if jumped(unread.From, unread.To) == 0 {
 			continue
 		}
 		out.Best = min(out.Best, unread.From)
 		if g.Target >= 0 {
-			out.Jumped += p.Map.Records(unread.From, min(unread.To, g.Target))
-			out.Behind -= p.Map.Records(max(unread.From, g.Target), unread.To)
+			resumes := max(unread.From, g.Target)
+			out.Jumped += jumped(unread.From, min(unread.To, g.Target))
+			out.Behind -= copies(resumes, unread.To)
+			out.Reordered -= unreadIn(p.Map.Late(), resumes, unread.To)
 		}
 	}
 }

@@ -13,12 +13,15 @@ import (
 //	offset  end+0  end+1  end+2  end+3  end+4
 //	a       t0     t1     t2     n0     n1
 //	b       n0     n1     t0     t1     t2
-func withForwardedTail(w *world) (end int64) {
+func withForwardedTail(w *world, beforeFailback ...func(end int64)) (end int64) {
 	w.synced()
 	w.failOver()
 	end = kafkatest.End(w.t, w.dst.Target, orders, 0)
 	kafkatest.Produce(w.t, w.src.Target, orders, 0, kafkatest.Records(3, 7))
 	kafkatest.Produce(w.t, w.dst.Target, orders, 0, kafkatest.Records(2, 8))
+	for _, step := range beforeFailback {
+		step(end)
+	}
 	w.failBackWith("forward")
 	w.await(func() error {
 		if got := kafkatest.Read(w.t, w.dst.Target, orders, 0, true); int64(len(got)) < end+5 {
@@ -80,6 +83,52 @@ func TestForwardedTail_AnOffsetPastItSkipsIt(t *testing.T) {
 				return errors.Join(err, fmt.Errorf("want three skips, t0 to t2: %+v", p.Groups))
 			}
 			return nil
+		})
+	}, orders)
+}
+
+func TestForwardedTail_AJumpOverItSkipsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		failbacks int
+		read      int64
+	}{"unread": {1, 0}, "after the records before it": {1, 2}, "after the next failback": {2, 0}, "partly read after the next failback": {2, 2}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				end := withForwardedTail(w)
+				for range c.failbacks - 1 {
+					w.failOver()
+					w.failBackWith("keep")
+				}
+				w.src.commit(orders, end+c.read)
+				w.await(w.resumesAt(end))
+				w.awaitPasses()
+				w.src.deleteGroup(orders)
+				w.await(w.hasCause("suspect_source", true))
+				w.src.commit(orders, kafkatest.End(w.t, w.src.Target, orders, 0))
+				w.await(w.outcomeIs(5-c.read, 0))
+				w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes")
+				w.await(w.outcomeIs(0, c.read))
+			}, orders)
+		})
+	}
+}
+
+func TestForwardedTail_AGroupThatHasReadItIsNotAhead(t *testing.T) {
+	simulate(t, func(w *world) {
+		end := withForwardedTail(w, func(end int64) { w.src.commit(orders, end+3) })
+		w.src.commit(orders, end+2)
+		w.awaitPasses()
+		w.dst.commit(orders, end+4)
+		w.await(func() error {
+			g, err := w.node.Client.Group(w.t.Context(), w.link, groupOf(orders))
+			if err != nil {
+				return err
+			}
+			p := g.Positions[0]
+			if g.State != "moved_on_target" || p.RecordsAgain == nil || p.Outcome == nil {
+				return fmt.Errorf("the group is %s: %+v", g.State, p)
+			}
+			return same(-*p.RecordsAgain, p.Outcome.Skips.Records)
 		})
 	}, orders)
 }
