@@ -32,6 +32,11 @@ func (o *Oracle) Discarded(topics []string) {
 			r.Origin = OnStandby
 		}
 	}
+	for _, consumer := range o.consumers { // a discard leaves the source's offsets alone, so a group starts there as after any restart
+		for lane, started := range consumer.started {
+			consumer.started[lane] = started && !slices.Contains(topics, lane.Topic)
+		}
+	}
 }
 
 // locate notes where the latest moment has each record. It returns those that each cluster has lost since the one before.
