@@ -122,7 +122,8 @@ func (s StoredOffsets) Names(topic string) bool {
 type Aftermath struct {
 	Run        Run
 	Lost       []Range
-	SplitBrain string `json:"split_brain"`
+	SplitBrain string  `json:"split_brain"`
+	Later      []Group `json:"later_commits"`
 	Loss       *struct {
 		Records *int64
 		AtLeast int64 `json:"offsets_at_least"`

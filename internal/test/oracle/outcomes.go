@@ -223,6 +223,11 @@ func (o *Oracle) checkConsumers(f Failover) {
 			said.anySkip, said.anyRepeat = true, true
 		}
 		said.skips, said.again = max(said.skips, ran.Skips.Records), max(said.again, ran.Again)
+		for _, later := range f.After.Later { // it may have run on the source while the run was interrupted
+			if later.Group == name {
+				said.again += later.Again
+			}
+		}
 		said.readAhead = said.readAhead || f.After.Run.stepSays("keep their committed offsets", name) // a test may have read since the plan
 		c.warned = said.anySkip || f.After.Run.stepSays("no offset could be committed", name)
 		c.deleted[o.now.Source.Other()] = false
