@@ -40,6 +40,7 @@ type Tracker struct {
 	Assigned map[string]kafka.Assigned
 
 	described map[string]description
+	selection [][]string // the patterns of topics and groups under which they were described
 	targetDue time.Time
 }
 
@@ -70,6 +71,7 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 			next[name] = g
 		}
 	}
+	t.noteSelection(link)
 	due := t.due(listed, now, func(group string) bool { return filter.Excludes(group) == "" })
 	t.describe(ctx, src, next, due, wanted)
 	describeShares(ctx, src, next, due, selects)
@@ -81,6 +83,15 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 		}
 	}
 	return next
+}
+
+// noteSelection makes all groups due if the link's patterns have changed.
+func (t *Tracker) noteSelection(link config.Link) {
+	selection := [][]string{link.Topics.Include, link.Topics.Exclude, link.Groups.Include, link.Groups.Exclude}
+	if !slices.EqualFunc(selection, t.selection, slices.Equal) {
+		t.selection = selection
+		clear(t.described)
+	}
 }
 
 // due returns the synced groups that are to be described now.

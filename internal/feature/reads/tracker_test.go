@@ -120,6 +120,19 @@ func TestTracker_DescribesOnAChangeOfStateOrWhenDue(t *testing.T) {
 	}
 }
 
+func TestTracker_DescribesWhenTheSelectionChanges(t *testing.T) {
+	t.Parallel()
+	noTopic, noGroup := link, link
+	noTopic.Topics.Exclude, noGroup.Groups.Exclude = []string{"orders"}, []string{"app"}
+	for _, before := range []config.Link{noTopic, noGroup} {
+		s := newScene(t)
+		if s.groups = s.ReadSource(t.Context(), s, before, nil, s.listed, s.now); len(s.groups) > 0 {
+			t.Fatalf("reads of what is excluded: %+v", s.groups)
+		}
+		s.after(time.Second, map[int32]int64{1: 4})
+	}
+}
+
 func TestTracker_DropsAGroupAnHourAfterItVanished(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)
