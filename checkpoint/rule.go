@@ -345,7 +345,6 @@ func (pp *partitionPlan) rereadCount() int64 {
 		_, onTarget = pp.lane.Map.Start()
 		onTarget = max(onTarget, pp.lane.DstStart)
 	}
-	g := outcome.Offsets{Source: pp.row.Source, Translated: translated, Target: onTarget, Past: outcome.Past{Read: pp.past.Read}}
-	o := outcome.Partition{Map: pp.lane.Map}.Of(g)
+	o := outcome.Partition{Map: pp.lane.Map}.Of(outcome.Offsets{Source: pp.row.Source, Translated: translated, Target: onTarget, Past: pp.past})
 	return o.Behind - o.Ahead
 }

@@ -73,7 +73,7 @@ func (m *misreads) add(offsets []groupOffset) {
 	}
 	m.onTarget.skips(name, outcome.Sum(onTarget))
 	m.onSource.skips(name, outcome.Sum(onSource))
-	m.jumped.skips(name, model.Tally{Records: jumped, Count: model.CountExact})
+	m.jumped.skips(name, outcome.AtMost(jumped))
 	m.tested.skips(name, outcome.AtMost(tested))
 	m.needless.repeats(name, needless)
 	m.rewound.repeats(name, rewound)

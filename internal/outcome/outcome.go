@@ -41,7 +41,7 @@ type Outcome struct {
 	Ahead int64
 	// Unset counts the copies that it skips if it starts at the latest offset, because it has no offset on the target.
 	Unset int64
-	// Jumped counts the copies that it has jumped over on the source, and skips on the target too.
+	// Jumped counts the copies that it has jumped over on the source, and skips on the target too. It may have read the last of them.
 	Jumped int64
 	// Tested counts the copies that members have read on the target, after which the group has stayed on the source. It skips them
 	// unless those members were the application.
@@ -98,7 +98,11 @@ func (p Partition) Of(g Offsets) Outcome {
 
 // passed counts the copies that a group skips if it resumes at a target offset. It may have read a forwarded tail before the failover.
 func (p Partition) passed(g Offsets, to int64) int64 {
-	n := p.Map.Records(g.Translated, to)
+	first := g.Translated
+	if p.Map.Reorders(g.Source) && first == p.Map.Translate(g.Source).Offset { // records that it has read follow the tail
+		first = p.Map.SpanFrom(g.Source).Dst
+	}
+	n := p.Map.Records(first, to)
 	for _, unread := range g.Past.unread(g.Translated, to) {
 		n += p.Map.PriorRecords(unread.From, unread.To)
 	}
@@ -203,7 +207,7 @@ func precedesCopies(d model.Difference) bool {
 
 // Avoidable counts the skipped records that the target has below the group's offset.
 func (o Outcome) Avoidable() model.Tally {
-	return Sum(o.OnTarget).Plus(model.Tally{Records: o.Ahead + o.Jumped}).Plus(AtMost(o.Tested))
+	return Sum(o.OnTarget).Plus(model.Tally{Records: o.Ahead}).Plus(AtMost(o.Jumped + o.Tested))
 }
 
 // AtMost is the tally of records that may not be skipped after all.

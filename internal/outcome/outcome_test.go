@@ -58,7 +58,7 @@ func TestOf(t *testing.T) {
 		"a member started past them": {12, 45, func(_ *Partition, g *Offsets) { g.ByMember, g.Past = true, g.Past.WithRead(42, 45) },
 			"29 exact, 0, 10"},
 		"retention has deleted them": {15, 45, func(p *Partition, _ *Offsets) { p.TargetStart = 39 }, "0 exact, 0, 45"},
-		"a jump":                     {15, 45, jumped, "8 exact, 0, 4"},
+		"a jump":                     {15, 45, jumped, "8 at_most, 0, 4"},
 		"rewound before a jump":      {15, 4, jumped, "0 exact, 3, 4"},
 		"a kept tail":                {15, 45, is(model.SideTarget, model.DiffersByTail, true), "29 exact, 0, 10"},
 		"a mismatch that has copies too": {15, 45, func(p *Partition, _ *Offsets) {

@@ -15,18 +15,25 @@ type consumer struct {
 	// announced are the excused records that a repair can still give it: those since the last failback or acceptance.
 	announced map[int]bool
 	pipeline  bool
-	job       bool          // it has no group
-	untraced  bool          // it has lost commits, from which Lockstep could tell what it has read, or they look like those of a test
-	started   map[Lane]bool // the lanes in which it has started without a commit; false until Lockstep can see that
-	warned    bool          // the latest failover said that it may skip records, without a count
-	deleted   [2]bool       // the operator has deleted its offsets there, and no failover or failback has followed
-	left      [2]Offsets    // its commits on the cluster where it ran last, which Lockstep must not change
+	job       bool            // it has no group
+	untraced  bool            // it has lost commits, from which Lockstep could tell what it has read, or they look like those of a test
+	started   map[Lane]bool   // the lanes in which it has started without a commit; false until Lockstep can see that
+	warned    bool            // the latest failover said that it may skip records, without a count
+	deleted   [2]bool         // the operator has deleted its offsets there, and no failover or failback has followed
+	left      [2]Offsets      // its commits on the cluster where it ran last, which Lockstep must not change
+	commits   map[commit]bool // all that its members have made
+}
+
+type commit struct {
+	cluster Cluster
+	lane    Lane
+	next    int64
 }
 
 func (o *Oracle) consumer(name string) *consumer {
 	if o.consumers[name] == nil {
 		o.consumers[name] = &consumer{got: map[int]bool{}, tested: map[int]bool{}, visited: map[int]bool{}, excused: map[int]bool{},
-			announced: map[int]bool{}, started: map[Lane]bool{}, left: [2]Offsets{{}, {}}}
+			announced: map[int]bool{}, started: map[Lane]bool{}, left: [2]Offsets{{}, {}}, commits: map[commit]bool{}}
 	}
 	return o.consumers[name]
 }
@@ -50,6 +57,9 @@ func (o *Oracle) Committed(name string, c Cluster, offsets Offsets) {
 	if len(offsets) > 0 {
 		clear(consumer.left[c.Other()])
 		maps.Copy(consumer.left[c], offsets)
+	}
+	for lane, next := range offsets {
+		consumer.commits[commit{c, lane, next}] = true
 	}
 }
 
@@ -121,7 +131,10 @@ func (o *Oracle) checkCommits() {
 	for name, consumer := range o.consumers {
 		for c, left := range consumer.left {
 			for lane, want := range left {
-				if got, ok := o.now.Offsets[c][name][lane]; !ok || got != want {
+				switch got, ok := o.now.Offsets[c][name][lane]; {
+				case got > want && o.looksSynced(consumer, commit{Cluster(c), lane, want}):
+					delete(left, lane)
+				case !ok || got != want:
 					o.Report(Violation{NothingIsHarmed, "a member's commit is overwritten", fmt.Sprintf("%s in %s on %s: %d, and it was %d", name, lane, Cluster(c), got, want)})
 				}
 			}
@@ -216,4 +229,13 @@ func (o *Oracle) consumersOf(topics []string) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// looksSynced reports whether a member's commit on the standby is the translation of one that its group made on the source. Lockstep
+// may have been about to commit that offset, and then takes it for its own.
+func (o *Oracle) looksSynced(c *consumer, made commit) bool {
+	source := o.now.Source
+	return made.cluster != source && slices.ContainsFunc(o.records, func(r *record) bool {
+		return r.lane == made.lane && r.offset[made.cluster] == made.next-1 && c.commits[commit{source, r.lane, r.offset[source] + 1}]
+	})
 }

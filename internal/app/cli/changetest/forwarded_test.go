@@ -58,16 +58,21 @@ func TestForwardedTail_IsCountedAfterTheNextFailback(t *testing.T) {
 		w.failOver()
 		w.failBackWith("keep")
 		w.src.commit(orders, end+2)
-		w.await(w.resumesAt(end), func() error {
-			p, err := w.plan()
-			if len(p.Groups) != 1 || p.Groups[0].Again != 2 || p.Groups[0].Skips.Records != 0 {
-				return errors.Join(err, fmt.Errorf("want two repeats, t0 and t1: %+v", p.Groups))
-			}
-			return nil
-		})
+		w.await(w.resumesAt(end), w.planCounts(0, 2)) // t0 and t1
 		w.says(w.must("translate", w.link, "--reverse", "--topic", orders, "--partition", "0", "--offset", fmt.Sprint(end+3), "-o", "csv"),
 			fmt.Sprintf("%s,0,%d", orders, end+1))
 	}, orders)
+}
+
+// planCounts returns a check of what the plan says that the group of orders skips and repeats.
+func (w *world) planCounts(skips, repeats int64) func() error {
+	return func() error {
+		p, err := w.plan()
+		if len(p.Groups) != 1 || p.Groups[0].Skips.Records != skips || p.Groups[0].Again != repeats {
+			return errors.Join(err, fmt.Errorf("want %d skips and %d repeats: %+v", skips, repeats, p.Groups))
+		}
+		return nil
+	}
 }
 
 func TestForwardedTail_AnOffsetPastItSkipsIt(t *testing.T) {
@@ -77,13 +82,26 @@ func TestForwardedTail_AnOffsetPastItSkipsIt(t *testing.T) {
 		w.await(w.resumesAt(end))
 		w.dst.commit(orders, end+3)
 		w.awaitPasses()
-		w.await(func() error {
-			p, err := w.plan()
-			if len(p.Groups) != 1 || p.Groups[0].Skips.Records != 3 {
-				return errors.Join(err, fmt.Errorf("want three skips, t0 to t2: %+v", p.Groups))
-			}
-			return nil
-		})
+		w.await(w.planCounts(3, 2))
+		w.dst.commit(orders, kafkatest.End(w.t, w.dst.Target, orders, 0)) // it has read n0 and n1
+		w.awaitPasses()
+		w.await(w.planCounts(3, 0))
+		w.says(w.must("groups", "repair", groupOf(orders), "--link", w.link, "--dry-run"), "before 3 records that it would skip; it reads 2 records again")
+	}, orders)
+}
+
+func TestForwardedTail_AJumpedRecordIsNoRepeat(t *testing.T) {
+	simulate(t, func(w *world) {
+		end := withForwardedTail(w)
+		w.src.commit(orders, end+2)
+		w.await(w.resumesAt(end))
+		w.dst.commit(orders, end+1)
+		w.awaitPasses()
+		w.src.deleteGroup(orders)
+		w.await(w.hasCause("suspect_source", true))
+		w.src.commit(orders, kafkatest.End(w.t, w.src.Target, orders, 0))
+		w.await(w.hasCause("suspect_source", false), w.planCounts(1, 2))
+		w.says(w.must("groups", "show", groupOf(orders), "--link", w.link), "would skip up to 1", "would read again 2")
 	}, orders)
 }
 

@@ -95,7 +95,7 @@ func TestReads_ASkipIsKeptWithTheRunAndCanBeRepairedAfterIt(t *testing.T) {
 				w.wantNext("early")
 				w.says(w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes"), "nothing to do")
 				for _, status := range []string{w.must("failover", "status", w.link), w.server().Want(0, "failover", "status", w.link).Text()} {
-					w.says(status, "synced 1 0", "nothing is left to repair")
+					w.says(status, "synced 1 0", "a repair would not move it now")
 					w.omits(status, "groups repair")
 				}
 			}, orders)
@@ -259,7 +259,7 @@ func TestReads_AJumpAfterALostOffsetIsNamedUntilItEnds(t *testing.T) {
 				w.await(w.hasCause("suspect_source", true))
 				kafkatest.Produce(w.t, w.src.Target, orders, 0, []*kgo.Record{kgo.StringRecord("a"), kgo.StringRecord("b")})
 				w.src.commit(orders, 5)
-				jumped := w.warnsOfReads("warning group_misses jumped: reads-t.orders skips 3 records")
+				jumped := w.warnsOfReads("warning group_misses jumped: reads-t.orders skips up to 3 records")
 				w.await(jumped, w.hasCause("group_misses", true))
 				w.restart()
 				w.src.use(orders)
@@ -282,7 +282,7 @@ func TestReads_ARepairedJumpStays(t *testing.T) {
 		w.src.deleteGroup(orders)
 		w.await(w.hasCause("suspect_source", true))
 		first := w.src.use(orders)[0]
-		w.await(w.copied, w.warnsOfReads("warning group_misses jumped: reads-t.orders skips 2 records"))
+		w.await(w.copied, w.warnsOfReads("warning group_misses jumped: reads-t.orders skips up to 2 records"))
 		w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes")
 		w.await(w.warnsOfReads())
 		w.src.use(orders)

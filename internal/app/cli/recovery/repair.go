@@ -43,7 +43,7 @@ until groups accept. It needs neither the source nor a running service, and work
 				order := model.Order{Kind: model.OrderRepair, Groups: groups, By: standby.Operator(), Reason: c.Reason}
 				r := &groupsOrder{keeper: keeper, link: command.Link(cmd), order: order, warnings: a.Stderr, changed: "has to be moved too, since the prompt was opened"}
 				return a.CarryOut(cmd, &c, ui.Change{Plan: r.plan, Recheck: r.recheck, Do: r.do, Next: a.Line("status"), OfGroups: true,
-					WhyNothing: "no other offset on the target would spare a group a skip or a repeat"})
+					WhyNothing: "no other offset on the target would spare a group a skip or a repeat. After a failover, a higher offset there counts as the application's"})
 			})
 		},
 	}
@@ -64,7 +64,7 @@ func sinceRepairs(ctx context.Context, keeper api.FailoverKeeper, p model.Failov
 	return xslices.Map(p.Groups, func(g model.GroupOutcome) model.GroupOutcome {
 		due := func(s model.OrderStep) bool { return strings.HasPrefix(s.Subject+" ", p.Link+":"+g.Group+" ") }
 		if err == nil && g.Remedy != "" && !slices.ContainsFunc(steps, due) {
-			g.Remedy, g.Detail = "", "as the failover left it; nothing is left to repair now"
+			g.Remedy, g.Detail = "", "as the failover left it; a repair would not move it now"
 		}
 		return g
 	})
