@@ -225,6 +225,24 @@ func TestJudge_PausedTopic(t *testing.T) {
 	}
 }
 
+func TestJudge_APlannedFailoverWouldWaitForANewTopicOfAPausedLink(t *testing.T) {
+	t.Parallel()
+	for _, hasMirror := range []bool{false, true} {
+		p := healthy(t)
+		p.Inventory.Topics["pay"], p.Pauses = SourceTopic{Partitions: 1, Grown: t0.Add(-time.Second)}, []model.Pause{{}}
+		if hasMirror {
+			p.Lanes = append(p.Lanes, lane("pay", 0, func(l *Lane) { l.Found = false }))
+		}
+		for _, planned := range []bool{false, true} {
+			found := Judge(p, model.FailoverOptions{Planned: planned})
+			ofTopic := func(f model.Finding) bool { return f.Level == model.LevelUnsafe && strings.Contains(f.Detail, "pay") }
+			if slices.ContainsFunc(found, ofTopic) != planned {
+				t.Errorf("mirror %v, planned %v: %+v", hasMirror, planned, found)
+			}
+		}
+	}
+}
+
 func TestJudge_ForceKeepsTheOptionsOfThePlan(t *testing.T) {
 	t.Parallel()
 	p := healthy(t)

@@ -67,7 +67,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		unsafe(finding.Padding, "being padded up to the source's start offset: no record is copied yet", v.paddingAdvice(l))
 	case !l.Found && (l.Extra || !behind && l.Readable >= 0 && !v.Link.PreservesOffsets() || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
 		// The lane never opened, but has nothing to copy or pad, or is not selected.
-	case !l.Found && recent:
+	case !l.Found && recent && !v.waitsForResume(l.Topic):
 		v.Add(finding.Draft{Kind: finding.TopicNew.Of("lane"), Text: "created on the source seconds ago and not copied yet"}, l.subject())
 	case !l.Found:
 		unsafe(finding.NeverCopied, "never copied", v.copyAdvice())

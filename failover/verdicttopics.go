@@ -38,7 +38,7 @@ func (v *verdict) checkTopics() {
 		case !v.selects(name) && t.Problem == "":
 			v.addExcludedTopic(name, have > 0)
 		case have < max(t.Partitions, 1):
-			v.addAbsentTopic(name, t, have, recent(name))
+			v.addAbsentTopic(name, t, have, recent(name) && !v.waitsForResume(name))
 		case have > t.Partitions && t.Partitions > 0:
 			v.Add(finding.Draft{Kind: finding.MorePartitions,
 				Text: "with more partitions on the target than on the source: after a failover, producers send keys to other partitions"},
@@ -101,6 +101,12 @@ func (v *verdict) copyAdvice() model.Advice {
 		return model.CmdStatus.With().In("", " shows what the link waits for")
 	}
 	return model.CmdRun.With().In("", " copies it")
+}
+
+// waitsForResume reports whether the run would wait for the copy of a topic that is paused.
+func (v *verdict) waitsForResume(topic string) bool {
+	_, paused := v.PauseOf(topic)
+	return paused && v.options.Planned
 }
 
 // recent returns a function that reports whether a topic, or some of its partitions, had only just appeared when the source was
