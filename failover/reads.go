@@ -2,14 +2,12 @@ package failover
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"lockstep/checkpoint"
 	"lockstep/config"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/members"
@@ -18,12 +16,8 @@ import (
 	"lockstep/internal/outcome"
 )
 
-const (
-	// commitStartsTimeout bounds the commits for partitions without a committed offset.
-	commitStartsTimeout = 15 * time.Second
-	// neverCommitsAfter is how long a group may read without any commit before it is taken for one that keeps no offsets in Kafka.
-	neverCommitsAfter = time.Hour
-)
+// neverCommitsAfter is how long a group may read without any commit before it is taken for one that keeps no offsets in Kafka.
+const neverCommitsAfter = time.Hour
 
 // uncommittedRead is a copied partition that a group reads, and in which it has no committed offset on either cluster.
 type uncommittedRead struct {
@@ -56,7 +50,7 @@ func (p *Picture) readsWithout(rows []checkpoint.Row) (out []uncommittedRead) {
 	}
 	committed := make(map[string]map[checkpoint.Key]bool)
 	for i := range rows {
-		if r := &rows[i]; len(p.reads[r.Group].Partitions) > 0 && (r.Source >= 0 || r.Target >= 0 || r.Write) {
+		if r := &rows[i]; len(p.reads[r.Group].Partitions) > 0 && hasOffset(r) {
 			xslices.PutIn(committed, r.Group, r.Key, true)
 		}
 	}
@@ -111,36 +105,6 @@ func (r uncommittedRead) row(link config.Link) checkpoint.Row {
 		row.Base.DstGroup = row.DstGroup
 	}
 	return row
-}
-
-// commitLogStarts commits the mirror's log start for each group that has read a partition since it was empty, without a
-// commit. rows are the offsets that the run has committed. It adds the outcome to res; a failure is only a warning.
-func (j *job) commitLogStarts(ctx context.Context, run *model.FailoverRun, rows []checkpoint.Row, res Result) Result {
-	due := xslices.Filter(j.observed.readsWithout(rows), func(r uncommittedRead) bool { return r.automatic && !r.lane.Moved })
-	if len(due) == 0 {
-		return res
-	}
-	committing, done := waiting.Optional(ctx, commitStartsTimeout)
-	defer done()
-	applied := xslices.Map(due, func(r uncommittedRead) checkpoint.Row { return r.row(j.Link) })
-	if j.Bases.Save(committing, applied) == nil {
-		applied = checkpoint.Apply(committing, j.Dst, applied)
-	}
-	var failed []uncommittedRead
-	for i, r := range applied {
-		if r.State != checkpoint.StateSynced && r.State != checkpoint.StateExistsOnTarget {
-			failed = append(failed, due[i])
-		}
-	}
-	if n := xslices.Count(applied, func(r checkpoint.Row) bool { return r.State == checkpoint.StateSynced }); n > 0 {
-		res.Detail, res.Skipped = phrase.Clauses(res.Detail, "the log start for "+phrase.Count(n, "partition")+" without a commit"), false
-	}
-	if len(failed) > 0 && ctx.Err() == nil {
-		names := xslices.Map(failed, func(r uncommittedRead) string { return r.subject().Label() })
-		res.Detail, res.Skipped = phrase.Clauses(res.Detail, run.Warn(fmt.Sprintf("no offset could be committed for %s, so auto.offset.reset decides where to start; %s",
-			phrase.List(names), model.CmdRepairGroups.With(checkpoint.GroupArgument(failed[0].group), j.Link.Name).In("", " sets it")))), false
-	}
-	return res
 }
 
 // observeReads returns the partitions that groups read without a committed offset: the stored ones, brought up to date as far

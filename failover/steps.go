@@ -131,6 +131,9 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 	if err := j.storeUncommitted(ctx, j.observed.Groups); err != nil { // the inventory drops these offsets once the link is stopped
 		return Result{}, err
 	}
+	if err := j.freezeStarts(ctx); err != nil {
+		return Result{}, err
+	}
 	var all []Frozen
 	for _, l := range j.observed.Lanes {
 		if l.Moved && l.Seen.Reason.HidesLag() {
