@@ -18,7 +18,7 @@ var errStale = errors.New("not read in the last pass")
 
 // watchReads stores the partitions that groups read without a committed offset, and the groups' members, until ctx ends.
 func (k *inventoryKeeper) watchReads(ctx context.Context) {
-	var tracker reads.Tracker
+	tracker := reads.Tracker{Bases: k.Bases.All}
 	for k.cfg.Allows().Failover && pause.For(ctx, time.Second) {
 		k.storeReads(ctx, &tracker)
 	}

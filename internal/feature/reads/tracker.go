@@ -38,6 +38,8 @@ type Source interface {
 type Tracker struct {
 	// Assigned has the groups that the last ReadSource has described.
 	Assigned map[string]kafka.Assigned
+	// Bases, if set, keeps a partition listed after the group's first commit until the sync has stored that offset.
+	Bases func() map[string]map[checkpoint.Key]checkpoint.Base
 
 	described map[string]description
 	selection [][]string // the patterns of topics and groups under which they were described
@@ -59,9 +61,10 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 	}
 	now = now.UTC().Truncate(time.Second)
 	selects := xslices.Cached(func(topic string) bool { ok, _ := link.Selects(topic); return ok })
+	unsynced := t.unsynced(stored)
 	wanted := func(group string, k checkpoint.Key) bool {
 		_, committed := listed.Groups[group].Offsets[k]
-		return !committed && selects(k.Topic)
+		return (!committed || unsynced[group][k]) && selects(k.Topic)
 	}
 	next := make(map[string]Group, len(stored))
 	for name, g := range stored {
@@ -83,6 +86,22 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 		}
 	}
 	return next
+}
+
+// unsynced returns the stored partitions that have no base, as far as that is known.
+func (t *Tracker) unsynced(stored map[string]Group) map[string]map[checkpoint.Key]bool {
+	if t.Bases == nil || len(stored) == 0 {
+		return nil
+	}
+	bases, out := t.Bases(), make(map[string]map[checkpoint.Key]bool)
+	for name, g := range stored {
+		for _, p := range g.Partitions {
+			if _, synced := bases[name][p.Key()]; !synced {
+				xslices.PutIn(out, name, p.Key(), true)
+			}
+		}
+	}
+	return out
 }
 
 // noteSelection makes all groups due if the link's patterns have changed.

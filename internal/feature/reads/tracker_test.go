@@ -95,6 +95,19 @@ func TestTracker_KeepsTheFirstEndUntilACommit(t *testing.T) {
 	s.after(time.Second, nil)
 }
 
+func TestTracker_KeepsAPartitionUntilItsFirstCommitIsStored(t *testing.T) {
+	t.Parallel()
+	s, bases := newScene(t), map[checkpoint.Key]checkpoint.Base{}
+	s.Bases = func() map[string]map[checkpoint.Key]checkpoint.Base {
+		return map[string]map[checkpoint.Key]checkpoint.Base{"app": bases}
+	}
+	s.after(0, map[int32]int64{1: 4})
+	s.list("Stable", busy, quiet)
+	s.after(describeEvery, map[int32]int64{1: 4})
+	bases[checkpoint.Key{Topic: quiet.Topic, Partition: quiet.Partition}] = checkpoint.Base{}
+	s.after(time.Second, nil)
+}
+
 func TestTracker_FollowsARecreatedOrDeletedTopic(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)
