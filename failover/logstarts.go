@@ -95,4 +95,3 @@ func (j *job) commitLogStarts(ctx context.Context, run *model.FailoverRun, rows 
 	}
 	return res
 }
-
