@@ -139,7 +139,8 @@ func TestTracker_DescribesWhenTheSelectionChanges(t *testing.T) {
 	noTopic.Topics.Exclude, noGroup.Groups.Exclude = []string{"orders"}, []string{"app"}
 	for _, before := range []config.Link{noTopic, noGroup} {
 		s := newScene(t)
-		if s.groups = s.ReadSource(t.Context(), s, before, nil, s.listed, s.now); len(s.groups) > 0 {
+		s.groups = s.ReadSource(t.Context(), s, before, nil, s.listed, s.now)
+		if len(s.groups) > 0 {
 			t.Fatalf("reads of what is excluded: %+v", s.groups)
 		}
 		s.after(time.Second, map[int32]int64{1: 4})
