@@ -39,7 +39,7 @@ func plants() []plant {
 		{"a repair stops after the first skipped record", oracle.ConsumersResume, "failover/repair.go",
 			"func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64, past outcome.Past) repair {", "if to < o.target { to++; o.Best++ }"},
 		{"a quiet partition gets no offset", oracle.ConsumersResume, "failover/logstarts.go",
-			"return r.automatic && !r.lane.Moved })", "due = nil"},
+			"due := j.dueStarts(run, rows)", "due = nil"},
 		{"a discard exports nothing", oracle.NothingIsHarmed, "internal/feature/discard/steps.go",
 			"func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {", "return failover.Result{}, nil"},
 		{"the plan counts half the lag", oracle.ReportsAreTrue, "failover/risks.go",
