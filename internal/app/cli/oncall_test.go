@@ -304,6 +304,26 @@ func TestOnCall_TargetDown(t *testing.T) {
 	})
 }
 
+// The lanes have nothing to write, so they may not notice the outage.
+func TestOnCall_VerdictChangesWithTheTargetsOutage(t *testing.T) {
+	t.Parallel()
+	for name, fail := range map[string]func(*kafkatest.Relay){"killed": (*kafkatest.Relay).Refuse, "silent": (*kafkatest.Relay).Silence} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
+				relay := kafkatest.NewRelay(t, dst)
+				i := newIncident(t, src, relay)
+				fail(relay)
+				defer relay.Restore()
+				saysOnce(t, awaitService(t, i.Node, "status", "the target, b, does not respond"), "dr: safe to fail over: no")
+				relay.Restore()
+				i.awaitHealthy("dr")
+			})
+		})
+	}
+}
+
 func TestOnCall_SourceDown(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()

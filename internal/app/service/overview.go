@@ -128,7 +128,7 @@ func (r *running) stateText(a api.Link) string {
 		open := xslices.Count(all, func(m verify.Mismatch) bool { return m.Ack == nil })
 		text += fmt.Sprintf("%p", l.selection.Load())
 		text += fmt.Sprintln(l.ready.Load(), l.placement.Leads(), len(l.stateWatch.findings()), len(all), open)
-		text += l.inputsText(time.Now())
+		text += r.inputsText(time.Now())
 	}
 	return text
 }

@@ -40,7 +40,7 @@ func (r *running) judge(s replicator.LinkStatus) judgement {
 		return judgement{safety: api.Safety{Answer: "unknown", Because: []string{why}}}
 	}
 	known := failover.Known{Lanes: s.Lanes, Topics: l.syncer.Topics(), Groups: l.groups.Last(), Outcomes: l.keeper.Report().Outcomes, Lacks: l.startCheck.lacks.Load(),
-		Source: l.inventoryKeeper.sourceErr.Load(), TargetStarts: l.inventoryKeeper.targetStarts.Load(), Target: l.targetWatch.check.Load().health}
+		Source: l.inventoryKeeper.sourceErr.Load(), TargetStarts: l.inventoryKeeper.targetStarts.Load(), Target: r.targetHealth()}
 	target := l.Standby(*l.selection.Load())
 	target.Registry, target.Problems = l.schemaSync.registry, append(target.Problems, l.oldInputs(time.Now())...)
 	for _, f := range l.stateWatch.findings() {
@@ -58,6 +58,15 @@ func (r *running) judge(s replicator.LinkStatus) judgement {
 		out.SourceDown = &api.SourceDown{LastSeen: asOf.UTC(), Records: records}
 	}
 	return judgement{out, found, groups, picture.Link.Groups.Sync}
+}
+
+// targetHealth returns the latest check of the target, with the probe's outage. A check waits longer for a response than the probe.
+func (r *running) targetHealth() failover.TargetHealth {
+	health := r.link.targetWatch.check.Load().health
+	if outage := r.target.outage.Load(); outage != nil && health.Err == nil {
+		health.Err = outage.Err
+	}
+	return health
 }
 
 // missingInput says what the verdict still waits for after this node started to lead, "" for nothing.
@@ -95,8 +104,8 @@ func (l *link) oldInputs(now time.Time) (out []model.Finding) {
 }
 
 // inputsText changes whenever the inputs of missingInput and oldInputs could change the verdict.
-func (l *link) inputsText(now time.Time) string {
-	health := l.targetWatch.check.Load().health
+func (r *running) inputsText(now time.Time) string {
+	l, health := r.link, r.targetHealth()
 	return fmt.Sprintln(l.inventoryKeeper.sourceErr.Load() == nil, health.Err == nil, health.Faults, health.NoController, l.missingInput(), len(l.oldInputs(now)),
 		l.groups.Last().Steady == nil)
 }
