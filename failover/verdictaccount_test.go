@@ -227,17 +227,20 @@ func TestJudge_PausedTopic(t *testing.T) {
 
 func TestJudge_APlannedFailoverWouldWaitForANewTopicOfAPausedLink(t *testing.T) {
 	t.Parallel()
-	for _, hasMirror := range []bool{false, true} {
+	expired := func(l *Lane) { l.Found, l.Seen.StartKnown, l.Seen.Start = false, true, l.Readable }
+	for name, lanes := range map[string][]Lane{
+		"no mirror":         nil,
+		"an empty mirror":   {lane("pay", 0, func(l *Lane) { l.Found = false })},
+		"no record is left": {lane("pay", 0, expired)},
+	} {
 		p := healthy(t)
 		p.Inventory.Topics["pay"], p.Pauses = SourceTopic{Partitions: 1, Grown: t0.Add(-time.Second)}, []model.Pause{{}}
-		if hasMirror {
-			p.Lanes = append(p.Lanes, lane("pay", 0, func(l *Lane) { l.Found = false }))
-		}
+		p.Lanes = append(p.Lanes, lanes...)
 		for _, planned := range []bool{false, true} {
 			found := Judge(p, model.FailoverOptions{Planned: planned})
 			ofTopic := func(f model.Finding) bool { return f.Level == model.LevelUnsafe && strings.Contains(f.Detail, "pay") }
 			if slices.ContainsFunc(found, ofTopic) != planned {
-				t.Errorf("mirror %v, planned %v: %+v", hasMirror, planned, found)
+				t.Errorf("%s, planned %v: %+v", name, planned, found)
 			}
 		}
 	}

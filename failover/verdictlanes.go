@@ -65,8 +65,10 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		return l.Found && !reason.HidesLag()
 	case v.offsets.padding[l.Lane] && v.selects(l.Topic):
 		unsafe(finding.Padding, "being padded up to the source's start offset: no record is copied yet", v.paddingAdvice(l))
-	case !l.Found && (l.Extra || !behind && l.Readable >= 0 && !v.Link.PreservesOffsets() || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
-		// The lane never opened, but has nothing to copy or pad, or is not selected.
+	case !l.Found && (l.Extra || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
+		// The lane never opened, but its partition never had a record, or is not selected.
+	case !l.Found && !behind && l.Readable > 0 && !v.Link.PreservesOffsets() && !v.waitsForResume(l.Topic):
+		// Its partition has no record left, and there is nothing to pad.
 	case !l.Found && recent && !v.waitsForResume(l.Topic):
 		v.Add(finding.Draft{Kind: finding.TopicNew.Of("lane"), Text: "created on the source seconds ago and not copied yet"}, l.subject())
 	case !l.Found:

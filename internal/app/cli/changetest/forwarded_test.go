@@ -64,6 +64,17 @@ func TestForwardedTail_IsCountedAfterTheNextFailback(t *testing.T) {
 	}, orders)
 }
 
+// The group's offset on the target stays before the tail, so there is nothing to commit.
+func TestForwardedTail_RepeatsGrowAsTheGroupReadsOn(t *testing.T) {
+	simulate(t, func(w *world) {
+		end := withForwardedTail(w)
+		for _, read := range []int64{1, 2} {
+			w.src.commit(orders, end+read)
+			w.await(w.resumesAt(end), w.planCounts(0, read))
+		}
+	}, orders)
+}
+
 // planCounts returns a check of what the plan says that the group of orders skips and repeats.
 func (w *world) planCounts(skips, repeats int64) func() error {
 	return func() error {
