@@ -11,7 +11,6 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/internal/outcome"
 	"lockstep/replicator"
@@ -25,7 +24,7 @@ const foreseeWithin = 5 * time.Second
 func (s *Standby) WarnOfSkips(ctx context.Context, offsets map[string]map[checkpoint.Key]int64) (warnings []string) {
 	ctx, done := waiting.Optional(ctx, foreseeWithin)
 	defer done()
-	if len(offsets) == 0 || s.State().Check(linkstate.RepairGroups) != nil {
+	if len(offsets) == 0 || s.State().Rests() {
 		return nil
 	}
 	p, err := s.observeStoredGroups(ctx)
