@@ -39,6 +39,15 @@ func (o *Oracle) Discarded(topics []string) {
 	}
 }
 
+// DiscardAborted notes that some topics stay failed over after all. What was written to the source since the discard began is a tail.
+func (o *Oracle) DiscardAborted(topics []string, began time.Time) {
+	for _, r := range o.records {
+		if r.Cluster == o.now.Source && r.Origin == Ordinary && r.written.After(began) && slices.Contains(topics, r.lane.Topic) {
+			r.Origin = InTail
+		}
+	}
+}
+
 // locate notes where the latest moment has each record. It returns those that each cluster has lost since the one before.
 func (o *Oracle) locate() (vanished [2][]*record) {
 	for c, logs := range o.now.Logs {

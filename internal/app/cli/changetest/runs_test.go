@@ -113,6 +113,10 @@ func (s *simulation) learnRuns(link string, note *runNote) {
 		if r.State != "done" && r.State != "aborted" {
 			s.unfinished = append(s.unfinished, r)
 		}
+		if known := s.runs[r.ID]; r.State == "aborted" && r.Plan.Kind == "discard" && !known.judged {
+			known.judged = true
+			s.oracle.DiscardAborted(topicsOf(s.runs[r.Plan.Options.Discards].apps), known.began)
+		}
 		if !s.runs[r.ID].past && r.State != "aborted" {
 			current = append(current, r)
 		}
