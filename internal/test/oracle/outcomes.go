@@ -286,10 +286,12 @@ func (o *Oracle) Carried(name string, skips int64) {
 }
 
 // Adopted notes that a command has said that groups resume after the records that a mirror's partition has at the latest moment.
-func (o *Oracle) Adopted(lane string) {
+// uncompared says that it had to take them for copies, since the source has no record left to compare them with.
+func (o *Oracle) Adopted(lane string, uncompared bool) {
 	held := o.acknowledged(func(r *record) bool { return r.lane.String() == lane && alone(r.present, o.now.Source.Other()) })
 	for _, r := range held {
 		r.adopted = true
+		r.expired = r.expired || uncompared
 	}
 }
 

@@ -102,7 +102,7 @@ func (s *simulation) readExports() {
 var (
 	runLine     = regexp.MustCompile(`^(failover|failback) (run|resume|abort|discard) (\w+)`)
 	printedLine = regexp.MustCompile(`lockstep (fail(?:over|back) (?:run|resume|carry) \w+(?: --planned| --tail \w+)?|switchover (?:\w+ )?--to \w+|groups repair [\w -]+? --link \w+)`)
-	adoptedLine = regexp.MustCompile(`(?m)^\w+:(\S+) .*groups resume after them`)
+	adoptedLine = regexp.MustCompile(`(?m)^\w+:(\S+) .*(groups resume after them|the source has deleted all records that the target holds)`)
 	doneLine    = regexp.MustCompile(`(?m)^\w+:(\S+) .*  done\b`)
 	skipWarning = regexp.MustCompile(`group (\S+) would skip (?:up to )?(\d+) record`)
 	readingLine = regexp.MustCompile(`^(run|status|validate|lag|runbook|gaps|\w+ (plan|show|list|diff|status))\b`)
@@ -133,7 +133,7 @@ func (s *simulation) command(line string) (code int) {
 	output, code := s.runLogged(line)
 	for _, adopted := range adoptedLine.FindAllStringSubmatch(output, -1) {
 		s.observe()
-		s.oracle.Adopted(adopted[1])
+		s.oracle.Adopted(adopted[1], strings.Contains(adopted[2], "deleted"))
 	}
 	return code
 }
