@@ -58,7 +58,7 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 		return nil, nil, err
 	}
 	rows = checkpoint.Apply(ctx, j.Dst, rows)
-	return rows, unread, j.storeUncommitted(ctx, rows)
+	return rows, unread, j.storeUncommitted(ctx, uncommittedOf(rows))
 }
 
 // noteSourceOffset stores the source offset of a group that keeps an earlier commit on the target, or that of a test. A repair then
@@ -111,8 +111,8 @@ func (j *job) readsAfter(ctx context.Context, rows []checkpoint.Row) []outcome.G
 
 // storeUncommitted stores the offsets that are still to be committed. If there are none, an older list stays. That is
 // harmless, because ResumeOffset.replaces rejects an entry that its base has overtaken.
-func (j *job) storeUncommitted(ctx context.Context, rows []checkpoint.Row) error {
-	if left := uncommittedOf(rows); len(left) > 0 {
+func (j *job) storeUncommitted(ctx context.Context, left []uncommitted) error {
+	if len(left) > 0 {
 		return KeepAll(ctx, j.hold, keptUncommitted, left)
 	}
 	return nil

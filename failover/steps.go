@@ -128,7 +128,7 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 	if err := j.unfenceExcluded(ctx, run); err != nil {
 		return Result{}, err
 	}
-	if err := j.storeUncommitted(ctx, j.observed.Groups); err != nil { // the inventory drops these offsets once the link is stopped
+	if err := j.storeUncommitted(ctx, j.uncommittedAtFreeze()); err != nil { // the inventory drops these offsets once the link is stopped
 		return Result{}, err
 	}
 	if err := j.freezeStarts(ctx); err != nil {

@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/xslices"
 )
 
 // A base is not updated while the target accepts no commit for its group. The newer source offset is stored in the inventory while
@@ -77,6 +78,16 @@ func (inv Inventory) uncommitted() (out []uncommitted) {
 		}
 	}
 	return out
+}
+
+// uncommittedAtFreeze returns the offsets that a run has to keep before it stops the link. An unplanned run has only the inventory's,
+// and the row of one that it can commit has a base that is not stored yet, so that row does not keep it.
+func (j *job) uncommittedAtFreeze() []uncommitted {
+	planned := uncommittedOf(j.observed.Groups)
+	if j.opts.Planned {
+		return planned
+	}
+	return append(planned, xslices.Filter(j.Inventory.Stored().uncommitted(), func(u uncommitted) bool { return j.observed.scope.Has(u.Topic) })...)
 }
 
 // uncommitted returns the offsets that the unfinished runs have to commit, the newest run's last.
