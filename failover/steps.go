@@ -116,6 +116,7 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 	if len(j.Journal.Kept(run.ID, keptFrozen)) > 0 && j.hasStopped(*run) {
 		return Result{Detail: "already recorded when the run started"}, nil
 	}
+	bases := j.Bases.All()
 	if run.Step(StepDrain) != nil || run.Step(StepBefore) != nil { // those steps can take minutes, in which topics may be created
 		p, err := j.look(ctx, j.opts, j.observed.scope)
 		if err != nil {
@@ -128,7 +129,7 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 	if err := j.unfenceExcluded(ctx, run); err != nil {
 		return Result{}, err
 	}
-	if err := j.storeUncommitted(ctx, j.uncommittedAtFreeze()); err != nil { // the inventory drops these offsets once the link is stopped
+	if err := j.storeUncommitted(ctx, j.uncommittedAtFreeze(bases)); err != nil { // the inventory drops these offsets once the link is stopped
 		return Result{}, err
 	}
 	if err := j.freezeStarts(ctx); err != nil {

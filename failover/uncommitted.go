@@ -43,6 +43,8 @@ type uncommitted struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	ResumeOffset
+	// Fallback says that the offset counts only if the source cannot be read.
+	Fallback bool `json:"fallback,omitempty"`
 }
 
 func (u uncommitted) key() checkpoint.Key {
@@ -50,13 +52,12 @@ func (u uncommitted) key() checkpoint.Key {
 }
 
 // uncommittedOf returns the offsets of the rows that are still to be committed.
-func uncommittedOf(rows []checkpoint.Row) (out []uncommitted) {
-	for _, r := range rows {
-		if outstanding(r) {
-			out = append(out, uncommitted{r.Group, r.Topic, r.Partition, resumeOffsetOf(r)})
-		}
-	}
-	return out
+func uncommittedOf(rows []checkpoint.Row) []uncommitted {
+	return xslices.Map(xslices.Filter(rows, outstanding), uncommittedIn)
+}
+
+func uncommittedIn(r checkpoint.Row) uncommitted {
+	return uncommitted{Group: r.Group, Topic: r.Topic, Partition: r.Partition, ResumeOffset: resumeOffsetOf(r)}
 }
 
 // outstanding reports whether a row's offset is still to be committed. One that another client committed on the target stays.
@@ -74,20 +75,30 @@ func outstanding(r checkpoint.Row) bool {
 func (inv Inventory) uncommitted() (out []uncommitted) {
 	for name, g := range inv.Groups {
 		for _, o := range g.Unsynced {
-			out = append(out, uncommitted{name, o.Topic, o.Partition, o.Resume})
+			out = append(out, uncommitted{Group: name, Topic: o.Topic, Partition: o.Partition, ResumeOffset: o.Resume, Fallback: true})
 		}
 	}
 	return out
 }
 
-// uncommittedAtFreeze returns the offsets that a run has to keep before it stops the link. An unplanned run has only the inventory's,
-// and the row of one that it can commit has a base that is not stored yet, so that row does not keep it.
-func (j *job) uncommittedAtFreeze() []uncommitted {
-	planned := uncommittedOf(j.observed.Groups)
-	if j.opts.Planned {
-		return planned
+// uncommittedAtFreeze returns the offsets that a run has to keep before it stops the link, the newest last. stored are the bases from
+// before the run has observed its groups.
+func (j *job) uncommittedAtFreeze(stored map[string]map[checkpoint.Key]checkpoint.Base) []uncommitted {
+	out := xslices.Filter(j.Inventory.Stored().uncommitted(), func(u uncommitted) bool { return j.observed.scope.Has(u.Topic) })
+	filter, err := j.Link.Groups.Filter()
+	for _, r := range xslices.Filter(j.observed.Groups, outstanding) {
+		u := uncommittedIn(r)
+		if r.Write && r.Save { // the row has the base that its commit would store
+			// Only a planned run has read the source, and its plan takes for granted that a pipeline's output will be copied.
+			if !j.opts.Planned || err != nil || filter.Pipeline(r.Group) || j.observed.Inventory.Groups[r.Group].Streams {
+				continue
+			}
+			u.Synced = syncedOffset(stored[r.Group][r.Key])
+			u.Fallback = true
+		}
+		out = append(out, u)
 	}
-	return append(planned, xslices.Filter(j.Inventory.Stored().uncommitted(), func(u uncommitted) bool { return j.observed.scope.Has(u.Topic) })...)
+	return out
 }
 
 // uncommitted returns the offsets that the unfinished runs have to commit, the newest run's last.
@@ -136,6 +147,9 @@ func withOffsets(bases map[string]map[checkpoint.Key]checkpoint.Base, offsets []
 // restoreOffsets puts back the offsets that were deleted or reset on the source after their topics were failed over.
 func restoreOffsets(source checkpoint.Picture, offsets []uncommitted) {
 	for _, u := range offsets {
+		if u.Fallback {
+			continue
+		}
 		g := source.Groups[u.Group]
 		if g.Offsets == nil {
 			g = checkpoint.Group{Name: u.Group, Type: checkpoint.TypeClassic, Offsets: make(map[checkpoint.Key]checkpoint.Committed)}

@@ -109,6 +109,34 @@ func TestResumePlanned_AfterItsStopNeedsNoSource(t *testing.T) {
 	})
 }
 
+// A paused link syncs no offset, so only the run can keep those that it has read from the source.
+func TestResumePlanned_WithoutItsSourceCommitsTheOffsetsOfItsPlan(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string]string{"link": "", "wave": "--topics " + orders} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.synced()
+				w.src.use(orders)
+				w.src.commit(orders, 1)
+				w.await(w.copied, w.resumesAt(1))
+				w.must("links", "pause", "dr", "--yes")
+				w.src.commit(orders, 2)
+				w.src.commitFor("newcomer", orders, 0, 1)
+				if run := w.interruptPlanned("settle: reads", flags); run.State != model.RunInterrupted || !run.Started("seal") {
+					w.t.Fatalf("the run was not interrupted after its stop: %+v", run)
+				}
+				<-time.After(10 * time.Second) // of simulated time: the node stores its inventory again
+				w.src.Target.(*kafkatest.Fake).Close()
+				w.must("failover", "resume", "dr", "--yes")
+				offsets, err := w.dst.admin.FetchOffsets(w.t.Context(), "newcomer")
+				if first, _ := offsets.Lookup(orders, 0); err != nil || first.At != 1 || w.dst.committed(orders) != 2 {
+					w.t.Errorf("the groups resume at %+v and %d, want 1 and 2 (%v)", offsets, w.dst.committed(orders), err)
+				}
+			}, orders)
+		})
+	}
+}
+
 func TestResumePlanned_WithoutItsSourceEndsAtTheCut(t *testing.T) {
 	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
 		w.interruptAfterDrain()
