@@ -119,14 +119,23 @@ func (p Partition) AtLatest(source int64) Outcome {
 // addLate accounts for a forwarded tail after the next failback, which the map's spans lack.
 func (p Partition) addLate(out *Outcome, g Offsets) {
 	late := p.Map.Late()
-	if late == nil || g.Target < 0 {
+	if late == nil {
 		return
 	}
 	unread := late.SpanFrom(g.Source).Dst
-	out.Reordered += late.Records(max(g.Target, p.TargetStart), unread)
-	if !g.ByMember {
-		out.Ahead += late.Records(max(unread, g.Translated), g.Target)
+	passed := func(to int64) int64 { return late.Records(max(unread, g.Translated), to) }
+	switch {
+	case g.Target < 0:
+		out.Unset += passed(math.MaxInt64)
+		return
+	case !g.ByMember:
+		out.Ahead += passed(g.Target)
+	case g.Past.Visit.Tested > g.Translated:
+		out.Tested += passed(min(g.Past.Visit.Tested, g.Target))
+	default:
+		out.ReadAhead += passed(g.Target)
 	}
+	out.Reordered += late.Records(max(g.Target, p.TargetStart), unread)
 }
 
 // addJump accounts for the copies at the target offsets [from, to), which the group has not read.
