@@ -77,10 +77,11 @@ func (o *Oracle) Replaced(name string, c Cluster) {
 	consumer.untraced = true
 }
 
-// Deleted notes that the operator has deleted a group on a cluster.
+// Deleted notes that the operator has deleted a group on a cluster that it has left. A repair no longer knows that group.
 func (o *Oracle) Deleted(name string, c Cluster) {
 	o.Replaced(name, c)
 	o.consumer(name).deleted[c] = true
+	clear(o.consumer(name).announced)
 }
 
 // Returned notes that a group which had moved early runs on the source again.
