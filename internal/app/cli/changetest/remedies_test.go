@@ -113,8 +113,9 @@ func (s *simulation) recover() {
 }
 
 func (s *simulation) followRemedies() {
-	tried, refused, since := map[string]int{}, map[string]bool{}, s.oracle.LastID()
+	tried, since := map[string]int{}, s.oracle.LastID()
 	s.awaitNone(func() []oracle.Violation {
+		refused := map[string]bool{} // the node may have caught up since the last round
 		for s.followRemedy(tried, refused) {
 			since = s.oracle.LastID()
 		}
@@ -128,7 +129,7 @@ func (s *simulation) followRemedies() {
 }
 
 // followRemedy runs one command that Lockstep advises, and reports whether there was one. A command is used twice at most in each
-// direction. One that has failed is tried again only after another has worked.
+// direction. One that has failed is tried again only after another has worked, or after a wait.
 func (s *simulation) followRemedy(tried map[string]int, refused map[string]bool) bool {
 	if slices.ContainsFunc(s.unfinished, func(r oracle.Run) bool { return r.Plan.Kind == "discard" }) {
 		s.stopOnTarget() // as the discard says, which may be past its last chance of an abort
