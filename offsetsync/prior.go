@@ -66,9 +66,13 @@ func (m *Map) PriorRecords(dstFrom, dstTo int64) (n int64) {
 	return n
 }
 
-// Copies counts the records at the target offsets [dstFrom, dstTo) that both clusters have, including those of Priors.
+// Copies counts the records at the target offsets [dstFrom, dstTo) that both clusters have, including those of Priors and late ones.
 func (m *Map) Copies(dstFrom, dstTo int64) int64 {
-	return m.Records(dstFrom, dstTo) + m.PriorRecords(dstFrom, dstTo)
+	n := m.Records(dstFrom, dstTo) + m.PriorRecords(dstFrom, dstTo)
+	if m.late != nil {
+		n += m.late.Records(dstFrom, dstTo)
+	}
+	return n
 }
 
 // findByDst returns the Prior that has the record at target offset dst, or nil, and that record's source offset.

@@ -68,14 +68,14 @@ func (p Partition) Of(g Offsets) Outcome {
 	case g.Target < 0:
 		out.Unset = p.passed(g, end)
 	case g.Target > g.Translated && g.ByMember && g.Past.Visit.Tested > g.Translated:
-		out.Tested = m.Copies(g.Translated, min(g.Past.Visit.Tested, g.Target))
+		out.Tested = p.copiesExceptLate(g.Translated, min(g.Past.Visit.Tested, g.Target))
 	case g.Target > g.Translated && g.ByMember:
-		out.ReadAhead = m.Copies(g.Translated, g.Target)
+		out.ReadAhead = p.copiesExceptLate(g.Translated, g.Target)
 		out.Best = g.Target
 	case g.Target > g.Translated:
 		out.Ahead = p.passed(g, g.Target)
 	case g.Target < g.Translated:
-		out.Behind = m.Copies(g.Target, g.Translated)
+		out.Behind = p.copiesExceptLate(g.Target, g.Translated)
 	}
 	if m.Reorders(g.Source) && g.Target >= 0 {
 		out.Reordered = m.Records(max(g.Translated, g.Target), m.SpanFrom(g.Source).Dst)
@@ -94,6 +94,11 @@ func (p Partition) Of(g Offsets) Outcome {
 		}
 	}
 	return out
+}
+
+// copiesExceptLate counts the copies at the target offsets [from, to), other than those that addLate counts.
+func (p Partition) copiesExceptLate(from, to int64) int64 {
+	return p.Map.Records(from, to) + p.Map.PriorRecords(from, to)
 }
 
 // passed counts the copies that a group skips if it resumes at a target offset. It may have read a forwarded tail before the failover.

@@ -101,6 +101,22 @@ func TestForwardedTail_AnOffsetPastItSkipsIt(t *testing.T) {
 	}, orders)
 }
 
+func TestForwardedTail_ARepairCountsItAfterTheNextFailback(t *testing.T) {
+	simulate(t, func(w *world) {
+		end := withForwardedTail(w)
+		w.failOver()
+		w.failBackWith("keep")
+		w.src.commit(orders, end+2) // it has read t0 and t1
+		w.await(w.resumesAt(end))
+		w.dst.commit(orders, kafkatest.End(w.t, w.dst.Target, orders, 0))
+		w.awaitPasses()
+		w.await(w.planCounts(3, 0))
+		w.says(w.must("groups", "repair", groupOf(orders), "--link", w.link, "--dry-run"), "before 3 records that it would skip; it reads 2 records again")
+		w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes")
+		w.await(w.resumesAt(end), w.planCounts(0, 2))
+	}, orders)
+}
+
 func TestForwardedTail_AJumpedRecordIsNoRepeat(t *testing.T) {
 	simulate(t, func(w *world) {
 		end := withForwardedTail(w)
