@@ -62,15 +62,18 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 	now = now.UTC().Truncate(time.Second)
 	selects := xslices.Cached(func(topic string) bool { ok, _ := link.Selects(topic); return ok })
 	unsynced := t.unsynced(stored)
-	wanted := func(group string, k checkpoint.Key) bool {
+	uncommitted := func(group string, k checkpoint.Key) bool {
 		_, committed := listed.Groups[group].Offsets[k]
-		return (!committed || unsynced[group][k]) && selects(k.Topic)
+		return !committed || unsynced[group][k]
 	}
+	wanted := func(group string, k checkpoint.Key) bool { return uncommitted(group, k) && selects(k.Topic) }
+	// What is excluded stays listed, in case it is selected again: a group without members no longer shows its partitions. A share group does.
 	next := make(map[string]Group, len(stored))
 	for name, g := range stored {
-		g.Partitions = xslices.Filter(g.Partitions, func(p Partition) bool { return wanted(name, p.Key()) })
-		seen, exists := listed.Groups[name]
-		if filter.Excludes(name) == "" && (!exists || g.Share == (seen.Type == checkpoint.TypeShare)) {
+		g.Partitions = xslices.Filter(g.Partitions, func(p Partition) bool {
+			return uncommitted(name, p.Key()) && (!g.Share || selects(p.Topic) && filter.Excludes(name) == "")
+		})
+		if seen, exists := listed.Groups[name]; !exists || g.Share == (seen.Type == checkpoint.TypeShare) {
 			next[name] = g
 		}
 	}
@@ -189,11 +192,14 @@ func describeShares(ctx context.Context, src Source, next map[string]Group, due 
 
 func (p Partition) part() kafka.Part { return kafka.Part{Topic: p.Topic, Partition: p.Partition} }
 
-// withEnds returns the entries of parts. A known one keeps its offset, unless the log has been truncated or recreated below it.
+// withEnds adds or checks the entries of parts. A known one keeps its offset, unless the log has been truncated or recreated below it.
 func withEnds(known []Partition, parts map[kafka.Part]bool, ends map[kafka.Part]kafka.Offset) (out []Partition) {
 	entries := make(map[kafka.Part]Partition, len(known))
 	for _, p := range known {
 		entries[p.part()] = p
+		if !parts[p.part()] {
+			out = append(out, p)
+		}
 	}
 	for part := range parts {
 		p, had := entries[part]

@@ -147,6 +147,20 @@ func TestTracker_DescribesWhenTheSelectionChanges(t *testing.T) {
 	}
 }
 
+func TestTracker_KeepsAStoppedGroupsPartitionsThroughAnExclusion(t *testing.T) {
+	t.Parallel()
+	noTopic, noGroup := link, link
+	noTopic.Topics.Exclude = []string{"orders"}
+	noGroup.Groups.Exclude = []string{"app"}
+	for _, meanwhile := range []config.Link{noTopic, noGroup} {
+		s := newScene(t)
+		s.after(0, map[int32]int64{1: 4})
+		s.list("Empty", busy)
+		s.groups = s.ReadSource(t.Context(), s, meanwhile, s.groups, s.listed, s.now)
+		s.after(time.Second, map[int32]int64{1: 4})
+	}
+}
+
 func TestTracker_DropsAGroupAnHourAfterItVanished(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)
