@@ -71,6 +71,7 @@ func (pp *partitionPlan) finishRow() {
 		r.Write = false
 		if r.State == StatePending {
 			r.State = StateSyncOff
+			r.Base.Source = pp.base.Source // the stored one, with which a failover compares
 		}
 	}
 	r.Save = false

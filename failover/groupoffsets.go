@@ -24,6 +24,7 @@ type groupOffset struct {
 	readAhead bool // its members have read copies on the target that it has not read on the source
 	blocked   bool // a commit is due, but the target's group has members or another type
 	committer checkpoint.Committer
+	rewoundTo *int64 // the source offset of a rewind that became suspect in a pause, and is not followed
 }
 
 func (o *groupOffset) subject() model.Subject {
@@ -52,8 +53,14 @@ func (v *verdict) joinOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 				all = append(all, v.unplannedOffset(name, s))
 			case all[i].state == checkpoint.StateSuspectSource:
 				continue // a suspect offset has its own finding
+			case s.State == checkpoint.StateSuspectSource && s.Offset < all[i].source && !overwritten(all[i].state):
+				all[i].rewoundTo = &s.Offset
+				continue
 			case s.State == checkpoint.StateSyncOff && all[i].target < 0 && all[i].state == checkpoint.StateSourceUnreadable:
 				all[i].state = checkpoint.StateNotYetCopied // the link is paused, and a failover commits the stored offset
+				continue
+			case s.State == checkpoint.StateSyncOff && all[i].state == checkpoint.StateSourceUnreadable && s.Offset == all[i].source:
+				all[i].target, all[i].Ahead = all[i].translated, 0 // a failover commits the stored rewind
 				continue
 			case s.State == checkpoint.StateSynced && all[i].target < 0 && all[i].state == s.State:
 				all[i].state = checkpoint.StateNotYetCopied // the consumer's own offset was deleted, and a failover commits the stored one

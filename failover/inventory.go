@@ -141,6 +141,8 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 		case r.State == checkpoint.StateUnsupportedType:
 			g.Type = seen.Type
 		case r.State == checkpoint.StateExcluded, r.Topic == "" && unreadable(r.State):
+		case pass.OnHold && rewoundOnHold(r) && r.SuspectUnstored: // a failover does not commit it, but warns
+			g.Unsynced = append(g.Unsynced, SourceOffset{r.Topic, r.Partition, r.Source, checkpoint.StateSuspectSource, ResumeOffset{Offset: -1}})
 		case r.Topic != "" && r.Source >= 0 && !describedByBase(r, pass.OnHold):
 			g.Unsynced = append(g.Unsynced, SourceOffset{r.Topic, r.Partition, r.Source, r.State, resumeOffsetOf(r)})
 		case !g.Streams:
@@ -161,8 +163,17 @@ func unreadable(s checkpoint.State) bool {
 	return s == checkpoint.StateSourceUnreadable || s == checkpoint.StateNotAuthorized
 }
 
+// rewoundOnHold reports whether a row of a pass that may not write is below its base. The group would skip records if it resumed at that.
+func rewoundOnHold(r checkpoint.Row) bool {
+	waits := r.State == checkpoint.StateSyncOff || unreadable(r.State) || r.SuspectUnstored
+	return waits && r.Source >= 0 && r.Source < syncedOffset(r.Base)
+}
+
 // describedByBase reports whether the row's stored base is enough to judge the committed offset without the source.
 func describedByBase(r checkpoint.Row, onHold bool) bool {
+	if onHold && rewoundOnHold(r) {
+		return false
+	}
 	switch r.State {
 	case checkpoint.StateFailedOver:
 		return true

@@ -39,6 +39,7 @@ func (v *verdict) checkGroups() {
 	v.outcomes = v.groupOffsets(lanes)
 	for offsets := range eachGroup(v.outcomes) {
 		v.checkGroup(offsets, lanes)
+		v.checkSuspectRewind(offsets, lanes)
 	}
 	v.checkOutcomes()
 	v.checkReads()
@@ -180,6 +181,25 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 	if uncopied > 0 {
 		v.Add(finding.Draft{Kind: finding.GroupBeforeStart, Text: "that were never copied, because the lane was started at a later offset", Remedy: v.historyRemedy(uncopiedIn)},
 			skipsOffsets(name, uncopied))
+	}
+}
+
+// checkSuspectRewind warns of a group that was rewound far during a pause. A running link reports that as a suspect offset, but stores no suspicion.
+func (v *verdict) checkSuspectRewind(offsets []groupOffset, lanes map[checkpoint.Key]*Lane) {
+	var skips int64
+	var remedy model.Advice
+	for _, o := range offsets {
+		if l := lanes[o.Key]; o.rewoundTo != nil && l != nil && l.State.Map != nil {
+			o.Best = v.partition(l).At(*o.rewoundTo, o.target).Translated
+			if n := l.State.Map.Copies(o.Best, o.target); n > 0 {
+				skips += n
+				remedy = remedy.Or(v.rewindCommand(&o, l, true))
+			}
+		}
+	}
+	if skips > 0 {
+		v.Add(finding.Draft{Kind: finding.GroupSuspect.At(model.LevelWarning).For("paused"), Remedy: remedy.Prefixed("if that was intended, "),
+			Text: "after a failover: the offset on the source moved far back during the pause, and the target keeps the earlier one"}, skipsRecords(offsets[0].group, skips))
 	}
 }
 

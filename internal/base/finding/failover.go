@@ -195,7 +195,7 @@ var (
 		Action:  "Move the group back with the printed `groups accept` or `offsets reset`. If its consumers did read that far on the target, keep them running there during the failover."})
 	GroupSuspect = Failover.add(Kind{Name: "group_suspect", Level: unsafe, Runbook: "offsets-lost",
 		Meaning: "A group's offset on the source moved far back or vanished. That may be an accident, so the target [keeps the previous offset](groups.md#suspect-offsets), and you must choose between the two.",
-		Action:  "Add `--suspect hold` to keep the previous offset, or `--suspect follow` to use the new one."})
+		Action:  "Add `--suspect hold` to keep the previous offset, or `--suspect follow` to use the new one. In a paused link it is only a warning: use the printed `offsets reset` if the rewind was intended."})
 	GroupRecordsDeleted = Failover.add(Kind{Name: "group_records_deleted", Level: unsafe,
 		Meaning: "A group has yet to read records that the source still has, but that were deleted from the mirror. On the target, the group would skip them.",
 		Action:  "Let the group catch up on the source, or copy the partition again with `lockstep lanes rebuild`."})

@@ -1,0 +1,88 @@
+package changetest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+// rewindInAPause syncs the group of orders at offset 5, pauses the link, and rewinds the group to 1 on the source.
+func rewindInAPause(w *world) {
+	w.synced()
+	w.src.use(orders)
+	w.await(w.copied, w.resumesAt(5))
+	w.must("links", "pause", "dr", "--yes")
+	w.src.commit(orders, 1)
+	<-time.After(10 * time.Second) // of simulated time: the node stores its inventory again
+}
+
+// fatesOfAPause are what may happen between a rewind and the failover.
+var fatesOfAPause = map[string]func(w *world){
+	"nothing": func(w *world) { w.await(w.safeInStatus) },
+	"the node restarts": func(w *world) {
+		w.restart()
+		<-time.After(time.Minute)
+	},
+	"the source is lost": func(w *world) {
+		w.src.Target.(*kafkatest.Fake).Close()
+		<-time.After(2 * time.Minute)
+		w.await(w.safeInStatus)
+	},
+	"the node and the source are lost": func(w *world) {
+		w.node.Stop()
+		w.src.Target.(*kafkatest.Fake).Close()
+	},
+}
+
+func TestPaused_AnUnplannedFailoverCommitsARewind(t *testing.T) {
+	t.Parallel()
+	for name, fate := range fatesOfAPause {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				rewindInAPause(w)
+				fate(w)
+				w.must("failover", "run", "dr", "--yes")
+				w.await(w.resumesAt(1))
+			}, orders)
+		})
+	}
+}
+
+func TestPaused_AnUndoneRewindIsForgotten(t *testing.T) {
+	simulate(t, func(w *world) {
+		rewindInAPause(w)
+		w.src.commit(orders, 5)
+		<-time.After(10 * time.Second)
+		w.must("failover", "run", "dr", "--yes")
+		w.await(w.resumesAt(5))
+	}, orders)
+}
+
+func TestPaused_ThePlanWarnsOfASuspectRewind(t *testing.T) {
+	t.Parallel()
+	for name, fate := range fatesOfAPause {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.links = strings.ReplaceAll(w.links, "interval: 500ms,", "interval: 500ms, max_rewind: 2,")
+				rewindInAPause(w)
+				fate(w)
+				remedy := "offsets reset --link dr --group=reads-t.orders --topic t.orders:0 --to-offset 1"
+				w.says(w.lockstep().Want(0, "failover", "run", "dr", "--yes").Text(), "skips 4 records", remedy)
+				w.await(w.resumesAt(5))
+				w.must(strings.Fields(remedy + " --yes")...)
+				w.await(w.resumesAt(1))
+			}, orders)
+		})
+	}
+}
+
+func (w *world) safeInStatus() error {
+	s, err := w.status()
+	if err == nil && s.SafeToFailOver.Answer != "yes" {
+		return fmt.Errorf("status says %+v", s.SafeToFailOver)
+	}
+	return err
+}
