@@ -51,6 +51,22 @@ func TestPaused_AnUnplannedFailoverCommitsARewind(t *testing.T) {
 	}
 }
 
+func TestPaused_ARunResumedWithoutItsSourceCommitsARewind(t *testing.T) {
+	t.Parallel()
+	for _, step := range []string{"freeze: records", "settle: reads"} {
+		t.Run(step, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				rewindInAPause(w)
+				w.interruptPlanned(step, "")
+				<-time.After(10 * time.Second)
+				w.src.Target.(*kafkatest.Fake).Close()
+				w.must("failover", "resume", "dr", "--yes")
+				w.await(w.resumesAt(1))
+			}, orders)
+		})
+	}
+}
+
 func TestPaused_AnUndoneRewindIsForgotten(t *testing.T) {
 	simulate(t, func(w *world) {
 		rewindInAPause(w)
