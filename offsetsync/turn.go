@@ -183,7 +183,8 @@ type spanWalk struct {
 	cursor model.Cursor // after the last converted span
 }
 
-// newInverseWalk returns a walk over the inverted forward spans that the lane's own map lacks, or false if there are none.
+// newInverseWalk returns a walk over the inverted forward spans that the lane's own map lacks, or false if there are none. The
+// walk is empty if it only has to end the lane's own map.
 func newInverseWalk(l Turned, st LaneState, found bool) (*spanWalk, bool) {
 	if l.Forth == nil || l.Anew {
 		return nil, false
@@ -192,13 +193,18 @@ func newInverseWalk(l Turned, st LaneState, found bool) (*spanWalk, bool) {
 	if _, same := mergeIdentity(st.Opening.Identity, l.Identity); found && same && !st.Opening.Anew && !l.Recreated {
 		known = st.Map
 	}
-	next, stop := iter.Pull(l.Forth.inverseSpans(l.Forth.firstUnknownSrc(known), l.At.Src))
-	first, ok := next()
-	if !ok {
-		stop()
-		return nil, false
+	from := l.Forth.firstUnknownSrc(known)
+	next, stop := iter.Pull(l.Forth.inverseSpans(from, l.At.Src))
+	if first, ok := next(); ok {
+		return &spanWalk{peeked: &first, next: next, stop: stop, cursor: model.Cursor{Src: first.Src, Dst: first.Dst, SrcEpoch: -1}}, true
 	}
-	return &spanWalk{peeked: &first, next: next, stop: stop, cursor: model.Cursor{Src: first.Src, Dst: first.Dst, SrcEpoch: -1}}, true
+	stop()
+	// A rebuild has emptied the source of the known records, and has copied none of them back.
+	start := l.Forth.start
+	if from == 0 && known != nil && start.Dst <= l.At.Src && known.Records(start.Src, known.end.Dst) > 0 {
+		return &spanWalk{next: next, stop: stop, cursor: model.Cursor{Src: start.Dst, Dst: start.Src, SrcEpoch: -1}}, true
+	}
+	return nil, false
 }
 
 // nextEntries converts up to n spans.

@@ -161,6 +161,33 @@ func TestTurn_AddsOnlyWhatIsNew(t *testing.T) {
 	}
 }
 
+// A rebuilt lane that has copied nothing shows that the source no longer has the records of the lane's own map. One whose records have
+// expired shows nothing.
+func TestTurn_AnEmptyMapEndsTheCopiesThatItContradicts(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		empty  *Map
+		copies int64
+	}{"rebuilt": {NewMap(0, 100), 0}, "expired": {NewMap(100, 100), 100}} {
+		t.Run(name, func(t *testing.T) {
+			p, first := (&memLog{}).process("a"), NewMap(0, 0)
+			if err := first.Append(model.Span{N: 100}); err != nil {
+				t.Fatal(err)
+			}
+			for i, lane := range []Turned{{Forth: first, At: model.Cursor{Src: 100, Dst: 100}}, {Forth: c.empty, At: model.Cursor{Src: 101, Dst: 150}}} {
+				lane.Lane, lane.Identity = theLane, theIdentity
+				if err := p.store.Turn(t.Context(), model.Term{N: uint64(i + 1), Owner: string(rune('a' + i))}, []Turned{lane}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			st, _ := p.view.Lane(theLane)
+			if got := st.Map.Records(0, 150); got != c.copies || st.Map.Translate(101).Offset != 150 || st.Fault != nil {
+				t.Errorf("%d copies, want %d; Translate(101) = %+v, fault %v", got, c.copies, st.Map.Translate(101), st.Fault)
+			}
+		})
+	}
+}
+
 // The map of a rebuilt lane does not continue that of the opposite lane.
 //
 //lockstep:race

@@ -149,7 +149,8 @@ func (o *Oracle) exaggeration(name string, f Finding, synced bool) []Violation {
 		return nil
 	case kind == "group_misses only_on_target":
 		cause = func(r *record) bool {
-			return r.Origin != Ordinary && c.seemsUnread(r) && (o.mayPass(name, r) || !synced && c.untraced) // its stored offset may be from before a rewind
+			emptied := r.Cluster == o.now.Source && !r.present[o.now.Source] // a rebuild has ended the map that shows who read it there
+			return r.Origin != Ordinary && (c.seemsUnread(r) || emptied) && (o.mayPass(name, r) || !synced && c.untraced) // its stored offset may be from before a rewind
 		}
 	case kind == "group_misses jumped":
 		cause = func(r *record) bool { return (!c.got[r.id] || c.untraced) && o.mayPass(name, r) }
