@@ -81,6 +81,10 @@ func (o *Oracle) Exited(p Plan, code int, run Run, output string) {
 	if code == 0 || p.Has("group_blocked", "not_whole", "transaction_open", "not_running", "split_brain") { // these say that the run waits or is incomplete
 		return
 	}
+	// A node may withdraw the cut between the two plans. A run keeps only the sentences of its findings.
+	if code == 5 && slices.ContainsFunc(run.Plan.Notes, func(note string) bool { return strings.Contains(note, "may leave transactions in part") }) {
+		return
+	}
 	kind := fmt.Sprintf("the plan of a %s says yes, and the run exits with %d", p.Kind, code)
 	for _, step := range run.Plan.Steps {
 		if !slices.Contains([]string{"done", "skipped", "waiting", ""}, step.State) {
