@@ -31,6 +31,7 @@ type Source interface {
 	Assignments(ctx context.Context, types map[string]string) map[string]kafka.Assigned
 	ShareStarts(ctx context.Context, groups []string) map[string]map[kafka.Part]kafka.Offset
 	ListOffsets(ctx context.Context, parts []kafka.Part, at int64, committed bool) map[kafka.Part]kafka.Offset
+	Metadata(ctx context.Context, topics ...string) (kafka.Meta, error)
 }
 
 // Tracker updates the groups of one link, and remembers which requests are not due yet. The zero value is ready to use, by one
@@ -44,6 +45,7 @@ type Tracker struct {
 	described map[string]description
 	selection [][]string // the patterns of topics and groups under which they were described
 	targetDue time.Time
+	highest   map[string]map[string]int32 // each group's highest assigned partition by topic, as last described
 }
 
 // description says when a group was last described, and in which state.
@@ -66,7 +68,6 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 		_, committed := listed.Groups[group].Offsets[k]
 		return !committed || unsynced[group][k]
 	}
-	wanted := func(group string, k checkpoint.Key) bool { return uncommitted(group, k) && selects(k.Topic) }
 	// What is excluded stays listed, in case it is selected again: a group without members no longer shows its partitions. A share group does.
 	next := make(map[string]Group, len(stored))
 	for name, g := range stored {
@@ -79,7 +80,8 @@ func (t *Tracker) ReadSource(ctx context.Context, src Source, link config.Link, 
 	}
 	t.noteSelection(link)
 	due := t.due(listed, now, func(group string) bool { return filter.Excludes(group) == "" })
-	t.describe(ctx, src, next, due, wanted)
+	maps.DeleteFunc(t.highest, func(name string, _ map[string]int32) bool { return t.described[name].at.IsZero() })
+	t.describe(ctx, src, next, due, selects, uncommitted)
 	describeShares(ctx, src, next, due, selects)
 	for name, g := range next {
 		if g = g.seenIn(listed, name, now); len(g.Partitions) == 0 || !g.Gone.IsZero() && now.Sub(g.Gone) >= keepGone {
@@ -136,13 +138,15 @@ func (t *Tracker) due(listed checkpoint.Picture, now time.Time, synced func(grou
 	return due
 }
 
-// describe adds to next the wanted partitions that the due groups are assigned, and checks those that they had.
-func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Group, due map[string]checkpoint.Group, wanted func(string, checkpoint.Key) bool) {
+// describe adds to next the selected and uncommitted partitions that the due groups are assigned, and checks those that they had.
+func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Group, due map[string]checkpoint.Group, selects func(topic string) bool,
+	uncommitted func(string, checkpoint.Key) bool) {
 	t.Assigned = src.Assignments(ctx, WithMembers(due))
+	added := t.addedBeforeStop(ctx, src, due, selects)
 	reading, all := make(map[string]map[kafka.Part]bool), make(map[kafka.Part]bool)
 	for name, g := range due {
-		for _, part := range append(xslices.Map(next[name].Partitions, Partition.part), t.Assigned[name].Parts...) {
-			if g.Supported() && wanted(name, checkpoint.Key{Topic: part.Topic, Partition: part.Partition}) {
+		for _, part := range slices.Concat(xslices.Map(next[name].Partitions, Partition.part), t.Assigned[name].Parts, added[name]) {
+			if g.Supported() && selects(part.Topic) && uncommitted(name, checkpoint.Key{Topic: part.Topic, Partition: part.Partition}) {
 				xslices.PutIn(reading, name, part, true)
 				all[part] = true
 			}
@@ -161,6 +165,47 @@ func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Grou
 			t.targetDue = time.Time{}
 		}
 	}
+}
+
+// addedBeforeStop returns, for groups that have just stopped, the partitions that were added to their topics since they were last
+// described. They may have been assigned those in a rebalance that was too short to be seen.
+func (t *Tracker) addedBeforeStop(ctx context.Context, src Source, due map[string]checkpoint.Group, selects func(topic string) bool) map[string][]kafka.Part {
+	if t.highest == nil {
+		t.highest = make(map[string]map[string]int32)
+	}
+	stopped, topics := make(map[string]map[string]int32), make(map[string]bool)
+	for name, g := range due {
+		if parts := t.Assigned[name].Parts; len(parts) > 0 {
+			t.highest[name] = highestOf(xslices.Filter(parts, func(p kafka.Part) bool { return selects(p.Topic) }))
+		} else if g.Idle() {
+			stopped[name] = t.highest[name]
+			delete(t.highest, name)
+		}
+		for topic := range stopped[name] {
+			topics[topic] = true
+		}
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+	meta, _ := src.Metadata(ctx, slices.Collect(maps.Keys(topics))...) // after an error, no topic has partitions
+	added := make(map[string][]kafka.Part)
+	for name, highest := range stopped {
+		for topic, last := range highest {
+			for p := last + 1; int(p) < len(meta.Topics[topic].Parts); p++ {
+				added[name] = append(added[name], kafka.Part{Topic: topic, Partition: p})
+			}
+		}
+	}
+	return added
+}
+
+func highestOf(parts []kafka.Part) map[string]int32 {
+	highest := make(map[string]int32)
+	for _, p := range parts {
+		highest[p.Topic] = max(highest[p.Topic], p.Partition)
+	}
+	return highest
 }
 
 // WithMembers returns the types of the groups that have assignments.

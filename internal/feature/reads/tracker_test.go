@@ -56,6 +56,11 @@ func (s *scene) ListOffsets(context.Context, []kafka.Part, int64, bool) map[kafk
 	return s.offsets
 }
 
+func (s *scene) Metadata(context.Context, ...string) (kafka.Meta, error) {
+	parts := make([]kafka.PartMeta, len(s.offsets)-1) // all but that of the other topic
+	return kafka.Meta{Topics: map[string]kafka.TopicMeta{"orders": {Parts: parts}}}, nil
+}
+
 func (s *scene) list(state string, committed ...kafka.Part) {
 	g := checkpoint.Group{Type: checkpoint.TypeClassic, State: state, Offsets: map[checkpoint.Key]checkpoint.Committed{}}
 	for _, p := range committed {
@@ -159,6 +164,17 @@ func TestTracker_KeepsAStoppedGroupsPartitionsThroughAnExclusion(t *testing.T) {
 		s.groups = s.ReadSource(t.Context(), s, meanwhile, s.groups, s.listed, s.now)
 		s.after(time.Second, map[int32]int64{1: 4})
 	}
+}
+
+func TestTracker_ListsAPartitionAddedJustBeforeAStop(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.after(0, map[int32]int64{1: 4})
+	s.offsets[kafka.Part{Topic: "orders", Partition: 2}] = kafka.Offset{}
+	s.list("Empty", busy)
+	s.after(time.Second, map[int32]int64{1: 4, 2: 0})
+	s.offsets[kafka.Part{Topic: "orders", Partition: 3}] = kafka.Offset{} // the stopped group was never assigned this one
+	s.after(describeEvery, map[int32]int64{1: 4, 2: 0})
 }
 
 func TestTracker_DropsAGroupAnHourAfterItVanished(t *testing.T) {
