@@ -149,7 +149,7 @@ func (o *Oracle) exaggeration(name string, f Finding, synced bool) []Violation {
 		return nil
 	case kind == "group_misses only_on_target":
 		cause = func(r *record) bool {
-			emptied := r.Cluster == o.now.Source && !r.present[o.now.Source] // a rebuild has ended the map that shows who read it there
+			emptied := r.Cluster == o.now.Source && !r.present[o.now.Source]                                              // a rebuild has ended the map that shows who read it there
 			return r.Origin != Ordinary && (c.seemsUnread(r) || emptied) && (o.mayPass(name, r) || !synced && c.untraced) // its stored offset may be from before a rewind
 		}
 	case kind == "group_misses jumped":
