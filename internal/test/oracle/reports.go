@@ -111,7 +111,8 @@ func (o *Oracle) checkWhole(f Failover) {
 		}
 	}
 	partial := slices.DeleteFunc(o.lacking(target, f.Topics), func(r *record) bool {
-		return !arrived[r.Transaction] || r.offset[o.now.Source] < 0 // a rebuild may have deleted a part of another producer's
+		rebuilt := r.Origin == OnStandby && !r.present[o.now.Source] // a rebuild has deleted a part of another producer's
+		return !arrived[r.Transaction] || r.offset[o.now.Source] < 0 || rebuilt
 	})
 	o.Report(byOrigin(ReportsAreTrue, "a failover is called whole, and leaves transactions without", "records", partial)...)
 }
