@@ -108,9 +108,21 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	a.Known = counted && len(a.unknown()) == 0
 	if stored, ok := s.Differences.Loss(run.ID); ok && !a.Known {
 		a.Risks, a.lost, a.Known = stored.Risks, stored.List, true
+		a.takeRanges(stored.List.Where(func(d model.Difference) bool { return d.Reason != model.DiffersByHole })) // as addLanes omits those
 	}
 	a.sumRecords(run.Plan.RPO)
 	return a, ctx.Err()
+}
+
+// takeRanges replaces the lost offsets of the lanes in a stored list, which was made while the source could be read.
+func (a *Aftermath) takeRanges(list difference.List) {
+	stored := xslices.Map(list, func(d model.Difference) model.Lost {
+		return model.Lost{Topic: d.Topic, Partition: d.Partition, From: d.From, To: &d.To}
+	})
+	laneOf := func(l model.Lost) model.Lane { return model.Lane{Topic: l.Topic, Partition: l.Partition} }
+	listed := xslices.Set(stored, laneOf)
+	a.Lost = append(xslices.Filter(a.Lost, func(l model.Lost) bool { return !listed[laneOf(l)] }), stored...)
+	slices.SortStableFunc(a.Lost, func(x, y model.Lost) int { return laneOf(x).Compare(laneOf(y)) })
 }
 
 // takePlannedCounts uses the counts of a planned run, which read the end offsets after the producers had stopped. If the source was

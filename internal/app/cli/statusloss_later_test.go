@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/simnet"
 )
@@ -195,6 +197,32 @@ func TestLoss_InAFailbackToASourceWithoutItsTopic(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLoss_KeepsItsOffsetsIfTheSourceFailsAgain(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.transact(3)(kgo.TryCommit)
+		s.sourceDown.Store(true)
+		s.run(ui.ExitOK, "failover run dr --yes --force")
+		p := s.start()
+		s.sourceDown.Store(false)
+		awaitService(s.T, p, "status", "lost 3 records")
+		p.Stop()
+		lost := func() []model.Lost {
+			var answer api.FailoverRunAnswer
+			out, errs, _ := lockstep(s.T).Run("failover", "status", "dr", "-o", "json", "-c", s.file)
+			if err := json.Unmarshal([]byte(out), &answer); err != nil || len(answer.Lost) != 1 || answer.Lost[0].To == nil {
+				s.Fatalf("no range of lost offsets (%v):\n%s%s", err, out, errs)
+			}
+			return answer.Lost
+		}
+		counted := lost()[0]
+		s.sourceDown.Store(true)
+		if stored := lost()[0]; stored.From != counted.From || *stored.To < counted.From+3 {
+			s.Errorf("the lost offsets are %d to %d, and were %d to %d", stored.From, *stored.To, counted.From, *counted.To)
+		}
+	})
 }
 
 func TestLoss_HasItsTimeSpanAndSurvivesARestart(t *testing.T) {
