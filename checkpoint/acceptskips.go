@@ -23,8 +23,9 @@ func (run *passRun) findSkips(rows []Row) bool {
 			}
 		}
 		for _, r := range group {
-			if r.Base.Past.Rewound {
-				run.skips[groupKey{r.Group, r.Key}] = model.Tally{}
+			if key, lane := (groupKey{r.Group, r.Key}), run.lanes[r.Key]; r.Base.Past.Rewound && lane.Map != nil {
+				spared := outcome.Partition{Map: lane.Map, TargetStart: lane.DstStart}.Spared(r.ResumeAt(), r.Base.Next, r.Base.Past)
+				run.skips[key] = spared.Plus(run.skips[key])
 			}
 		}
 	}

@@ -121,6 +121,17 @@ func (p Partition) AtLatest(source int64) Outcome {
 	return out
 }
 
+// Spared bounds the records that a repaired group skips if it moves from its offset on the target to the translation. It needs no Differences.
+func (p Partition) Spared(source, target int64, past Past) model.Tally {
+	g := p.At(source, target)
+	var n int64
+	for _, unread := range past.unread(max(target, p.TargetStart), g.Translated) {
+		n += unread.To - unread.From - p.Map.Copies(unread.From, unread.To)
+	}
+	g.Target, g.Past = g.Translated, past
+	return AtMost(n + p.Of(g).Jumped)
+}
+
 // addLate accounts for a forwarded tail after the next failback, which the map's spans lack.
 func (p Partition) addLate(out *Outcome, g Offsets) {
 	late := p.Map.Late()

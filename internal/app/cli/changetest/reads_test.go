@@ -111,6 +111,7 @@ func TestReads_AnAcceptedSkipIsNotNamedAgain(t *testing.T) {
 				if repairFirst {
 					w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes")
 				}
+				w.says(w.must("groups", "accept", groupOf(orders), "--link", w.link, "--dry-run"), "the group skips", "1 record before offset 7")
 				w.must("groups", "accept", groupOf(orders), "--link", w.link, "--yes")
 				w.await(w.warnsOfReads(), w.hasCause("group_misses", false))
 				w.says(w.refused("groups", "accept", groupOf(orders), "--link", w.link, "--yes"), "already in sync")
