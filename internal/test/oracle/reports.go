@@ -69,7 +69,11 @@ func (o *Oracle) Lag(l Link, gaps []Range) {
 		return
 	}
 	o.Checks[ReportsAreTrue]++
+	outdated := slices.ContainsFunc(l.Causes, func(c Cause) bool { return c.Kind == "inputs_old" })
 	overdue := slices.DeleteFunc(o.lacking(o.now.Source.Other(), o.now.Copied()), func(r *record) bool {
+		if outdated && len(o.now.Logs[o.now.Source.Other()][r.lane]) == 0 { // the partition may have been added during the outage
+			return true
+		}
 		named := slices.ContainsFunc(l.Causes, func(c Cause) bool { return mention(c.Items, r.lane.Topic, r.lane.String()) })
 		return r.Origin != Ordinary || !r.present[o.now.Source] || o.now.At.Sub(r.acked) < lagGrace || covered(gaps, r, o.now.Source) || named ||
 			o.now.Topics[r.lane.Topic].Joining
