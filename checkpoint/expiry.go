@@ -238,19 +238,36 @@ func splitExpired(all map[string]map[Key]Base) (live, expired map[string]map[Key
 	return all, expired
 }
 
-// basesOf returns the bases to plan a group with. An expired one counts again when the group has a new commit: it shows that
-// the offset which the target may still have is lockstep's own.
+// basesOf returns the bases to plan a group with.
 func (run *passRun) basesOf(group string) map[Key]Base {
+	return withRecommitted(run.bases[group], run.expiredBases[group], run.source.Groups[group])
+}
+
+// WithRecommitted returns a copy of live, with the expired bases of the partitions in which source has a committed offset again.
+func (b *Bases) WithRecommitted(live map[string]map[Key]Base, source Picture) map[string]map[Key]Base {
+	_, expired := b.split()
+	out := maps.Clone(live)
+	for group, of := range expired {
+		if bases := withRecommitted(live[group], of, source.Groups[group]); len(bases) > 0 {
+			out[group] = bases
+		}
+	}
+	return out
+}
+
+// withRecommitted adds a group's expired bases where it has a new commit. They show that the offset which the target may still
+// have is lockstep's own.
+func withRecommitted(live, expired map[Key]Base, g Group) map[Key]Base {
 	recommitted := make(map[Key]*Base)
-	for k, b := range run.expiredBases[group] {
-		if _, ok := run.source.Groups[group].Offsets[k]; ok {
+	for k, b := range expired {
+		if _, ok := g.Offsets[k]; ok {
 			recommitted[k] = &b
 		}
 	}
 	if len(recommitted) == 0 {
-		return run.bases[group]
+		return live
 	}
-	return withChanges(run.bases[group], recommitted)
+	return withChanges(live, recommitted)
 }
 
 // sweepExpired plans, once an hour, to remove the bases that expired longer ago than the target's offset retention plus a day.

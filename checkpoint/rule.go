@@ -76,7 +76,7 @@ func (pp *partitionPlan) finishRow() {
 	}
 	r.Save = false
 	r.SuspectUnstored = r.State == StateSuspectSource && pp.base.Suspect == nil
-	if !pp.hasBase {
+	if !pp.hasBase || !pp.base.Expired.IsZero() {
 		r.Base = Base{} // or the offset would look as if it had been synced
 	}
 }

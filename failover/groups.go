@@ -74,6 +74,7 @@ func (s *Standby) planAllGroups(ctx context.Context, o model.FailoverOptions, sc
 		keepOldTopicOffsets(in.Source, last, recreated)
 		restoreOffsets(in.Source, due)
 	}
+	in.Bases = s.Bases.WithRecommitted(bases, in.Source)
 	if frozen != nil { // store the sinks now, since a resumed run may not reach the source
 		if err := s.Sinks.Store(ctx, sinks); err != nil {
 			return nil, unread, err

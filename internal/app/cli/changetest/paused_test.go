@@ -1,10 +1,13 @@
 package changetest
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"lockstep/internal/test/kafkatest"
 )
@@ -101,4 +104,48 @@ func (w *world) safeInStatus() error {
 		return fmt.Errorf("status says %+v", s.SafeToFailOver)
 	}
 	return err
+}
+
+// expireOffset has the group of orders expire on the source while the node is stopped.
+func expireOffset(w *world) {
+	w.node.Stop()
+	_, err := w.src.admin.AlterBrokerConfigs(w.t.Context(), []kadm.AlterConfig{{Name: "offsets.retention.minutes", Value: new("60")}})
+	w.src.check(err)
+	<-time.After(2 * time.Hour)
+	w.src.use(steady) // or all groups would vanish at once, which is suspect
+	w.restart()
+	w.await(func() error {
+		if !strings.Contains(w.node.Log(), "committed offsets expired on the source") {
+			return errors.New("the offset does not count as expired")
+		}
+		return nil
+	}, w.safeInStatus)
+}
+
+func TestPaused_AnUnplannedFailoverCommitsAnOffsetThatFollowsAnExpiredOne(t *testing.T) {
+	t.Parallel()
+	for name, fate := range fatesOfAPause {
+		for _, c := range []struct {
+			next     int64
+			onTarget bool // the target still has the offset that expired on the source, 5
+		}{{1, true}, {6, true}, {5, false}, {6, false}} {
+			t.Run(fmt.Sprintf("%s, %+v", name, c), func(t *testing.T) {
+				simulate(t, func(w *world) {
+					w.synced()
+					w.src.use(orders)
+					w.await(w.copied, w.resumesAt(5))
+					expireOffset(w)
+					if !c.onTarget {
+						w.dst.deleteGroup(orders)
+					}
+					w.must("links", "pause", "dr", "--yes")
+					w.src.commit(orders, c.next)
+					<-time.After(10 * time.Second)
+					fate(w)
+					w.must("failover", "run", "dr", "--yes")
+					w.await(w.resumesAt(c.next))
+				}, orders)
+			})
+		}
+	}
 }
