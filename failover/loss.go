@@ -95,14 +95,16 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.takePlannedCounts(run.Plan.RPO, counted)
-		lackingWave := false // the run did not wait for the topics of earlier waves
+		allFinal, selects := true, selector(s.Link)
 		for _, r := range a.Risks {
-			lackingWave = lackingWave || p.waves[r.Topic].lacking
-			if r.Records != nil && !r.AtLeast && !p.waves[r.Topic].lacking {
+			// The run did not wait for the topics of earlier waves, nor for producers that still write to a topic that is no longer selected.
+			final := !p.waves[r.Topic].lacking && (selects(r.Topic) || !r.Lacks())
+			allFinal = allFinal && final
+			if r.Records != nil && !r.AtLeast && final {
 				delete(a.uncertain, r.Topic)
 			}
 		}
-		counted = counted || !lackingWave
+		counted = counted || allFinal
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
