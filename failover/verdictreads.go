@@ -2,11 +2,14 @@ package failover
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/reads"
 	"lockstep/internal/model"
 	"lockstep/internal/outcome"
 )
@@ -27,6 +30,25 @@ func (v *verdict) checkReads() {
 			d.Kind = d.Kind.At(model.LevelNote)
 		}
 		v.Add(d, r.subject().Saying("("+phrase.Records(r.Skips())+")"))
+	}
+	v.checkUnlistedReads()
+}
+
+// checkUnlistedReads warns of the groups whose list of partitions without a commit is full, and so may lack some.
+func (v *verdict) checkUnlistedReads() {
+	filter, err := v.Link.Groups.Filter()
+	if err != nil || !v.Link.Groups.Sync {
+		return
+	}
+	selects := selector(v.Link)
+	copied := func(p reads.Partition) bool { return selects(p.Topic) && v.covers(p.Topic) }
+	for _, name := range slices.Sorted(maps.Keys(v.reads)) {
+		g := v.reads[name]
+		if len(g.Partitions) < reads.MaxPartitions || g.Share || filter.Excludes(name) != "" || !slices.ContainsFunc(g.Partitions, copied) {
+			continue
+		}
+		v.Add(finding.Draft{Kind: finding.GroupNoOffset.For("unlisted"), Remedy: model.Say("if it starts at the latest offset, start it on the target before the producers"),
+			Text: fmt.Sprintf("without a committed offset in %d or more partitions: Lockstep lists only that many, and sets no offset in the others", reads.MaxPartitions)}, model.OfGroup(name))
 	}
 }
 

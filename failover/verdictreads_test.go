@@ -80,6 +80,33 @@ func TestJudge_PartitionWithoutACommit(t *testing.T) {
 	}
 }
 
+func TestJudge_AFullListOfPartitionsWithoutACommit(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		topic      string
+		partitions int
+		want       int
+	}{
+		"there is room":         {"orders", reads.MaxPartitions - 1, 0},
+		"it is full":            {"orders", reads.MaxPartitions, 1},
+		"the topic is excluded": {"clicks", reads.MaxPartitions, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p, g := readingFrom(t, 10), reads.Group{Since: t0, Settled: true}
+			p.Link.Topics.Include = []string{"orders"}
+			for i := range c.partitions {
+				g.Partitions = append(g.Partitions, reads.Partition{Topic: c.topic, Partition: int32(i), Offset: 10})
+			}
+			p.reads["app"] = g
+			got := findingsOfKind(p, model.FailoverOptions{}, "group_no_offset")
+			if len(got) != c.want || c.want > 0 && (got[0].Reason != "unlisted" || got[0].Level != model.LevelWarning) {
+				t.Errorf("findings are %+v, want %d about unlisted partitions", got, c.want)
+			}
+		})
+	}
+}
+
 func TestJudge_ShareGroupHasItsBacklogAndCommand(t *testing.T) {
 	t.Parallel()
 	p := readingFrom(t, 60)

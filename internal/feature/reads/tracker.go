@@ -22,8 +22,8 @@ const (
 	settleAfter = 15 * time.Second
 	// keepGone is how long a group is kept that the source no longer lists. Without offsets, a group vanishes with its last member.
 	keepGone = time.Hour
-	// maxPartitions keeps a group's record below a megabyte.
-	maxPartitions = 2000
+	// MaxPartitions keeps a group's record below a megabyte.
+	MaxPartitions = 2000
 )
 
 // Source is what a Tracker requests from the source.
@@ -158,12 +158,15 @@ func (t *Tracker) describe(ctx context.Context, src Source, next map[string]Grou
 	ends := src.ListOffsets(ctx, slices.Collect(maps.Keys(all)), kafka.AtEnd, true)
 	for name, parts := range reading {
 		g := next[name]
-		had := len(g.Partitions)
-		g.Partitions = withEnds(g.Partitions, parts, ends)
-		next[name] = g
-		if len(g.Partitions) > had {
+		listed := withEnds(g.Partitions, parts, ends)
+		if len(listed) > len(g.Partitions) {
 			t.targetDue = time.Time{}
 		}
+		if len(listed) > MaxPartitions { // excluded topics make room first
+			listed = xslices.Filter(listed, func(p Partition) bool { return selects(p.Topic) })
+		}
+		g.Partitions = bounded(listed)
+		next[name] = g
 	}
 }
 
@@ -255,13 +258,13 @@ func withEnds(known []Partition, parts map[kafka.Part]bool, ends map[kafka.Part]
 			out = append(out, p)
 		}
 	}
-	return bounded(out)
+	return out
 }
 
 // bounded sorts partitions, and returns as many as a record holds.
 func bounded(partitions []Partition) []Partition {
 	slices.SortFunc(partitions, func(a, b Partition) int { return a.Key().Compare(b.Key()) })
-	return partitions[:min(len(partitions), maxPartitions)]
+	return partitions[:min(len(partitions), MaxPartitions)]
 }
 
 // WithEarlier adds to groups the partitions that only an earlier read has found, and that may not have been stored since.

@@ -166,6 +166,16 @@ func TestTracker_KeepsAStoppedGroupsPartitionsThroughAnExclusion(t *testing.T) {
 	}
 }
 
+func TestTracker_DropsExcludedTopicsFromAFullList(t *testing.T) {
+	t.Parallel()
+	s, excluded := newScene(t), make([]Partition, MaxPartitions)
+	for i := range excluded {
+		excluded[i] = Partition{Topic: "clicks", Partition: int32(i)}
+	}
+	s.groups = map[string]Group{"app": {Partitions: excluded}}
+	s.after(0, map[int32]int64{1: 4})
+}
+
 func TestTracker_ListsAPartitionAddedJustBeforeAStop(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)
