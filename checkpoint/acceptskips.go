@@ -17,15 +17,20 @@ func (run *passRun) findSkips(rows []Row) bool {
 		if slices.ContainsFunc(group, run.acceptsOffset) {
 			continue
 		}
+		best := make(map[Key]int64)
 		for _, p := range outcome.Find(run.outcomes, group[0].Group).Partitions {
-			if skips := p.Avoidable(); skips.Records > 0 {
-				run.skips[groupKey{group[0].Group, Key{p.Topic, p.Partition}}] = skips
+			if key, skips := (Key{p.Topic, p.Partition}), p.Avoidable(); skips.Records > 0 {
+				run.skips[groupKey{group[0].Group, key}] = skips
+				best[key] = p.Best
 			}
 		}
 		for _, r := range group {
 			if key, lane := (groupKey{r.Group, r.Key}), run.lanes[r.Key]; r.Base.Past.Rewound && lane.Map != nil {
-				spared := outcome.Partition{Map: lane.Map, TargetStart: lane.DstStart}.Spared(r.ResumeAt(), r.Base.Next, r.Base.Past)
-				run.skips[key] = spared.Plus(run.skips[key])
+				skips := outcome.Partition{Map: lane.Map, TargetStart: lane.DstStart}.Spared(r.ResumeAt(), r.Base.Next, r.Base.Past)
+				if best[r.Key] < r.Base.Next { // otherwise the outcome is from before the repair, and counts the same records
+					skips = skips.Plus(run.skips[key])
+				}
+				run.skips[key] = skips
 			}
 		}
 	}

@@ -107,11 +107,12 @@ func TestReads_AnAcceptedSkipIsNotNamedAgain(t *testing.T) {
 	for name, repairFirst := range map[string]bool{"at once": false, "after a repair": true} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
+				w.links = strings.ReplaceAll(w.links, "interval: 500ms,", "interval: 10s,") // no pass comes between the two commands
 				w.passEarlyRecord()
 				if repairFirst {
 					w.must("groups", "repair", groupOf(orders), "--link", w.link, "--yes")
 				}
-				w.says(w.must("groups", "accept", groupOf(orders), "--link", w.link, "--dry-run"), "the group skips", "1 record before offset 7")
+				w.says(w.must("groups", "accept", groupOf(orders), "--link", w.link, "--dry-run"), "the group skips", " 1 record before offset 7")
 				w.must("groups", "accept", groupOf(orders), "--link", w.link, "--yes")
 				w.await(w.warnsOfReads(), w.hasCause("group_misses", false))
 				w.says(w.refused("groups", "accept", groupOf(orders), "--link", w.link, "--yes"), "already in sync")
