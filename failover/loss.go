@@ -95,10 +95,10 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.takePlannedCounts(run.Plan.RPO, counted)
-		allFinal, selects := true, selector(s.Link)
+		allFinal := true
 		for _, r := range a.Risks {
-			// The run did not wait for the topics of earlier waves, nor for producers that still write to a topic that is no longer selected.
-			final := !p.waves[r.Topic].lacking && (selects(r.Topic) || !r.Lacks())
+			// The run did not wait for the topics of earlier waves, and has only an estimate where producers may have kept writing.
+			final := !p.waves[r.Topic].lacking && (!r.Lacks() || r.Count != model.CountEstimate)
 			allFinal = allFinal && final
 			if r.Records != nil && !r.AtLeast && final {
 				delete(a.uncertain, r.Topic)

@@ -99,6 +99,7 @@ type Lane struct {
 	Expires     bool // the mirror deletes records by a retention of its own
 	Extra       bool // the source has no such partition
 	Moved       bool // a completed wave has failed its topic over
+	unwatched   bool // a planned run has not waited for its producers, so the source may have grown beyond Readable
 }
 
 // Missing is how many source offsets were readable and are not on the target; -1 when not known.

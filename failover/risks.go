@@ -56,7 +56,7 @@ func sumRisks(p Picture, losses []difference.Listed) []model.TopicRisk {
 			if !l.Extra && (r.AsOf.IsZero() || l.AsOf.Before(r.AsOf)) {
 				r.AsOf = l.AsOf.UTC()
 			}
-			if !l.Extra && p.outdated(&l) {
+			if !l.Extra && p.outdated(&l) || l.unwatched && n > 0 {
 				lost.Count = model.CountEstimate
 			}
 		}

@@ -219,11 +219,13 @@ func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Pi
 	frozen := j.Journal.Frozen(j.Link.Name, run.ID)
 	p := j.observed
 	p.Lanes = j.settledLanes()
+	selects := selector(j.Link)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		if f, ok := frozen[l.Lane]; ok {
 			l.Readable = f.Readable
 		}
+		l.unwatched = j.opts.Planned && !l.Moved && !selects(l.Topic)
 	}
 	if !j.opts.Planned && p.Source == nil {
 		ctx, done := waiting.Optional(ctx, 3*sourceTimeout)

@@ -1,6 +1,8 @@
 package changetest
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/app/cli"
+	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/test/kafkatest"
@@ -181,4 +185,19 @@ func TestScope_OnRealKafka(t *testing.T) {
 	kafkatest.Require(t)
 	t.Parallel()
 	play(t, job{History: fixedHistories(t)["excluded-topic-blocks-failback"], OnKafka: true}).check(t)
+}
+
+func TestScope_TheLossOfAnUnwatchedTopicIsUnknownUnderAnyConfiguration(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.start()
+		w.must("topics", "pause", noisy, "--link", "dr", "--yes")
+		w.src.use(noisy)
+		text, err := os.ReadFile(w.node.File)
+		without := filepath.Join(w.t.TempDir(), "lockstep.yaml")
+		w.src.check(err, os.WriteFile(without, []byte(strings.ReplaceAll(string(text), linksWithout("none"), linksWithout(noisy))), 0o600))
+		w.says(clitest.New(w.t, cli.Run).With("-c", without).Want(0, "failover", "run", "dr", "--planned", "--force", "--yes").Text(), "lacks about 6 records")
+		w.node.Stop()
+		w.says(w.withoutSource().Want(0, "failover", "status", "dr").Text(), "not known")
+		w.says(w.must("failover", "status", "dr"), "lost 6 records")
+	}, noisy)
 }
