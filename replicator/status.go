@@ -67,9 +67,10 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
-		if p, ok := pauses.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
+		if p, ok := pauses.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || ls.Reason == model.ReasonFailedOver || p.Final) {
 			ls.Remedy, ls.Advice = p.Advice(l.id.Link).Fields()
-			if !p.Final { // the lane may be younger than the pause, or was first stopped by another
+			if !p.Final { // the lane may be younger than the pause, or was first stopped by another, such as that of a discarded wave
+				ls.Reason = model.ReasonPaused
 				ls.Detail = orders.PauseText(p)
 				ls.Since = p.At
 			}

@@ -149,3 +149,20 @@ func TestPaused_AnUnplannedFailoverCommitsAnOffsetThatFollowsAnExpiredOne(t *tes
 		}
 	}
 }
+
+func TestPaused_TheLagCountsATopicWhoseWaveWasDiscarded(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.start()
+		w.failOver("--topics", orders)
+		written := w.src.use(orders)
+		w.must("links", "pause", "dr", "--yes")
+		w.must("failover", "discard", "dr", "--yes")
+		w.await(func() error {
+			s, err := w.status()
+			if err == nil && (s.RPO.Records == nil || *s.RPO.Records != int64(len(written))) {
+				return fmt.Errorf("the lag is %s, want %d records", asJSON(s.RPO), len(written))
+			}
+			return err
+		})
+	}, orders)
+}
