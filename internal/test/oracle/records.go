@@ -234,7 +234,7 @@ func (o *Oracle) Counted(f Failover) {
 			continue
 		}
 		most++
-		if r.present[source] {
+		if r.present[source] && !r.expired { // a range can span a forwarded tail, which the target had until its retention ran
 			least++
 		}
 	}
