@@ -378,9 +378,19 @@ func (run *passRun) result() Pass {
 
 // failedResult returns the previous Pass, with its rows marked as stale because of err.
 func (run *passRun) failedResult(err error) Pass {
-	p := run.syncer.last.Load().Lasting()
-	p.Err = err
+	p := run.syncer.last.Load().failed(err)
 	p.Took = run.syncer.now().Sub(run.startedAt)
+	return p
+}
+
+// WithoutSource returns the pass as the next one will be if the source does not respond. That one first has to time out.
+func (p Pass) WithoutSource(err error) Pass {
+	return p.failed(&passError{StateSourceUnreadable, err})
+}
+
+func (p Pass) failed(err error) Pass {
+	p = p.Lasting()
+	p.Err = err
 	if len(p.Rows) > 0 {
 		p.Stale = allStale(p)
 		p.Rows = withError(p.Rows, stateOf(err), err)

@@ -232,7 +232,7 @@ func (b *nodeBackend) judgedGroups(name string) (apiview.Groups, error) {
 	if r.link == nil {
 		return apiview.Groups{}, notConstructedError(r)
 	}
-	v := r.link.groupView()
+	v := r.groupView()
 	if r.syncs() {
 		judged := r.judge(r.status())
 		v.Outcomes, v.Judged = judged.groups, judged.hasGroups

@@ -33,7 +33,7 @@ func (r *running) assess(s replicator.LinkStatus, shown api.Link) (a assessment)
 	}
 	a.verification = r.link.verifier.status()
 	if diagnosis.NeedsGroups(shown) {
-		a.groups = r.link.groupView().All()
+		a.groups = r.groupView().All()
 	}
 	return a
 }

@@ -230,8 +230,12 @@ func heldFor(s *model.LaneStatus) model.Reason {
 }
 
 // groupView returns the link's groups for the API.
-func (l *link) groupView() apiview.Groups {
+func (r *running) groupView() apiview.Groups {
+	l := r.link
 	hold, pass := l.holdsGroups(), l.groups.Last()
+	if down := r.source.outage.Load(); down != nil && pass.Err == nil {
+		pass = pass.WithoutSource(down.Err)
+	}
 	if l.state().Stop != nil {
 		if pass.At.IsZero() { // the node has started since
 			pass = l.storedPass()

@@ -116,7 +116,7 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 		claim, _ := l.View.Claim()
 		a.SourceID, a.TargetID, a.Pauses = claim.SourceCluster, claim.TargetCluster, l.Pauses()
 		a.Problems = slices.Concat(problems(l.syncer.Topics(), time.Now()), l.stateWatch.problems(), l.mirrorMaker.problems(time.Now()))
-		a.Groups, a.Alarms = l.groupView().Counts(), countAlarms(l.groups.alarms.All())
+		a.Groups, a.Alarms = r.groupView().Counts(), countAlarms(l.groups.alarms.All())
 		for _, u := range l.syncer.Unmatched() {
 			a.Unmatched = append(a.Unmatched, api.Unmatched{Pattern: u.Pattern, Hint: u.Hint})
 		}
