@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"io"
 	"os"
-	"sync"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"lockstep/internal/base/parallel"
 )
 
 // IsTerminal reports whether a person sits at f.
@@ -55,7 +56,7 @@ func Synchronized(w io.Writer) io.Writer {
 }
 
 type lockedWriter struct {
-	mu sync.Mutex // guards w
+	mu parallel.Mutex // guards w, whose reader can keep a write waiting
 	w  io.Writer
 }
 
