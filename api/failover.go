@@ -20,7 +20,8 @@ type FailoverRunAnswer struct {
 	Run    model.FailoverRun `json:"run"`
 	// Lost lists, by partition, the offsets that never reached the target, once the failover has stopped its lanes.
 	Lost []model.Lost `json:"lost,omitempty"`
-	// SplitBrain describes a record written to the old source after the failover; "" if there is none, or the source is unreachable.
+	// SplitBrain describes a record written to the old source after the failover; "" if none was found. That needs
+	// the old source, or a service that saw the record.
 	SplitBrain string `json:"split_brain,omitempty"`
 	// LaterCommits are the groups that have committed on the old source since, and would read those records again.
 	LaterCommits []model.GroupOutcome `json:"later_commits,omitempty"`

@@ -177,6 +177,32 @@ func TestLoss_WaitsForAnOpenTransactionAndOmitsLaterWrites(t *testing.T) {
 	})
 }
 
+func TestFailoverStatus_OmitsNoSplitBrainInSilence(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string]string{"the whole link": "", "a wave": " --topics two"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulateLoss(t, func(s *lossScene) {
+				const found, unchecked = "split_brain: ", "not checked for a split brain"
+				p := s.start()
+				s.run(ui.ExitOK, "failover run dr --yes --planned"+flags)
+				if out := s.run(ui.ExitOK, "failover status dr") + awaitService(s.T, p, "failover status dr", "nothing was lost"); strings.Contains(out, "split") {
+					s.Error("it mentions a split brain before any write")
+				}
+				late := kgo.StringRecord("late")
+				late.Timestamp = time.Now()
+				kafkatest.Produce(s.T, s.src, "two", 0, []*kgo.Record{late})
+				s.run(ui.ExitOK, "failover status dr", found)
+				awaitService(s.T, p, "failover status dr", found)
+
+				s.sourceDown.Store(true)
+				s.run(ui.ExitOK, "failover status dr", "nothing was lost", unchecked, "lockstep status")
+				awaitService(s.T, p, "failover status dr -o json", `"split_brain": "`)
+			})
+		})
+	}
+}
+
 func TestLoss_OfAnotherSourceIsNotZero(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
@@ -251,6 +277,24 @@ func TestStatus_StartedInAnOutageNoticesTheFailover(t *testing.T) {
 		awaitService(s.T, p, "status", "failed_over")
 		if took := time.Since(ended); took > 10*time.Second {
 			s.Errorf("it took %s of simulated time", took)
+		}
+	})
+}
+
+func TestMetrics_ShowNoGroupAsSyncedOnceTheSourceIsDown(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		const synced = `lockstep_group_state{group="app",link="dr",state="synced"} 1`
+		p := s.start()
+		kafkatest.Eventually(s.T, time.Minute, func() (bool, string) { return strings.Contains(p.Metrics(), synced), p.Metrics() })
+		s.src.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+			s.src.KeepControl()
+			s.src.SleepControl(func() { <-s.Context().Done() })
+			return nil, kgo.ErrClientClosed, true
+		})
+		awaitService(s.T, p, "status", "does not respond")
+		if strings.Contains(p.Metrics(), synced) {
+			s.Error("the metrics still have " + synced)
 		}
 	})
 }

@@ -2,7 +2,6 @@ package service
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -43,7 +42,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	if r.presumedIdle() {
 		return []api.Cause{}
 	}
-	f := diagnosis.Facts{Link: shown, Lanes: lanes, Groups: a.groups, Findings: a.findings, Source: r.source.outage.Load(), Target: r.target.outage.Load()}
+	f := diagnosis.Facts{Link: shown, Lanes: lanes, Groups: a.groups, Findings: a.findings, Source: r.sourceOutage(), Target: r.target.outage.Load()}
 	f.Renames = standby.Renames(r.cfg)
 	if r.failed() {
 		f.Err = r.err
@@ -65,10 +64,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	if r.failed() { // what it last saw of the clusters may be long out of date
 		return diagnosis.Diagnose(f)
 	}
-	// The verdict may notice an outage before the probes do.
-	if down, err := a.safety.SourceDown, l.inventoryKeeper.sourceErr.Load(); f.Source == nil && down != nil && err != nil && !errors.Is(err, errOtherSource) {
-		f.Source = &diagnosis.Outage{Since: r.source.responded.Load(), Err: err}
-	}
+	// The verdict may notice an outage before the probe does.
 	if err := l.targetWatch.check.Load().health.Err; f.Target == nil && err != nil {
 		f.Target = &diagnosis.Outage{Since: r.target.responded.Load(), Err: err}
 	}

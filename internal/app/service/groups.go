@@ -229,13 +229,19 @@ func heldFor(s *model.LaneStatus) model.Reason {
 	return model.ReasonNone
 }
 
+// shownPass returns the last pass of group sync, with the source's outage if that pass does not know of it yet.
+func (r *running) shownPass() checkpoint.Pass {
+	pass := r.link.groups.Last()
+	if down := r.sourceOutage(); down != nil && pass.Err == nil {
+		return pass.WithoutSource(down.Err)
+	}
+	return pass
+}
+
 // groupView returns the link's groups for the API.
 func (r *running) groupView() apiview.Groups {
 	l := r.link
-	hold, pass := l.holdsGroups(), l.groups.Last()
-	if down := r.source.outage.Load(); down != nil && pass.Err == nil {
-		pass = pass.WithoutSource(down.Err)
-	}
+	hold, pass := l.holdsGroups(), r.shownPass()
 	if l.state().Stop != nil {
 		if pass.At.IsZero() { // the node has started since
 			pass = l.storedPass()

@@ -126,8 +126,9 @@ func (s *links) synced() []*link {
 }
 
 func (s *links) groups() []checkpoint.LinkGroups {
-	return xslices.Map(s.synced(), func(l *link) checkpoint.LinkGroups {
-		return checkpoint.LinkGroups{Link: l.cfg.Name, Pass: l.groups.Last(), Ages: l.groups, Alarms: l.groups.alarms.All()}
+	return xslices.Map(xslices.Filter(s.now(), (*running).syncs), func(r *running) checkpoint.LinkGroups {
+		l := r.link
+		return checkpoint.LinkGroups{Link: l.cfg.Name, Pass: r.shownPass(), Ages: l.groups, Alarms: l.groups.alarms.All()}
 	})
 }
 

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,17 @@ func (r *running) probeClusters(ctx context.Context) (stop func()) {
 	return parallel.Start(ctx,
 		func(ctx context.Context) { r.source.run(ctx, r.link.src, r.idle) },
 		func(ctx context.Context) { r.target.run(ctx, r.link.Dst, r.idle) })
+}
+
+// sourceOutage returns nil while the source responds. The verdict's check may notice an outage before the probe does.
+func (r *running) sourceOutage() *diagnosis.Outage {
+	if down := r.source.outage.Load(); down != nil || !r.syncs() || r.failed() {
+		return down
+	}
+	if err := r.link.inventoryKeeper.sourceErr.Load(); err != nil && !errors.Is(err, errOtherSource) {
+		return &diagnosis.Outage{Since: r.source.responded.Load(), Err: err}
+	}
+	return nil
 }
 
 // idle reports whether the link in the other direction is the active one.

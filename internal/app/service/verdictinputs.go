@@ -112,6 +112,7 @@ type inventoryKeeper struct {
 
 // Run stores the source's topics and groups whenever they change, and reads the mirrors' log start offsets, until ctx ends.
 func (k *inventoryKeeper) Run(ctx context.Context) {
+	k.sourceErr.Store(nil)      // it dates from this node's last term
 	defer k.evidence.Store(nil) // this node may lead again much later
 	defer parallel.Start(ctx, k.watchReads, func(ctx context.Context) {
 		for wait := 5 * time.Second; pause.For(ctx, wait); wait = time.Minute {

@@ -70,6 +70,7 @@ func (a *app) withForwardLink(cmd *cobra.Command, err error) error {
 type aftermath struct {
 	api.FailoverRunAnswer
 	table   []model.TopicRisk // the newest counts by topic; only in the text
+	unread  bool              // the old source could not be read, and the text of the loss does not say so
 	rebuild bool              // the failback that is due must rebuild the old source
 }
 
@@ -89,6 +90,7 @@ func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, answer api
 	default:
 		link := a.clustersOf(cmd, run.Plan.Link)
 		after.takeCounted(link.Losses)
+		after.takeSplitBrain(link)
 		after.rebuild = advisesRebuild(link)
 	}
 	if after.FollowedBy != nil {
@@ -121,6 +123,7 @@ func (a *aftermath) readClusters(ctx context.Context, o *standby.Offline) error 
 	}
 	a.rebuild = tail.NeedsRebuild() && s.State().Phase == linkstate.FailedOver && s.State().Open == nil
 	a.Lost = found.Lost
+	a.unread = found.Source != nil && found.Known
 	a.Loss = new(standby.Loss(a.Run.ID, found))
 	if found.Source == nil || found.Known {
 		a.table = found.Risks
@@ -147,6 +150,21 @@ func (a *aftermath) takeCounted(losses []api.Loss) {
 	}
 }
 
+// takeSplitBrain takes the write to the old source that a service has seen, if the run is in effect.
+func (a *aftermath) takeSplitBrain(link api.Link) {
+	if a.FollowedBy != nil || a.Run.State == model.RunAborted {
+		return
+	}
+	if link.Reason == api.SplitBrain {
+		a.SplitBrain = link.Detail
+	}
+	for _, p := range link.Problems {
+		if p.State == api.SplitBrain && linkstate.ScopeOf(a.Run.Plan).Has(p.Topic) {
+			a.SplitBrain = p.Detail
+		}
+	}
+}
+
 func (a *app) writeAftermath(after aftermath) {
 	after.Run.Plan.RPO, after.Run.Plan.Groups = after.table, a.addressedGroups(after.Run.Plan.Groups)
 	writeRun(a.Stdout, after.Run)
@@ -158,6 +176,9 @@ func (a *app) writeAftermath(after aftermath) {
 	}
 	if after.SplitBrain != "" {
 		ui.WriteItem(a.Stdout, "split_brain: "+after.SplitBrain+"; stop that writer, or, if production never left, discard the failover")
+	}
+	if after.unread {
+		ui.WriteItem(a.Stdout, "the old source was not checked for a split brain; "+a.Line("status")+" shows one that the service saw earlier")
 	}
 	if len(after.LaterCommits) > 0 {
 		fmt.Fprintln(a.Stdout)
