@@ -41,15 +41,21 @@ type Watch struct {
 	view *offsetsync.View
 	runs *Journal
 	link string
-	// firstEnds are the high watermarks at the first poll. A record beyond them is new, whatever its timestamp.
-	firstEnds map[kafka.Part]int64
+	// firstEnds are the high watermarks at the first poll for a stop. A record beyond them is new, whatever its timestamp.
+	firstEnds map[stoppedPart]int64
 	// emptyRanges are offset ranges [from, to) in which firstRecord found nothing. They are not read again.
 	emptyRanges map[kafka.Part][2]int64
 }
 
+// stoppedPart is a partition under one stop. After a discard, another stop can cover it.
+type stoppedPart struct {
+	stop string
+	kafka.Part
+}
+
 // NewWatch returns a Watch for the source of a link.
 func NewWatch(src *kafka.Cluster, view *offsetsync.View, runs *Journal, link string) *Watch {
-	return &Watch{src: src, view: view, runs: runs, link: link, firstEnds: make(map[kafka.Part]int64), emptyRanges: make(map[kafka.Part][2]int64)}
+	return &Watch{src: src, view: view, runs: runs, link: link, firstEnds: make(map[stoppedPart]int64), emptyRanges: make(map[kafka.Part][2]int64)}
 }
 
 func (s *Standby) newWatch() *Watch {
@@ -82,10 +88,11 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 		if end.Err != nil {
 			continue
 		}
-		from, known := w.firstEnds[p]
+		key := stoppedPart{stop.ID, p}
+		from, known := w.firstEnds[key]
 		if !known {
 			from = end.Offset
-			w.firstEnds[p] = end.Offset
+			w.firstEnds[key] = end.Offset
 		}
 		if at, ok := since[p]; ok {
 			from = min(from, at)

@@ -129,6 +129,7 @@ type splitBrainWatch struct {
 	*linkEnv
 	keeper   *topicsync.Keeper
 	intruder atomic.Pointer[failover.Intruder] // the first such record
+	after    latest[string]                    // the id of the stop that it was written after
 }
 
 // Run watches the source for writes to topics that were failed over without the rest of the link, until ctx ends.
@@ -153,8 +154,9 @@ func (b *splitBrainWatch) Run(ctx context.Context) {
 // lookForIntruder checks once whether a producer has written to the source topics that a stop covers. Only the first such
 // record is reported.
 func (b *splitBrainWatch) lookForIntruder(ctx context.Context, w *failover.Watch, stop offsetsync.Stop) {
-	w.Ignores = b.state().Excludes
-	if i := b.intruder.Load(); i != nil && !w.Ignores(i.Topic) {
+	state, after := b.state(), b.after.Load()
+	w.Ignores = state.Excludes
+	if i := b.intruder.Load(); i != nil && !w.Ignores(i.Topic) && (after == stop.ID || state.InEffect(after)) {
 		return
 	}
 	b.intruder.Store(nil)
@@ -162,6 +164,7 @@ func (b *splitBrainWatch) lookForIntruder(ctx context.Context, w *failover.Watch
 	if err != nil || i == nil {
 		return // an unreachable source is normal after a failover
 	}
+	b.after.Store(stop.ID)
 	b.intruder.Store(i)
 	b.log.Error("split_brain: stop that producer; its records are on no other cluster", "topic", i.Topic, "partition", i.Partition, "offset", i.Offset, "at", i.At)
 }

@@ -79,6 +79,35 @@ func TestDiscard_MakesTheTargetAStandbyAgain(t *testing.T) {
 	}
 }
 
+func TestDiscard_LeavesNoSplitBrainForTheNextFailover(t *testing.T) {
+	wave := []string{"--topics", orders}
+	for name, runs := range map[string][2][]string{"two waves": {wave, wave}, "a wave, then the link": {wave, nil}, "the link twice": {}} {
+		for _, between := range []time.Duration{0, 10 * time.Second} {
+			t.Run(fmt.Sprint(name, ", ", between, " apart"), func(t *testing.T) {
+				simulate(t, func(w *world) {
+					w.src.configure(orders, "message.timestamp.type", "LogAppendTime")
+					w.synced()
+					for _, flags := range runs {
+						w.must(append([]string{"failover", "run", w.link, "--yes", "--force"}, flags...)...)
+						<-time.After(10 * time.Second) // the service looks at the old source several times
+						w.src.check(w.hasCause("split_brain", false)())
+
+						next := kafkatest.End(w.t, w.src.Target, orders, 0)
+						for _, c := range []*cluster{w.src, w.dst} {
+							kafkatest.Produce(w.t, c.Target, orders, 0, []*kgo.Record{kgo.StringRecord("late")})
+						}
+						w.await(w.hasCause("split_brain", true))
+						status, _ := w.run("status")
+						w.says(status, fmt.Sprintf("t.orders/0 at offset %d ", next))
+						w.must("failover", "discard", w.link, "--yes", "--quiet", "1s", "--export", w.t.TempDir())
+						<-time.After(between)
+					}
+				}, orders)
+			})
+		}
+	}
+}
+
 func TestDiscard_DeletesOffsetsThatTheSourceLacks(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
