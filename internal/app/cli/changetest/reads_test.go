@@ -119,6 +119,13 @@ func TestReads_AnAcceptedSkipIsNotNamedAgain(t *testing.T) {
 				w.restart()
 				w.src.use(orders)
 				w.await(w.warnsOfReads(), w.shows("copying", "yes", ""))
+				for _, flags := range [][]string{{"--topics", orders}, nil} {
+					w.must(append([]string{"failover", "run", w.link, "--yes"}, flags...)...)
+					w.must(w.discardFailover()...)
+					w.src.use(orders)
+					<-time.After(30 * time.Second) // several passes of group sync
+					w.await(w.warnsOfReads(), w.shows("copying", "yes", ""))
+				}
 
 				w.writeEarly("second")
 				w.must("verify", w.link, "--acknowledge", "--reason", "again", "--yes")
