@@ -203,6 +203,23 @@ func TestFailoverStatus_OmitsNoSplitBrainInSilence(t *testing.T) {
 	}
 }
 
+func TestStatus_KeepsTheSplitBrainOfAWaveThroughLaterFailovers(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		p := s.start()
+		s.run(ui.ExitOK, "failover run dr --yes --planned --topics two")
+		late := kgo.StringRecord("late")
+		late.Timestamp = time.Now()
+		kafkatest.Produce(s.T, s.src, "two", 0, []*kgo.Record{late})
+		awaitService(s.T, p, "status", "split brain")
+		for _, flags := range []string{" --topics one", ""} {
+			s.run(ui.ExitOK, "failover run dr --yes --force"+flags)
+			<-time.After(10 * time.Second) // the service looks at the old source several times
+			awaitService(s.T, p, "status", "a producer wrote to two/0")
+		}
+	})
+}
+
 func TestLoss_OfAnotherSourceIsNotZero(t *testing.T) {
 	t.Parallel()
 	simulateLoss(t, func(s *lossScene) {
