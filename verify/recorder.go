@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"lockstep/internal/model"
@@ -63,7 +62,7 @@ func (rec *Recorder) Store(ctx context.Context, report Report) error {
 		}
 	}
 	if o := rec.options; len(o.Topics) == 0 && o.Since.IsZero() && !rec.sampled() && !report.Limited {
-		entries = append(entries, r.last.Set(statelog.Only{}, lastRun(report, r.LastRun())))
+		entries = append(entries, r.last.Set(statelog.Only{}, newStoredRun(report, r.LastRun())))
 	}
 	return statelog.Commit(ctx, r.log, r.view, "the results", entries...)
 }
@@ -76,21 +75,6 @@ func (rec *Recorder) advances(old, next Position, doubtful bool) bool {
 		return next.Src != old.Src || next.Dst != old.Dst || next.Identity != old.Identity
 	}
 	return !doubtful && (next.Src > old.Src || next.Dst > old.Dst)
-}
-
-func lastRun(report Report, before LastRun) LastRun {
-	run := LastRun{At: report.Ended.UTC(), Succeeded: report.Ended.UTC()}
-	for _, l := range report.Lanes {
-		if l.Error == "" {
-			continue
-		}
-		run.Failed++
-		if run.Failed == 1 {
-			text := fmt.Sprintf("%s/%d: %s", l.Topic, l.Partition, l.Error)
-			run.Error, run.Succeeded = strings.ToValidUTF8(text[:min(len(text), maxStoredError)], ""), before.Succeeded
-		}
-	}
-	return run
 }
 
 // laneUpdate merges what a run found in one lane with its stored mismatches.

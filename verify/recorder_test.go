@@ -278,6 +278,23 @@ func TestRecorder_RunRemovesWhatTheTargetHasDeleted(t *testing.T) {
 	}
 }
 
+func TestSummary_CountsTheFailuresOfSelectedTopics(t *testing.T) {
+	t.Parallel()
+	p, _ := openedState(t)
+	p.check(p.NewRecorder(Options{}).Store(t.Context(), Report{Ended: storedAt, Lanes: []Lane{
+		{Topic: "logs", Error: "no leader"}, {Topic: "logs", Partition: 1, Error: "no leader"}, {Topic: "orders", Error: "denied"}, {Topic: "users"}}}))
+	for selected, want := range map[string]LastRun{
+		"logs orders": {At: storedAt, Failed: 3, Error: "logs/0: no leader"},
+		"logs":        {At: storedAt, Failed: 2, Error: "logs/0: no leader"},
+		"orders":      {At: storedAt, Failed: 1, Error: "orders/0: denied"},
+		"users":       {At: storedAt, Succeeded: storedAt},
+	} {
+		if got := p.Summary(func(topic string) bool { return strings.Contains(selected, topic) }).LastRun; got != want {
+			t.Errorf("%s: got %+v, want %+v", selected, got, want)
+		}
+	}
+}
+
 func TestRecorder_LastRunIsOfAllLanes(t *testing.T) {
 	t.Parallel()
 	p, _ := openedState(t)
@@ -321,7 +338,7 @@ func TestResults_Golden(t *testing.T) {
 	var written bytes.Buffer
 	p, _ := openedState(t)
 	for _, e := range []statelog.Change{p.mismatches.Set(m.key(), m), p.acks.Set(m.key(), anAck),
-		p.positions.Set(laneKey{lane: storedLane}, positionValue{position, 1}), p.last.Set(statelog.Only{}, run)} {
+		p.positions.Set(laneKey{lane: storedLane}, positionValue{position, 1}), p.last.Set(statelog.Only{}, storedRun{LastRun: run})} {
 		fmt.Fprintf(&written, "%s %s\n", e.Key, e.Value)
 	}
 	file := filepath.Join("testdata", "golden", "results.v1")

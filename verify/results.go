@@ -22,7 +22,7 @@ type Results struct {
 
 	mu         sync.Mutex // guards reads, and joins mismatches with acks; the view calls read under its own lock, so never call the view under mu
 	reads      uint64
-	last       *statelog.Table[statelog.Only, LastRun]
+	last       *statelog.Table[statelog.Only, storedRun]
 	positions  *statelog.Table[laneKey, positionValue]
 	mismatches *statelog.Table[laneKey, Mismatch]
 	acks       *statelog.Table[laneKey, Ack]
@@ -31,7 +31,7 @@ type Results struct {
 // NewResults must be called before the view runs. The results are complete after its first Barrier.
 func NewResults(view *offsetsync.View, log *statelog.Log) *Results {
 	r := &Results{view: view, log: log,
-		last:      statelog.NewTable(statelog.Single(keyVerify, keyRun), statelog.Lenient[LastRun]),
+		last:      statelog.NewTable(statelog.Single(keyVerify, keyRun), statelog.Lenient[storedRun]),
 		positions: statelog.NewTable(laneKeys(log.Link(), keyPosition), statelog.Lenient[positionValue]),
 		acks:      statelog.NewTable(laneKeys(log.Link(), keyAck), statelog.Lenient[Ack])}
 	r.mismatches = statelog.NewTable(laneKeys(log.Link(), keyMismatch), r.decodeMismatch)
@@ -112,7 +112,7 @@ func (r *Results) Differs(l model.Lane) bool {
 // LastRun returns the zero value before the first run over all lanes.
 func (r *Results) LastRun() LastRun {
 	last, _ := r.last.Get(statelog.Only{})
-	return last
+	return last.LastRun
 }
 
 // Positions returns how far each lane has been compared, for [Options.Resume].
@@ -159,7 +159,8 @@ type Summary struct {
 
 // Summary summarizes the results of the topics for which selected is true.
 func (r *Results) Summary(selected func(topic string) bool) Summary {
-	s := Summary{LastRun: r.LastRun(), Mismatches: slices.DeleteFunc(r.Mismatches(), func(m Mismatch) bool { return !selected(m.Lane.Topic) })}
+	run, _ := r.last.Get(statelog.Only{})
+	s := Summary{LastRun: run.of(selected), Mismatches: slices.DeleteFunc(r.Mismatches(), func(m Mismatch) bool { return !selected(m.Lane.Topic) })}
 	for _, m := range s.Mismatches {
 		if m.Ack == nil {
 			s.Open += m.Records

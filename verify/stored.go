@@ -55,16 +55,6 @@ type Ack struct {
 	At     time.Time `json:"at"`
 }
 
-// LastRun is the latest run that reached the end of all lanes.
-type LastRun struct {
-	At time.Time `json:"at"`
-	// Failed lanes could not be read; Error is the cause for the first of them.
-	Failed int    `json:"failed,omitempty"`
-	Error  string `json:"error,omitempty"`
-	// Succeeded is when the latest run without a failed lane ended.
-	Succeeded time.Time `json:"succeeded,omitzero"`
-}
-
 type positionValue struct {
 	Position
 	Opening uint64 `json:"opening"`
