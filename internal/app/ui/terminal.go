@@ -7,8 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
-
-	"lockstep/internal/base/parallel"
 )
 
 // IsTerminal reports whether a person sits at f.
@@ -52,17 +50,17 @@ func Synchronized(w io.Writer) io.Writer {
 	case fixedWidth:
 		return fixedWidth{Synchronized(w.Writer), w.columns}
 	}
-	return &lockedWriter{w: w}
+	return &lockedWriter{busy: make(chan struct{}, 1), w: w}
 }
 
 type lockedWriter struct {
-	mu parallel.Mutex // guards w, whose reader can keep a write waiting
-	w  io.Writer
+	busy chan struct{} // holds an element during a write; waiting for a sync.Mutex would stop simulated time
+	w    io.Writer
 }
 
 func (l *lockedWriter) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.busy <- struct{}{}
+	defer func() { <-l.busy }()
 	return l.w.Write(p)
 }
 

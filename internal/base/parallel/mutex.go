@@ -2,7 +2,7 @@ package parallel
 
 import "sync"
 
-// Mutex is for the few locks that are held across a request or a write. On simulated time, a goroutine that waits for a sync.Mutex stops the
+// Mutex is for the few locks that are held across a request. On simulated time, a goroutine that waits for a sync.Mutex stops the
 // clock, and with it the holder. The zero value is unlocked.
 type Mutex struct {
 	once sync.Once
