@@ -3,6 +3,10 @@ package kafkatest
 import (
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Where kfake (the pinned version) differs from Kafka. Tests of the product that run on it must be right on both; when
@@ -34,6 +38,57 @@ func TestBroker_FakeRefusesAFirstSequenceOtherThanZero(t *testing.T) {
 		step{"first sequence 1000", NewBatch(pid, epoch, 1000, 1), outOfOrder, 0},
 		step{"first sequence 0", NewBatch(pid, epoch, 0, 1), ok, 0},
 	)
+}
+
+// abortedInFullResponse returns how many aborted transactions a response lists that ends, at its max bytes, within the only one.
+func abortedInFullResponse(t *testing.T, c, through Target) int {
+	t.Helper()
+	topic := Topic(t, c)
+	var records []*kgo.Record
+	for range 20 {
+		records = append(records, kgo.SliceRecord(make([]byte, 1000)))
+	}
+	Produce(t, c, topic, 0, records, ProduceOptions{Txn: Abort, BatchRecords: 1})
+	part := kmsg.NewFetchRequestTopicPartition()
+	part.PartitionMaxBytes = 1 << 20
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes = 10_000
+	req.IsolationLevel = 1
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+	client, leader := NewClient(t, through), int(leaderNow(t, c, topic, 0))
+	var got kmsg.FetchResponseTopicPartition
+	Eventually(t, time.Minute, func() (bool, string) { // the last stable offset follows the marker
+		resp, err := client.Broker(leader).Request(t.Context(), pinned{req, fetchByName})
+		if err != nil {
+			return false, err.Error()
+		}
+		got = resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		return len(got.RecordBatches) > 0, "no records: " + ErrorName(got.ErrorCode)
+	})
+	if size := len(got.RecordBatches); size > int(req.MaxBytes) {
+		t.Fatalf("the response has %d bytes", size)
+	}
+	return len(got.AbortedTransactions)
+}
+
+func TestBroker_FakeListsNoAbortedTransactionsInAFullResponse(t *testing.T) {
+	t.Parallel()
+	c := NewFake(t)
+	if got := abortedInFullResponse(t, c, c); got != 0 {
+		t.Errorf("kfake lists %d", got)
+	}
+	if got := abortedInFullResponse(t, c, NewRelay(t, c)); got != 1 {
+		t.Errorf("a relay lists %d, want 1", got)
+	}
+}
+
+func TestBroker_ListsAbortedTransactionsInAFullResponse(t *testing.T) {
+	t.Parallel()
+	onKafka(t, func(t *testing.T, c Target) {
+		if got := abortedInFullResponse(t, c, c); got != 1 {
+			t.Errorf("it lists %d, want 1", got)
+		}
+	})
 }
 
 func TestBroker_FakeDescribesNoProducers(t *testing.T) {

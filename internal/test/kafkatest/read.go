@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -91,7 +92,7 @@ func (r *reader) fill(ctx context.Context) error {
 // fetchOnce sends one Fetch without a session to the partition's leader.
 func fetchOnce(ctx context.Context, c Target, topic string, p leaderOf, offset int64, committed bool) (kmsg.FetchResponseTopicPartition, error) {
 	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = -1, 100, 1, fetchBytes, -1
+	req.ReplicaID, req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = -1, 100, 1, math.MaxInt32, -1 // see listAborted
 	if committed {
 		req.IsolationLevel = 1
 	}

@@ -240,8 +240,12 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 	req.SetVersion(version)
 	transactional := key == kmsg.EndTxn
 	switch key {
-	case kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.DescribeConfigs, kmsg.ListOffsets, kmsg.Fetch:
+	case kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.DescribeConfigs, kmsg.ListOffsets:
 		waiting.Store(id, req)
+	case kmsg.Fetch:
+		if _, fake := r.cluster.(*Fake); !fake || readBody(req, b) == nil {
+			waiting.Store(id, req)
+		}
 	case kmsg.OffsetForLeaderEpoch:
 		if _, fake := r.cluster.(*Fake); fake && readBody(req, b) == nil {
 			waiting.Store(id, req)
@@ -269,11 +273,14 @@ func readBody(req kmsg.Request, b kbin.Reader) error {
 
 // response removes the hidden requests from a response, and replaces the brokers' addresses. It counts a fetch's bytes.
 func (r *Relay) response(req kmsg.Request, frame []byte) []byte {
-	if req.Key() == kmsg.Fetch.Int16() {
+	fake, isFake := r.cluster.(*Fake)
+	var full bool
+	if fetch, ok := req.(*kmsg.FetchRequest); ok {
 		r.mu.Lock()
 		r.fetched += int64(len(frame))
 		r.mu.Unlock()
-		if !r.raisesMarkers {
+		full = isFake && mayBeFull(fetch, len(frame))
+		if !r.raisesMarkers && !full {
 			return frame
 		}
 	}
@@ -301,9 +308,14 @@ func (r *Relay) response(req kmsg.Request, frame []byte) []byte {
 		resp.ApiKeys = slices.DeleteFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return slices.Contains(r.hidden, kmsg.Key(k.ApiKey)) })
 		r.limit(resp.ApiKeys)
 	case *kmsg.FetchResponse:
-		raiseMarkerEpochs(resp)
+		if full && listAborted(r.t.Context(), fake, resp) != nil {
+			return nil // the client fetches again
+		}
+		if r.raisesMarkers {
+			raiseMarkerEpochs(resp)
+		}
 	case *kmsg.OffsetForLeaderEpochResponse:
-		endPastEpochs(r.cluster.(*Fake), req.(*kmsg.OffsetForLeaderEpochRequest), resp)
+		endPastEpochs(fake, req.(*kmsg.OffsetForLeaderEpochRequest), resp)
 	case *kmsg.MetadataResponse:
 		for i := range resp.Brokers {
 			r.redirect(&resp.Brokers[i].Host, &resp.Brokers[i].Port)
