@@ -269,7 +269,9 @@ func (pp *partitionPlan) markSynced() {
 	// Once the group is past the cursor, a return to the base's offset is a new commit, not one from before a truncation.
 	pastCursor := pp.row.Kind == offsetsync.Ahead && !pp.base.Ahead
 	// Around a forwarded tail, the translation stays while the group reads, and its repeats are counted from the base.
-	otherSource := pp.row.Source < pp.base.Source || pp.row.Source > pp.base.Source && (pastCursor || pp.lane.Map.Reorders(pp.row.Source))
+	// After another opening, the base's source offset may translate to an earlier record.
+	reopened := pp.lane.Opening != pp.base.Opening
+	otherSource := pp.row.Source < pp.base.Source || pp.row.Source > pp.base.Source && (pastCursor || reopened || pp.lane.Map.Reorders(pp.row.Source))
 	if !pp.baseApplies || pp.base.Next != pp.row.Translated || otherSource || pp.base.Suspect != nil || !pp.base.Expired.IsZero() || pp.pastIsOutdated() {
 		pp.past = pp.withOwnReads(pp.past)
 		pp.row.Base, pp.row.Save = pp.nextBase(), true
