@@ -136,28 +136,25 @@ func (lk *link) untrackLeadersLocked(l *lane) {
 	}
 }
 
-// drain stops fetching and sending, waits for all responses, and stores clean ends. It returns false if ctx ends the wait. A
-// lane that is cut short, or has a batch with an unknown outcome, gets no clean end and is sealed at the next start.
+// drain stops fetching and sending, and waits until all lanes have drained. It returns false if ctx ends the wait.
 func (dr *drainer) drain(ctx context.Context) bool {
 	dr.beginDrain()
 	for !dr.drained() {
 		if !pause.For(ctx, drainPollEvery) {
-			dr.flushLast(ctx)
 			return false
 		}
 	}
-	dr.recorder.flush(ctx, true)
 	return true
 }
 
-// lastFlushTimeout keeps a target that is down from holding up a shutdown.
-const lastFlushTimeout = 5 * time.Second
-
-// flushLast stores the clean ends of the lanes that have drained, although ctx has ended.
-func (dr *drainer) flushLast(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastFlushTimeout)
-	defer cancel()
-	dr.recorder.flush(ctx, true)
+// awaitsTarget reports whether the outcome of a write to the target is still unknown. A lane that only waits to be opened, or for
+// its source, has written nothing that a shutdown must wait for.
+func (dr *drainer) awaitsTarget() bool {
+	return dr.padding.Load() > 0 || slices.ContainsFunc(dr.all(), func(l *lane) bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.phase.open() && (l.phase != phaseCopying || l.awaitsResponseLocked() || l.plan.writes > 0)
+	})
 }
 
 // beginDrain accepts no more lanes, and lets none send anything new.
@@ -172,7 +169,7 @@ func (dr *drainer) beginDrain() {
 
 // drained reports whether no lane is being opened and none has a request in flight.
 func (dr *drainer) drained() bool {
-	if dr.opening.Load() > 0 {
+	if dr.opening.Load() > 0 || dr.padding.Load() > 0 {
 		return false
 	}
 	for _, l := range dr.all() {

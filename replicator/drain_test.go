@@ -7,9 +7,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/model"
+	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/offsetsync"
 )
 
 func TestLane_DrainedLeavesUnsentBatchesBehind(t *testing.T) {
@@ -193,12 +197,7 @@ func TestRelease_GoesOnAfterItsContext(t *testing.T) {
 	r.copied(topic, 0)
 	answer := holdProduce(dst, topic, r.m.lane(r.id(topic, 0)).snapshot().Now.Dst)
 	r.produce(topic, 0, 5)
-	kafkatest.Eventually(t, orderPatience, func() (bool, string) {
-		l := r.m.lane(r.id(topic, 0))
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return len(l.send.inflight) > 0, "nothing was sent"
-	})
+	r.awaitSent(topic, 0)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	r.m.Release(ctx, []model.Lane{r.id(topic, 0)}, model.StateClosed, model.ReasonNone)
@@ -209,4 +208,87 @@ func TestRelease_GoesOnAfterItsContext(t *testing.T) {
 	if s := r.shows(topic, 0, model.StateClosed); s.Cursor.Src != 5 {
 		t.Errorf("lane %+v", s)
 	}
+}
+
+// A shutdown that runs out of time fails only if the target owes a response to a batch. Otherwise it releases the link.
+func TestRun_ShutdownWithAClusterThatHangs(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		hang func(r *rig, src, dst *kafkatest.Fake, topic string) (resume chan struct{})
+		want error
+	}{
+		"the source, while a lane opens": {hang: func(r *rig, src, _ *kafkatest.Fake, topic string) chan struct{} {
+			resume := make(chan struct{})
+			src.ControlKey(int16(kmsg.ListOffsets), func(kmsg.Request) (kmsg.Response, error, bool) {
+				src.KeepControl()
+				src.SleepControl(func() { <-resume })
+				return nil, nil, false
+			})
+			r.offer(topic)
+			kafkatest.Eventually(r.t, orderPatience, func() (bool, string) { return r.m.opening.Load() > 0, "no lane opens" })
+			return resume
+		}},
+		"the target, with a batch in flight": {want: ErrForced, hang: func(r *rig, _, dst *kafkatest.Fake, topic string) chan struct{} {
+			r.offer(topic)
+			r.copied(topic, 0)
+			resume := holdProduce(dst, topic, r.m.lane(r.id(topic, 0)).snapshot().Now.Dst)
+			r.produce(topic, 0, 5)
+			r.awaitSent(topic, 0)
+			return resume
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
+				r := newRig(t, src, dst, nil)
+				topic := r.topic(1, nil)
+				r.produce(topic, 0, 5)
+				resume := tc.hang(r, src, dst, topic)
+				r.kill() // ends the wait as drainTimeout does
+				r.cancel()
+				err := r.end()
+				close(resume)
+				if !errors.Is(err, tc.want) {
+					t.Errorf("the run ended with %v, want %v", err, tc.want)
+				}
+				if released := r.storedClaim().Released; released != (tc.want == nil) {
+					t.Errorf("the link is released: %t", released)
+				}
+				r.start()
+				r.offer(topic)
+				r.copied(topic, 0)
+				r.equal(topic, kafkatest.CompareOptions{})
+			})
+		})
+	}
+}
+
+// awaitSent waits until a lane has a batch in flight.
+func (r *rig) awaitSent(topic string, partition int32) {
+	r.t.Helper()
+	kafkatest.Eventually(r.t, orderPatience, func() (bool, string) {
+		l := r.m.lane(r.id(topic, partition))
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return len(l.send.inflight) > 0, "nothing was sent"
+	})
+}
+
+// storedClaim reads the link's claim from the state topic.
+func (r *rig) storedClaim() offsetsync.Claim {
+	r.t.Helper()
+	log := statelog.New(r.d, r.link, statelog.Options{})
+	defer log.Close()
+	view := offsetsync.NewView(log)
+	ctx, cancel := context.WithCancel(r.t.Context())
+	wait := view.Start(ctx)
+	err := view.Barrier(ctx)
+	cancel()
+	_ = wait()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	claim, _ := view.Claim()
+	return claim
 }

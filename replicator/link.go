@@ -42,6 +42,7 @@ type link struct {
 	way        atomic.Value // term.Way of the newest seal; the sealer's own cannot be read while it works
 	closing    atomic.Bool  // no further lanes are taken
 	opening    atomic.Int64 // groups of lanes that are being opened or repaired
+	padding    atomic.Int64 // turns of padding that are being written or deleted
 	logLimit   logLimiter
 	suspension *suspendGuard // while Run runs
 

@@ -158,12 +158,16 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	return m
 }
 
-// drainTimeout bounds how long a shutdown waits for produce responses.
-const drainTimeout = 20 * time.Second
+const (
+	// drainTimeout bounds how long a shutdown waits for produce responses and openings.
+	drainTimeout = 20 * time.Second
+	// lastWritesTimeout bounds the writes to the state topic after that, so that a target that is down does not delay the end.
+	lastWritesTimeout = 5 * time.Second
+)
 
 // Run copies until ctx ends, then drains: it waits for the batches in flight and stores clean ends. Cancelling hard cuts that
-// wait short. Run returns nil after a clean shutdown, ErrForced if draining was cut short, and an OwnedError if another
-// instance owns the link or a failover has stopped it.
+// wait short. Run returns nil after a clean shutdown, ErrForced if the target still owed a response, and an OwnedError if
+// another instance owns the link or a failover has stopped it.
 func (m *Manager) Run(ctx, hard context.Context) error {
 	defer m.stopWork(errStopped)
 	if err := m.owner.own(ctx); err != nil {
@@ -203,15 +207,24 @@ var ErrForced = errors.New("stopped before every produce request had a response"
 
 var errStopped = errors.New("stopped")
 
-// shutDown drains all lanes until drainTimeout has passed or hard ends. If all drained in time, it releases the claim and
-// returns true.
+// shutDown drains all lanes until drainTimeout has passed or hard ends, and stores clean ends. A lane that is cut short, or has a
+// batch with an unknown outcome, gets none and is sealed at the next start. Unless the target owes a response, shutDown releases
+// the claim and returns true.
 func (m *Manager) shutDown(ctx, hard context.Context) bool {
-	drainCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
+	ctx = context.WithoutCancel(ctx)
+	limited, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	defer context.AfterFunc(hard, cancel)()
-	clean := m.drainer.drain(drainCtx)
+	clean := m.drainer.drain(limited)
+	if !clean {
+		clean = !m.drainer.awaitsTarget()
+		var cancelLast context.CancelFunc
+		limited, cancelLast = context.WithTimeout(ctx, lastWritesTimeout)
+		defer cancelLast()
+	}
+	m.drainer.recorder.flush(limited, true)
 	if clean {
-		m.owner.releaseClaim(drainCtx)
+		m.owner.releaseClaim(limited)
 	}
 	return clean
 }

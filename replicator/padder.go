@@ -101,8 +101,8 @@ func (pd *padder) turn(ctx context.Context, j *padJob) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	pd.opening.Add(1) // a shutdown waits, so that the turn's padding is deleted
-	defer pd.opening.Add(-1)
+	pd.padding.Add(1) // a shutdown waits, so that the turn's padding is deleted
+	defer pd.padding.Add(-1)
 	from := j.end
 	if err := pd.write(ctx, j); err != nil || j.end == from {
 		return cmp.Or(err, ctx.Err())
