@@ -107,7 +107,7 @@ func (b *nodeBackend) Translate(ctx context.Context, name string, req api.Transl
 
 // Order implements api.Carer.
 func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]model.OrderStep, error) {
-	r, err := b.running(name)
+	r, err := b.commanded(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -73,7 +73,7 @@ var _ api.DrillKeeper = (*nodeBackend)(nil)
 
 // Drill implements api.DrillKeeper.
 func (b *nodeBackend) Drill(ctx context.Context, name string, req api.DrillRequest) (api.DrillReport, error) {
-	r, err := b.running(name)
+	r, err := b.commanded(ctx, name)
 	if err = cmp.Or(err, standby.RefuseStaging(b.n.links.config(), name)); err != nil {
 		return api.DrillReport{}, err
 	}

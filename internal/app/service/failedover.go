@@ -99,7 +99,7 @@ func (l *link) watchWithView(ctx context.Context, stop offsetsync.Stop) (read bo
 			return nil
 		})
 		for w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name); ctx.Err() == nil; pause.For(ctx, watchEvery) {
-			if slices.ContainsFunc(l.View.Stops(), func(s offsetsync.Stop) bool { return s.ID == stop.ID && s.Lifted }) {
+			if l.isLifted(stop) {
 				return errFailoverUndone
 			}
 			l.splitBrainWatch.lookForIntruder(ctx, w, stop)
@@ -108,6 +108,11 @@ func (l *link) watchWithView(ctx context.Context, stop offsetsync.Stop) (read bo
 	})
 	err = g.Wait()
 	return read, err
+}
+
+// isLifted reports whether a discard or a failback has lifted a stop, as far as the view shows.
+func (e *linkEnv) isLifted(stop offsetsync.Stop) bool {
+	return slices.ContainsFunc(e.View.Stops(), func(s offsetsync.Stop) bool { return s.ID == stop.ID && s.Lifted })
 }
 
 // withhold stores the initial stop of a reverse link, so that the link copies nothing until a failback releases it.

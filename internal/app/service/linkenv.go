@@ -60,13 +60,16 @@ func (e *linkEnv) owned() bool {
 // startWait is how long a request waits for a link that is starting, as it does after each election.
 const startWait = 2 * time.Second
 
+// startPollEvery is how often such a request checks the link.
+const startPollEvery = 50 * time.Millisecond
+
 // waitUntilStarted returns an error unless this instance owns the link and has started it within startWait, as operators' commands require.
 func (e *linkEnv) waitUntilStarted(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	for {
 		err := e.checkStarted()
-		if err == nil || !pause.For(ctx, 50*time.Millisecond) {
+		if err == nil || !pause.For(ctx, startPollEvery) {
 			return err
 		}
 	}

@@ -31,9 +31,10 @@ type links struct {
 
 // running is one configured link under supervision. It stays listed after it has failed, so that status shows the error.
 type running struct {
-	cfg   config.Link // at the link's start
-	link  *link       // nil if newLink failed
-	noted bool        // its exit has been reported; used by links.run only
+	cfg     config.Link // at the link's start
+	link    *link       // nil if newLink failed
+	noted   bool        // its exit has been reported; used by links.run only
+	revived bool        // it replaces one that had a restartReason
 
 	failedOver atomic.Pointer[failedOver] // set once the target has taken over
 	regained   atomic.Bool                // the link ended for another owner, and now belongs to this node's cluster

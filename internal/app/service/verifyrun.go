@@ -141,7 +141,7 @@ func (b *nodeBackend) Verification(ctx context.Context, name string) (v api.Veri
 
 // StartVerification implements api.Verifier.
 func (b *nodeBackend) StartVerification(ctx context.Context, name string, req api.VerificationRequest) error {
-	r, err := b.running(name)
+	r, err := b.commanded(ctx, name)
 	if err != nil {
 		return err
 	}

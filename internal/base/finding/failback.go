@@ -66,7 +66,7 @@ var (
 		Meaning: "A topic was deleted on the new source and created again, and the old source still has the former topic. While the former topic has records, the plan also has a reason against the failback.",
 		Action:  "Delete the former topic on the old source. Or use `--tail rebuild`, which empties all of the link's topics there."})
 	LaterCommitsAtFailback = Failback.add(Kind{Name: "later_commits", Level: warning, Runbook: "failover#afterwards",
-		Meaning: "A group has committed offsets on the old source since the failover. Those offsets were not synced, so the group would read the same records again on the new source.",
+		Meaning: "A group has committed offsets on the old source that the failover did not sync. So it would read the same records again on the new source.",
 		Action:  "[Copy the offsets](failover.md#afterwards) with `lockstep failover carry` first. After the failback that is not possible."})
 	GroupsDeleted = Failback.add(Kind{Name: "groups_deleted", Level: warning,
 		Meaning: "A group's offsets were deleted on the new source, or have expired there. The old source keeps the group's former offsets until the group commits again.",

@@ -53,7 +53,7 @@ var (
 		Meaning: "With `--planned`: a group still has members on the source. Offsets that they commit after the failover are not synced, so the group would read those records again on the target.",
 		Action:  "Stop the consumers after the producers. The run [waits for the consumers](failover.md#planned-failover) to finish reading."})
 	LaterCommits = Failover.add(Kind{Name: "later_commits", Level: warning, Runbook: "failover#afterwards",
-		Meaning: "Only in `status`: a group has committed offsets on the old source since the failover. Those offsets are not synced, so the group would read the same records again on the target.",
+		Meaning: "Only in `status`: a group has committed offsets on the old source since its last sync: after the failover, or before an unplanned one. So it would read the same records again on the target.",
 		Action:  "Stop the group, and [copy its offsets](failover.md#afterwards) with `lockstep failover carry`."})
 	GroupHeld = Failover.add(Kind{Name: "group_held", Level: warning,
 		Meaning: "With `--planned`: a [pipeline](groups.md#pipelines-and-kafka-streams) would process some input again. Its offsets are synced only after its output is copied, and a topic that may hold its output is not being copied.",

@@ -181,7 +181,7 @@ func Findings(link config.Link, rows []checkpoint.Row) []model.Finding {
 	if len(groups) == 0 {
 		return nil
 	}
-	detail := fmt.Sprintf("%s (%s) committed on %s after the failover, and would read %s again on %s", phrase.Count(len(groups), "group"),
+	detail := fmt.Sprintf("%s (%s) committed offsets on %s that the failover did not sync, and would read %s again on %s", phrase.Count(len(groups), "group"),
 		phrase.List(xslices.Map(groups, model.Subject.String)), link.Source, phrase.GroupedCount(again, "record"), link.Target)
 	return []model.Finding{finding.LaterCommits.About(detail, model.CarryAdvice(link.Name), groups...)}
 }
