@@ -40,6 +40,8 @@ type draw struct {
 	// formerEnd is the highest offset of a deleted topic. Lockstep takes an offset for its own if it has committed that number lately.
 	formerEnd map[string]int64
 	excluded  bool
+	// justFreed says that this step has deleted the topic of a moved application without ACLs, which the node may not have seen yet.
+	justFreed bool
 }
 
 // startUpkeep starts the node for a history of upkeep.
@@ -221,11 +223,12 @@ func (d *draw) changeActive(topic string) {
 		if d.src.topics()[topic] > 0 {
 			d.src.remove(topic)
 		}
+		d.justFreed = d.justFreed || d.moved[topic] && !d.known[topic]
 		delete(d.moved, topic)
 		d.replaced[topic], d.tidied[topic] = false, true
 	case c.topics()[topic] == 0:
 		d.tidied[topic] = true // the mirror keeps its ACLs
-	case what == "set quota" && c.quota(topic) == 0 && slices.ContainsFunc(d.topics, func(t string) bool { return d.moved[t] && !d.known[t] }):
+	case what == "set quota" && c.quota(topic) == 0 && (d.justFreed || slices.ContainsFunc(d.topics, func(t string) bool { return d.moved[t] && !d.known[t] })):
 		d.tidied[topic] = true // its user may be that of a moved application without ACLs
 	case what == "delete group":
 		c.deleteGroup(topic)
@@ -314,6 +317,7 @@ func (d *draw) unchanged() {
 // check checks the oracle, that status and the plan agree, that a restart changes neither, and that their remedies lead to an exact standby.
 func (d *draw) check() {
 	d.awaitPasses()
+	d.justFreed = false
 	var before string
 	d.await(func() (err error) { before, err = d.verdict(); return err })
 	split := d.splitBrain()
