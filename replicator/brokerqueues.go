@@ -77,7 +77,8 @@ func (bq *brokerQueues) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
 	bq.mu.Unlock()
 	if !ok {
 		bq.lookUpUnsealed(l)
-		if reason, detail := l.fault.missingLeader(bq.dstLeaders, l.dstPart(), "target"); detail != "" {
+		// The text stays until the work has ended, and that may wait for either cluster.
+		if reason, detail := l.fault.missingLeader(bq.dstLeaders, l.dstPart(), "the partition's leader on the target or the source"); detail != "" {
 			l.noteFault(reason, detail)
 		}
 	}

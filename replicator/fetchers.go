@@ -40,7 +40,7 @@ func (fs *fetchers) place(l *lane) {
 	}
 	leader, ok := fs.srcLeaders.Lookup(l.srcPart())
 	if !ok {
-		if reason, detail := l.fault.missingLeader(fs.srcLeaders, l.srcPart(), "source"); detail != "" {
+		if reason, detail := l.fault.missingLeader(fs.srcLeaders, l.srcPart(), "the source cluster to name the partition's leader"); detail != "" {
 			l.noteSourceFault(reason, detail)
 		}
 		return

@@ -52,8 +52,8 @@ func (s *faultState) causeLocked(belowMinISR string) (model.Reason, string) {
 }
 
 // missingLeader returns why Lookup gives no leader for one of the lane's partitions. It returns "" if the leader is only being
-// looked up again after a fault, which names the real cause.
-func (s *faultState) missingLeader(leaders *kafka.Leaders, p kafka.Part, side string) (model.Reason, string) {
+// looked up again after a fault, which names the real cause. awaited says what the lane waits for while the first lookup runs.
+func (s *faultState) missingLeader(leaders *kafka.Leaders, p kafka.Part, awaited string) (model.Reason, string) {
 	if err := leaders.Missing(p); err != nil {
 		_, reason := kafka.Classify(err)
 		return reason, err.Error()
@@ -63,7 +63,7 @@ func (s *faultState) missingLeader(leaders *kafka.Leaders, p kafka.Part, side st
 	if s.activeLocked() {
 		return model.ReasonNone, ""
 	}
-	return model.ReasonLeaderUnavailable, "waiting for the " + side + " cluster to name the partition's leader"
+	return model.ReasonLeaderUnavailable, "waiting for " + awaited
 }
 
 // clearFaultLocked ends a fault, and shows the lane as copying, draining or finished.

@@ -40,7 +40,7 @@ func (ss *senders) watchHung(lanes []*lane, now time.Time) {
 func (ss *senders) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
 	leader, ok := ss.dstLeaders.Lookup(l.dstPart())
 	if !ok {
-		if reason, detail := l.fault.missingLeader(ss.dstLeaders, l.dstPart(), "target"); detail != "" {
+		if reason, detail := l.fault.missingLeader(ss.dstLeaders, l.dstPart(), "the target cluster to name the partition's leader"); detail != "" {
 			l.noteFault(reason, detail)
 		}
 		return
