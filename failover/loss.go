@@ -40,6 +40,7 @@ type Aftermath struct {
 	lost       difference.List
 	uncertain  map[string]uncertainty // by topic
 	unreserved []string               // the partitions whose loss reaches beyond their reserve
+	unfinished bool                   // see mayStillCopy
 }
 
 // uncertainty is why a topic's loss is not known although the old source responds. A topic has the highest value of its partitions.
@@ -107,13 +108,25 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		counted = counted || allFinal
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
-	a.Known = counted && len(a.unknown()) == 0
+	a.unfinished = mayStillCopy(run, p.Lanes)
+	a.Known = counted && len(a.unknown()) == 0 && !a.unfinished
 	if stored, ok := s.Differences.Loss(run.ID); ok && !a.Known {
 		a.Risks, a.lost, a.Known = stored.Risks, stored.List, true
 		a.takeRanges(stored.List.Where(func(d model.Difference) bool { return d.Reason != model.DiffersByHole })) // as addLanes omits those
 	}
 	a.sumRecords(run.Plan.RPO)
 	return a, ctx.Err()
+}
+
+// mayStillCopy reports whether a run has yet to end its lanes, or to append their pending records. A count before that would include
+// those records, and the ones written after the stop. A lane that cannot be ended does not keep the others' loss unknown.
+func mayStillCopy(run model.FailoverRun, lanes []Lane) bool {
+	if complete := run.Step(StepComplete); complete != nil {
+		return complete.State != model.RunDone
+	}
+	settle := run.Step(StepSettle)
+	return settle != nil && settle.State != model.RunDone && settle.State != model.RunPartly &&
+		slices.ContainsFunc(lanes, func(l Lane) bool { return l.Found && !replicator.Ended(l.State) })
 }
 
 // takeRanges replaces the lost offsets of the lanes in a stored list, which was made while the source could be read.
@@ -378,6 +391,8 @@ func (a Aftermath) lossText() string {
 		return "nothing was lost: the copy had reached the end of the old source's partitions"
 	case a.Known:
 		return "the failover lost " + difference.TextWithSpan(a.Tally)
+	case a.unfinished:
+		return "the loss is not known until the failover has finished"
 	case a.Source == nil:
 		var clauses []string
 		for d := mirrorUnreadable; d > certain; d-- {

@@ -36,10 +36,16 @@ func (i interrupter) Write(text []byte) (int, error) {
 // interruptPlanned interrupts a planned failover when it prints a text, and returns the run.
 func (w *world) interruptPlanned(at, flags string) model.FailoverRun {
 	w.t.Helper()
+	return w.interrupt(at, "failover run dr --planned --quiet 1s --yes "+flags)
+}
+
+// interrupt is interruptPlanned for any command line that starts a failover.
+func (w *world) interrupt(at, line string) model.FailoverRun {
+	w.t.Helper()
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
 	program := func(e *command.Env, args []string) int { return cli.RunContext(ctx, e, args) }
-	clitest.New(w.t, program).With("-c", w.node.File).WithStderr(interrupter{at, cancel}).Run(strings.Fields("failover run dr --planned --quiet 1s --yes " + flags)...)
+	clitest.New(w.t, program).With("-c", w.node.File).WithStderr(interrupter{at, cancel}).Run(strings.Fields(line)...)
 	return clitest.JSON[api.FailoverRuns](w.lockstep(), "failover", "list", "dr").Runs[0]
 }
 
@@ -189,5 +195,22 @@ func TestResumePlanned_RepeatedAbortRemovesTheFence(t *testing.T) {
 		w.interruptPlanned("quiet: waits", "--fence acl --force")
 		w.must("failover", "abort", "dr", "--yes")
 		wantFence(false)
+	})
+}
+
+// Until the lanes have ended, the records that the failover loses cannot be told from those written after its stop.
+func TestFailoverStatus_CountsNoLossBeforeTheLanesHaveEnded(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withTrimmed(t).start()
+		w.crash()
+		if run := w.interrupt("settle: ", "failover run dr --force --yes"); !run.Started("seal") || run.Step("settle").State == model.RunDone {
+			w.t.Fatalf("the run was not interrupted between seal and settle: %+v", run.Plan.Steps)
+		}
+		<-time.After(time.Second)
+		w.src.use(trimmed)
+		w.says(w.must("failover", "status", w.link), "the loss is not known until the failover has finished")
+		w.must("failover", "resume", w.link, "--yes")
+		w.says(w.must("failover", "status", w.link), "nothing was lost", "split_brain")
 	})
 }
