@@ -85,14 +85,17 @@ func (j *job) claim(ctx context.Context, run *model.FailoverRun) error {
 	if err != nil {
 		return err
 	}
-	held, ok := j.reverseState.View.Claim()
-	if ok && held.SourceCluster == src && held.TargetCluster == dst {
+	owner := offsetsync.FailbackOwner + run.ID
+	c, ok := j.reverseState.View.Claim()
+	if !ok || c.SourceCluster != src || c.TargetCluster != dst {
+		c = offsetsync.Claim{ID: uuid.NewString(), Prev: c.ID, AcceptedTerm: c.AcceptedTerm, Owner: owner, Link: j.Back.Name, SourceCluster: src, TargetCluster: dst, At: time.Now().UTC()}
+		if err := j.reverseState.Store.PutClaim(ctx, c); err != nil {
+			return fmt.Errorf("claim link %s: %w", j.Back.Name, err)
+		}
+	}
+	if c.Owner != owner || c.Released {
 		return nil
 	}
-	c := offsetsync.Claim{ID: uuid.NewString(), Prev: held.ID, AcceptedTerm: held.AcceptedTerm, Owner: "failback/" + run.ID, Link: j.Back.Name, SourceCluster: src, TargetCluster: dst, At: time.Now().UTC()}
-	if err := j.reverseState.Store.PutClaim(ctx, c); err != nil {
-		return fmt.Errorf("claim link %s: %w", j.Back.Name, err)
-	}
-	c.Released = true
+	c.Released = true // also the claim of an attempt that was interrupted here
 	return j.reverseState.Store.PutClaim(ctx, c)
 }

@@ -1,6 +1,13 @@
 package changetest
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"lockstep/internal/statelog"
+	"lockstep/internal/test/linktest"
+	"lockstep/offsetsync"
+)
 
 // A script sends its next command before the service has noticed that the link copies again.
 func TestCommand_RightAfterALinkIsReleased(t *testing.T) {
@@ -26,4 +33,25 @@ func TestCommand_RightAfterALinkIsReleased(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A failback claims the reverse link and releases it in two writes. A node must not wait for the heartbeats of a run.
+func TestFailback_ResumedAfterItsClaimReleasesIt(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.start()
+		w.await(w.copied)
+		w.failOver()
+		run := w.interrupt("release: ", "failback run dr --quiet 0.1 --yes --export "+w.t.TempDir())
+		oldSource := linktest.Dial(w.t, "a", w.src.Target)
+		from, err := linktest.Dial(w.t, "b", w.dst.Target).ID(w.t.Context())
+		w.src.check(err)
+		to, err := oldSource.ID(w.t.Context())
+		w.src.check(err)
+		log := statelog.New(oldSource, w.reverse, statelog.Options{})
+		defer log.Close()
+		w.src.check(offsetsync.NewStore(log, offsetsync.NewView(log), "n").PutClaim(w.t.Context(), offsetsync.Claim{ID: "held",
+			Owner: offsetsync.FailbackOwner + run.ID, Link: w.reverse, SourceCluster: from, TargetCluster: to, At: time.Now()}))
+		w.must("failback", "resume", w.link, "--yes")
+		w.must("links", "pause", w.reverse, "--yes")
+	}, orders)
 }
