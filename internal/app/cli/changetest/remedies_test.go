@@ -71,13 +71,18 @@ func (s *simulation) foretold(link oracle.Link, plan oracle.Plan) []oracle.Viola
 }
 
 // awaitNone repeats a check for as long as Lockstep may take to notice something, and reports the violations that stay.
+// If the last check finds only new ones, they get one more.
 func (s *simulation) awaitNone(check func() []oracle.Violation) {
+	var before []string
 	for pause := time.Second; ; pause *= 2 {
 		violations := check()
-		if len(violations) == 0 || pause > time.Minute || s.oracle.HasAll(violations) {
+		keys := xslices.Map(violations, oracle.Violation.Key)
+		stays := slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(before, key) })
+		if len(violations) == 0 || pause > time.Minute && stays || pause > 2*time.Minute || s.oracle.HasAll(violations) {
 			s.oracle.Report(violations...)
 			return
 		}
+		before = keys
 		s.pass(pause)
 	}
 }
