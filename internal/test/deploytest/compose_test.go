@@ -151,7 +151,7 @@ func TestCompose_KafkaClustersAreTwo(t *testing.T) {
 func cleanEndTakes(t *testing.T) (sum time.Duration) {
 	t.Helper()
 	for name, file := range map[string]string{"moveTime": "internal/app/service/member/member.go", "lastWord": "internal/app/service/member/member.go", "leaveTime": "internal/app/service/topicpasses.go",
-		"lastFlushTimeout": "replicator/drain.go", "shutdownGrace": "api/server.go"} {
+		"lastWritesTimeout": "replicator/manager.go", "shutdownGrace": "api/server.go"} {
 		m := regexp.MustCompile(`(?m)^\s*(?:const )?` + name + `\s*=\s*([0-9]+) \* time\.Second`).FindStringSubmatch(readFile(t, root+"/"+file))
 		if m == nil {
 			t.Fatalf("%s does not say how long %s is any more", file, name)
