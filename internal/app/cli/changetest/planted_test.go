@@ -37,7 +37,7 @@ func plants() []plant {
 		{"a count omits records that only the target has", oracle.ConsumersResume, "internal/outcome/outcome.go",
 			"func (p Partition) addOnTarget(out *Outcome, g Offsets, d model.Difference) {", "d = d.Within(d.From+1, d.To)"},
 		{"a repair stops after the first skipped record", oracle.ConsumersResume, "failover/repair.go",
-			"func (s *Standby) repairOf(o *groupOffset, r checkpoint.Row, l *Lane, to int64, past outcome.Past) repair {", "if to < o.target { to++; o.Best++ }"},
+			"at := slices.IndexFunc(rows[name], func(r checkpoint.Row) bool { return r.Key == o.Key })", "if o.Best < o.target { o.Best++ }"},
 		{"a quiet partition gets no offset", oracle.ConsumersResume, "failover/logstarts.go",
 			"due := j.dueStarts(run, rows)", "due = nil"},
 		{"a discard exports nothing", oracle.NothingIsHarmed, "internal/feature/discard/steps.go",
