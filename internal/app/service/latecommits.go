@@ -85,7 +85,7 @@ func (w *lossWatch) countLosses(ctx context.Context, s *failover.Standby) {
 	state := s.State()
 	for _, f := range slices.Backward(state.Failovers) {
 		run := f.Run
-		if settle := run.Step(failover.StepSettle); state.Rests() || settle == nil || settle.Ended.IsZero() {
+		if state.Rests() || !copyHasEnded(run) {
 			continue
 		}
 		loss := cmp.Or(xslices.Filter(w.losses.Load(), func(loss api.Loss) bool { return loss.Run == run.ID })...)
@@ -104,6 +104,12 @@ func (w *lossWatch) countLosses(ctx context.Context, s *failover.Standby) {
 	}
 	losses = slices.DeleteFunc(losses, func(loss api.Loss) bool { return loss.Run == "" }) // the target did not respond
 	w.losses.Store(losses)
+}
+
+// copyHasEnded reports whether a run adds no more records to the target. Until then, what the target lacks is no lower bound of the loss.
+func copyHasEnded(run model.FailoverRun) bool {
+	settle, complete := run.Step(failover.StepSettle), run.Step(failover.StepComplete)
+	return settle != nil && !settle.Ended.IsZero() && (complete == nil || complete.State == model.RunDone)
 }
 
 // recountAfter returns how long a count stays valid. age is the time from the failover to that count.

@@ -214,3 +214,21 @@ func TestFailoverStatus_CountsNoLossBeforeTheLanesHaveEnded(t *testing.T) {
 		w.says(w.must("failover", "status", w.link), "nothing was lost", "split_brain")
 	})
 }
+
+// The pending records that a resumed run appends are no loss, so they are no part of its lower bound either.
+func TestStatus_CountsNoLossBeforeThePendingRecordsAreAppended(t *testing.T) {
+	withCuts(t, linksWith(wholeKey), func(w *cutWorld) {
+		release := w.interleave()
+		if run := w.interrupt("complete: ", "failover run dr --yes"); run.Step("settle").State != model.RunDone || run.Step("complete").State == model.RunDone {
+			w.t.Fatalf("the run was not interrupted in its step complete: %+v", run.Plan.Steps)
+		}
+		release()
+		w.wantMirrors("0", "0 kept")
+		<-time.After(15 * time.Second) // the service counts every five seconds
+		out, _ := w.run("status")
+		w.says(out, "is not finished")
+		w.omits(out, "at least")
+		w.must("failover", "resume", w.link, "--yes")
+		w.await(w.statusHas("lost 3 records"))
+	})
+}
