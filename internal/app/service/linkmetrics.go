@@ -89,7 +89,7 @@ func (r *running) collectClusters(gauge linkGauge) {
 
 func (r *running) collectFailover(gauge linkGauge) {
 	over := r.failedOver.Load()
-	gauge(descFailedOver, xslices.OneIf(over != nil && !over.rests()))
+	gauge(descFailedOver, xslices.OneIf(over != nil && over.state().LacksStandby()))
 	gauge(descSplitBrain, xslices.OneIf(r.splitBrain() != nil))
 	if r.link != nil {
 		gauge(descWaveTopics, float64(xslices.Count(r.link.Pauses(), func(p api.Pause) bool { return p.FailedOver })))

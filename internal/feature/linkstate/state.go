@@ -142,9 +142,23 @@ func (s *State) add(stop offsetsync.Stop) {
 
 // Returning reports whether a failback has started to release the reverse link since a stop.
 func Returning(runs []model.FailoverRun, stop offsetsync.Stop) bool {
-	return slices.ContainsFunc(runs, func(r model.FailoverRun) bool {
-		return r.Reverses() && !r.Began.Before(stop.At) && r.Started("release")
-	})
+	return slices.ContainsFunc(runs, func(r model.FailoverRun) bool { return returns(r, stop) })
+}
+
+// stepRelease is the step of a failback that lets the reverse link copy.
+const stepRelease = "release"
+
+func returns(r model.FailoverRun, stop offsetsync.Stop) bool {
+	return r.Reverses() && !r.Began.Before(stop.At) && r.Started(stepRelease)
+}
+
+// LacksStandby reports whether the whole link is failed over, and no failback has finished releasing the reverse link. If a failback
+// is interrupted in that step, both links may be idle.
+func (s State) LacksStandby() bool {
+	released := func(r model.FailoverRun) bool {
+		return returns(r, *s.Stop) && r.Step(stepRelease).State == model.RunDone
+	}
+	return s.Phase == FailedOver || s.Phase == Reversed && !slices.ContainsFunc(s.Runs, released)
 }
 
 // Rests reports whether the link copies nothing because the link in the other direction is the active one.

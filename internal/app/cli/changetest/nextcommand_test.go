@@ -1,10 +1,14 @@
 package changetest
 
 import (
+	"io"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 )
@@ -53,5 +57,25 @@ func TestFailback_ResumedAfterItsClaimReleasesIt(t *testing.T) {
 			Owner: offsetsync.FailbackOwner + run.ID, Link: w.reverse, SourceCluster: from, TargetCluster: to, At: time.Now()}))
 		w.must("failback", "resume", w.link, "--yes")
 		w.must("links", "pause", w.reverse, "--yes")
+	}, orders)
+}
+
+// Both links are idle if a failback ends within its step release. Only this metric can then raise an alert.
+func TestFailback_InterruptedInItsReleaseLeavesNoStandby(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.start()
+		w.await(w.copied)
+		w.failOver()
+		w.interruptAfter("release: ", "failback run dr --quiet 0.1 --yes --export "+w.t.TempDir(), func(cancel func()) {
+			w.src.Target.(*kafkatest.Fake).ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+				cancel()
+				return nil, io.EOF, true // closes the connection
+			})
+		})
+		w.await(w.statusHas("dr a b idle"), w.statusHas("back b a idle"))
+		w.says(w.scrape(), `lockstep_link_failed_over{link="dr"} 1`, `lockstep_link_failed_over{link="back"} 0`)
+		w.must("failback", "resume", w.link, "--yes")
+		w.await(w.statusHas("back b a copying"))
+		w.says(w.scrape(), `lockstep_link_failed_over{link="dr"} 0`, `lockstep_link_failed_over{link="back"} 0`)
 	}, orders)
 }

@@ -42,10 +42,16 @@ func (w *world) interruptPlanned(at, flags string) model.FailoverRun {
 // interrupt is interruptPlanned for any command line that starts a failover.
 func (w *world) interrupt(at, line string) model.FailoverRun {
 	w.t.Helper()
+	return w.interruptAfter(at, line, func(cancel func()) { cancel() })
+}
+
+// interruptAfter lets then choose the moment, once the command has printed the text.
+func (w *world) interruptAfter(at, line string, then func(cancel func())) model.FailoverRun {
+	w.t.Helper()
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
 	program := func(e *command.Env, args []string) int { return cli.RunContext(ctx, e, args) }
-	clitest.New(w.t, program).With("-c", w.node.File).WithStderr(interrupter{at, cancel}).Run(strings.Fields(line)...)
+	clitest.New(w.t, program).With("-c", w.node.File).WithStderr(interrupter{at, func() { then(cancel) }}).Run(strings.Fields(line)...)
 	return clitest.JSON[api.FailoverRuns](w.lockstep(), "failover", "list", "dr").Runs[0]
 }
 
