@@ -33,6 +33,17 @@ func Open(ctx context.Context, place string, key Key) (*Archive, error) {
 	return &Archive{bucket: b, key: key, spool: newSpool()}, nil
 }
 
+// MayBeIn reports whether a directory has an archive's commits or states, or cannot be listed.
+func MayBeIn(ctx context.Context, dir string) bool {
+	a, err := Open(ctx, dir, Key{})
+	if err != nil {
+		return false
+	}
+	defer a.Close()
+	_, _, err = a.outline(ctx)
+	return !errors.Is(err, ErrEmpty)
+}
+
 // Close frees the connections.
 func (a *Archive) Close() error { return errors.Join(a.spool.close(), a.bucket.Close()) }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -70,21 +71,41 @@ func (a app) locate(cmd *cobra.Command, arg string) (config.Archive, error) {
 	if err := a.CheckPath("the location", input.StoreDirectory(arg)); err != nil {
 		return given, err
 	}
-	exists := input.Exists(arg)
-	if strings.Contains(arg, "/") || exists && cmd.Flags().Changed("key") {
+	if strings.Contains(arg, "/") {
 		return given, nil
 	}
 	named, err := a.configured(cmd, arg)
-	if !exists {
+	switch {
+	case !input.Exists(arg):
 		return named, err
-	}
-	// The directory often has its archive's name. It gets that archive's key, if there is a usable one.
-	if err == nil && bucket.Directory(named.URL) == bucket.Directory(arg) {
+	case named.Name == "":
+		return given, nil
+	case sameDirectory(bucket.Directory(named.URL), arg):
+		// The directory often has its archive's name. It gets that archive's key, if there is a usable one.
 		if _, err := configuredKey(named); err == nil && named.Key.IsSet() {
 			return named, nil
 		}
+		return given, nil
+	case archive.MayBeIn(cmd.Context(), arg):
+		return given, twoMeanings(named, err)
 	}
-	return given, nil
+	return named, err
+}
+
+func sameDirectory(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
+// twoMeanings rejects the name of a configured archive that is also a directory with another archive. fault is that of its url, if any.
+func twoMeanings(named config.Archive, fault error) error {
+	const both = "%s has two meanings: for the archive in %s, write ./%[1]s; for that of the configuration, "
+	here := bucket.Describe(named.Name)
+	if fault != nil {
+		return ui.Usage(fmt.Errorf(both+"give its URL and --key, since %[3]w", named.Name, here, fault))
+	}
+	return ui.Usage(fmt.Errorf(both+"write %[3]s and give its --key, or rename that directory", named.Name, here, phrase.ShellWord(cmp.Or(bucket.Directory(named.URL), named.URL))))
 }
 
 // configured returns the archive of a name. The rest of the configuration may have faults.

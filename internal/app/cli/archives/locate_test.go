@@ -76,13 +76,52 @@ func TestName_RestoresFromAPipeWithoutTheLostClustersFiles(t *testing.T) {
 }
 
 // It changes the working directory, and so runs alone.
-func TestName_ADirectoryKeepsItsMeaning(t *testing.T) {
-	v, _, _ := fakeVault(t)
+func TestName_AndADirectoryOfThatName(t *testing.T) {
+	v, _, dst := fakeVault(t)
 	v.topic("orders", 1)
+	v.produce("orders", 10, 1)
 	v.archive()
-	t.Chdir(filepath.Dir(v.dir))
+	home, old := filepath.Dir(v.dir), v.dir
+	t.Chdir(home)
 	v.run(0, "archive", "list", "vault").Contains("orders")
-	t.Chdir(t.TempDir())
-	v.must(os.Mkdir("vault", 0o700))
-	v.run(1, "archive", "list", "vault", "-c", v.config).Contains("there is no archive at")
+
+	v.dir += "2"
+	v.edit(old+`"`, v.dir+`"`)
+	v.topic("payments", 1)
+	v.archive()
+	for _, line := range []string{"archive list", "archive check", "archive export --into lake", "archive serve", "restore --yes --to " + dst.Brokers()[0]} {
+		for _, key := range []string{"", " --key vault.key"} {
+			v.run(2, strings.Fields(line+" vault"+key)...).Says("two meanings", "directory "+old+",", v.dir, "./vault")
+		}
+	}
+	wantOld := func(args ...string) {
+		t.Helper()
+		if out := v.run(0, append([]string{"archive", "list", "--key", v.key}, args...)...).Contains("orders"); strings.Contains(out.Stdout, "payments") {
+			t.Errorf("%q lists the configured archive", args)
+		}
+	}
+	wantOld("./vault")
+	v.run(0, "archive", "list", "file://"+v.dir, "--key", v.key).Contains("payments")
+
+	for name, create := range map[string]func() error{
+		"a directory that is no archive": func() error { return os.MkdirAll("vault/log/audit", 0o700) },
+		"a file":                         func() error { return os.WriteFile("vault", nil, 0o600) },
+		"a link to the archive":          func() error { return os.Symlink(v.dir, "vault") },
+	} {
+		t.Log(name)
+		t.Chdir(t.TempDir())
+		v.must(create())
+		v.run(0, "archive", "list", "vault", "-c", v.config).Contains("payments")
+		v.run(0, "archive", "list", "vault", "-c", v.config, "--key", v.key).Contains("payments")
+	}
+
+	t.Chdir(home)
+	v.edit("archives:", "links: [{name: dr, source: nowhere}]\narchives:")
+	v.run(2, "archive", "list", "vault").Says("two meanings")
+	v.edit(`url: "file://`, `url: "ftp://`)
+	v.run(2, "archive", "list", "vault").Says("./vault", "archives[0].url")
+	v.edit("archives: [", "archives: [[")
+	wantOld("vault")
+	v.must(os.Remove(v.config))
+	wantOld("vault")
 }
