@@ -2,11 +2,13 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
 	"lockstep/internal/app/cli/clitest"
@@ -108,4 +110,38 @@ func TestTopicsDiff_OnScreenAfterAFailback(t *testing.T) {
 		p.Stop()
 		lacks(run.Line(ui.ExitOK, "topics diff dr", "link dr is idle"), "intended", "failed over")
 	})
+}
+
+func TestTopicsDiff_AfterAFailoverWithTheOldSourceDown(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(*kafkatest.Fake){
+		"closed": (*kafkatest.Fake).Close,
+		"frozen": func(src *kafkatest.Fake) {
+			src.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+				src.KeepControl()
+				return nil, nil, true
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				p := startPair(t)
+				failOver(t, p)
+				awaitOutput(t, p, "status", "failed_over")
+				lose(p.Src)
+				wantJSON := func() {
+					t.Helper()
+					var diff api.Diff
+					out := lockstep(t).For(p).Line(ui.ExitFailed, "topics diff dr -o json", "not everything could be compared", "cluster a")
+					if err := json.Unmarshal([]byte(out.Stdout), &diff); err != nil || len(diff.Kinds) != 5 || !diff.Kinds[0].Unkept() {
+						t.Errorf("%v: %s", err, out.Stdout)
+					}
+				}
+				wantJSON()
+				p.Stop()
+				wantJSON()
+			})
+		})
+	}
 }

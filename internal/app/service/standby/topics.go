@@ -55,8 +55,16 @@ func (o *Offline) topicsWithoutState(ctx context.Context, name string) ([]api.To
 
 // Diff compares topics, configs, ACLs and quotas on source and target. The state topic shows which values Lockstep wrote.
 func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.Diff, error) {
-	s, k, err := o.inspectTopics(ctx, name)
+	state, err := o.Open(ctx, name)
 	if err != nil {
+		return api.Diff{}, err
+	}
+	_, failedOver := state.LinkState(o.LinkConfig(name)).Promoted(topics)
+	s, k, err := o.inspectTopics(ctx, name)
+	switch {
+	case err != nil && failedOver: // the old source may be down for good
+		return apiview.Diff(name, notCompared(err)), nil
+	case err != nil:
 		return api.Diff{}, err
 	}
 	scope, _ := s.Scope()
@@ -68,6 +76,15 @@ func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.D
 		err = o.ShowMissing(ctx, name, topics, r)
 	}
 	return apiview.Diff(name, r), err
+}
+
+// notCompared returns the report of a comparison that could not list the topics.
+func notCompared(why error) topicsync.Report {
+	r := topicsync.Report{Outcomes: make(map[drift.Kind]drift.Outcome)}
+	for _, kind := range []drift.Kind{drift.Partitions, drift.Config, drift.ACL, drift.Quota, drift.User} {
+		r.Outcomes[kind] = drift.Outcome{Condition: drift.Unreachable, Why: why.Error()}
+	}
+	return r
 }
 
 // inspectTopics lists a link's topics on both clusters. It returns the syncer that holds them, and a keeper that can compare
