@@ -126,7 +126,7 @@ func (j *job) checkEarlier(ctx context.Context, f *checks) {
 
 // earlierFile returns the file for the differences besides the tail. They are kept apart from it, since the new source has some of them.
 func (j *job) earlierFile(run string) string {
-	name := j.exportPlace().File(run)
+	name := difference.NotATail(j.exportPlace().File(run), "lockstep-")
 	return strings.TrimSuffix(name, filepath.Ext(name)) + ".earlier.jsonl"
 }
 

@@ -21,6 +21,18 @@ type Place struct {
 	Node     string // the service's node that writes it; "" in a command
 }
 
+// TailPrefix starts the default name of a tail's export. Scripts replay the files that have it.
+const TailPrefix = "lockstep-tail-"
+
+// NotATail returns the name for a file whose records must not be replayed: prefix replaces a TailPrefix.
+func NotATail(file, prefix string) string {
+	dir, base := filepath.Split(file)
+	if rest, ok := strings.CutPrefix(base, TailPrefix); ok {
+		return dir + prefix + rest
+	}
+	return file
+}
+
 // File returns the file of a run on this machine.
 func (p Place) File(run string) string {
 	name := strings.ReplaceAll(p.Name, "%s", run)

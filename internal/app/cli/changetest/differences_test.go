@@ -100,6 +100,7 @@ func TestDifferences_SurviveARoundTripUntilARebuildExportsThem(t *testing.T) {
 
 		w.says(w.failBackTo(dir), "1 record that another producer wrote", "export: 1 record from before the failover, in "+dir)
 		w.wantInFiles(filepath.Join(dir, "*.jsonl"), "early")
+		w.wantInFiles(filepath.Join(dir, "lockstep-tail-*.jsonl")) // a script replays these
 		w.restart()
 		w.wantInFiles(w.wantDifferences(w.link+" on b: 1 other_producer, exact").Saved, "early")
 

@@ -82,7 +82,7 @@ func (s *simulation) readExports() {
 	ofNode, _ := filepath.Glob(filepath.Join(filepath.Dir(s.node.File), "lockstep-rebuild-*"))
 	files = append(files, ofNode...)
 	for id := range s.runs { // a resumed discard exports to the working directory
-		resumed, _ := filepath.Glob("lockstep-tail-" + id + "*")
+		resumed, _ := filepath.Glob("lockstep-discard-" + id + "*")
 		files = append(files, resumed...)
 	}
 	s.sites[oracle.A].check(err)

@@ -3,6 +3,7 @@ package changetest
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -34,6 +35,9 @@ func TestServer_DiscardsAFailover(t *testing.T) {
 		w.server().Line(0, "failover discard dr --quiet 3 --yes")
 		w.await(w.copied, w.shows("copying", "yes", ""))
 		w.says(w.must("failback", "export", w.link), `"value":"test-order"`)
+		dataDir := filepath.Dir(w.node.File)
+		w.wantInFiles(filepath.Join(dataDir, "lockstep-discard-*.jsonl"), "test-order")
+		w.wantInFiles(filepath.Join(dataDir, "lockstep-tail-*.jsonl")) // a script replays these
 	}, orders)
 }
 

@@ -36,7 +36,7 @@ Exit codes: 0 done; 3 not possible now, as while clients still use the target.`,
 	c.Timeout = time.Hour
 	c.AddFlags(cmd)
 	a.AddVerbose(cmd)
-	cmd.Flags().StringVar(&c.Export, "export", standby.ExportName,
+	cmd.Flags().StringVar(&c.Export, "export", standby.DiscardExport(standby.ExportName),
 		"file or directory for the records that clients wrote to the target; %s is the run's ID. Without it, node.data_dir is used if the current directory is not writable")
 	cmd.Flags().BoolVar(&c.req.Options.DropUnsaved, "drop-unsaved", false, "delete what clients wrote to the target without exporting it")
 	cmd.Flags().Var((*command.Seconds)(&c.req.Options.Quiet), "quiet", "how long the target must be without writes (default 10s)")

@@ -70,7 +70,11 @@ func (a *app) printExport(link string, runs []model.FailoverRun, dirs []string) 
 		return ui.Refused(fmt.Errorf("no failback of link %s has exported records", link))
 	}
 	name := strings.Replace(standby.ExportName, "%s", runs[i].ID, 1)
-	files := exportFiles(dirs, name)
+	files := exportFiles(dirs, name) // earlier releases gave a discard's file this name too
+	if runs[i].Plan.Kind == model.KindDiscard {
+		name = standby.DiscardExport(name)
+		files = append(files, exportFiles(dirs, name)...)
+	}
 	if step := runs[i].Step(failback.StepExport); len(files) == 0 && step.State == model.RunDone {
 		return ui.Refused(fmt.Errorf("%s is not in %q on this machine; %s %s exported %s", name, dirs, runs[i].Plan.Kind, runs[i].ID, step.Detail))
 	} else if len(files) == 0 {

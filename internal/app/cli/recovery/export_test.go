@@ -37,3 +37,19 @@ func TestPrintExport_IsOfTheLatestFailback(t *testing.T) {
 		}
 	}
 }
+
+// An earlier release began the discard, and this one resumed it.
+func TestPrintExport_OfADiscardHasBothNames(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for name, text := range map[string]string{"lockstep-tail-a.jsonl": "first\n", "lockstep-discard-a.jsonl": "second\n"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run := model.FailoverRun{ID: "a", Plan: model.FailoverPlan{Kind: model.KindDiscard, Steps: []model.FailoverStep{{Name: failback.StepExport, State: model.RunDone}}}}
+	var out, errs strings.Builder
+	if err := (&app{command.NewEnv(&out, &errs)}).printExport("dr", []model.FailoverRun{run}, []string{dir}); err != nil || out.String() != "first\nsecond\n" {
+		t.Errorf("printed %q, %v", &out, err)
+	}
+}

@@ -38,7 +38,10 @@ type RunOptions struct {
 }
 
 // ExportName is the default name of a failback's file; %s is the run's ID.
-const ExportName = "lockstep-tail-%s.jsonl"
+const ExportName = difference.TailPrefix + "%s.jsonl"
+
+// DiscardExport returns the name of a discard's file, in place of a failback's.
+func DiscardExport(name string) string { return difference.NotATail(name, "lockstep-discard-") }
 
 // unsafeRemedy returns the remedy for an unsafe plan. Only a failover offers --force.
 func (o RunOptions) unsafeRemedy() string {
@@ -176,7 +179,8 @@ func (r *Runner) discarder(ctx context.Context, s *failover.Standby) (planner, e
 	if err != nil {
 		return nil, err
 	}
-	return discard.Options{Standby: s, Configs: state.Configs, Export: difference.Place{Name: cmp.Or(r.Export, ExportName), Fallback: r.Fallback, Node: r.Node}}, nil
+	place := difference.Place{Name: DiscardExport(cmp.Or(r.Export, ExportName)), Fallback: r.Fallback, Node: r.Node}
+	return discard.Options{Standby: s, Configs: state.Configs, Export: place}, nil
 }
 
 // Failover implements api.FailoverKeeper.
