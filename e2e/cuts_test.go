@@ -126,7 +126,7 @@ func (a *testArchive) checkEveryCommit() (torn []string) {
 
 func TestCuts_TransfersAddUpAtEveryCommit(t *testing.T) {
 	kafkatest.Long(t)
-	released, withoutCuts := releasedProgram(t), program040(t)
+	released := releasedProgram(t)
 	cs := kafkatest.StartAll(t, kafkatest.Options{Nodes: 3}, kafkatest.Options{})
 	src, dst := cs[0], cs[1]
 	for _, name := range []string{"debits", "credits"} {
@@ -167,14 +167,10 @@ func TestCuts_TransfersAddUpAtEveryCommit(t *testing.T) {
 	if !atCut.addUp() || all.addUp() || !maps.Equal(atCut, restored(torn[0], "same.", "--offsets", "preserve")) {
 		t.Errorf("the restores to %s do not match the archive", torn[0])
 	}
-	wantRestoreBy := func(binary, prefix string, want balances) {
-		out, err := exec.CommandContext(t.Context(), binary, restoreArgs(dst, torn[0], append(renamedTo(prefix), a.url, "--key", a.key)...)...).CombinedOutput()
-		if err != nil || !maps.Equal(want, balancesOn(t, dst, prefix)) {
-			t.Errorf("the restore into %s* has other records: %v\n%s", prefix, err, out)
-		}
+	out, err := exec.CommandContext(t.Context(), released, restoreArgs(dst, torn[0], append(renamedTo("released."), a.url, "--key", a.key)...)...).CombinedOutput()
+	if err != nil || !maps.Equal(atCut, balancesOn(t, dst, "released.")) {
+		t.Errorf("the release restores other records: %v\n%s", err, out)
 	}
-	wantRestoreBy(released, "released.", atCut)
-	wantRestoreBy(withoutCuts, "without-cuts.", all)
 }
 
 func TestCuts_LibrdkafkaIsNamed(t *testing.T) {

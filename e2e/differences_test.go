@@ -155,7 +155,7 @@ func TestDifferences_RebuildExportsBeforeItDeletes(t *testing.T) {
 	s.stop()
 }
 
-// A failback of the released version stores no list of the tail that it keeps.
+// A failback of 0.5.0 stores no list of the tail that it keeps.
 func TestUpgrade_KeptTailIsListedAndExported(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
@@ -165,7 +165,7 @@ func TestUpgrade_KeptTailIsListedAndExported(t *testing.T) {
 	r.s = newService(t, c)
 	released := func(args ...string) {
 		t.Helper()
-		p := startBinary(t, releasedProgram(t), filepath.Join(t.TempDir(), "log"), nil, append(args, "-c", r.s.file)...)
+		p := startBinary(t, program050(t), filepath.Join(t.TempDir(), "log"), nil, append(args, "-c", r.s.file)...)
 		if code, ended := p.wait(commandPatience); !ended || code != 0 {
 			t.Fatalf("%v has exit code %d: %s", args, code, p.log())
 		}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -215,18 +214,6 @@ func TestPending_NotWholeIsSaid(t *testing.T) {
 	})
 	s.command("drill", "run", s.link()).want(t, 0)
 	s.command("validate").want(t, 0).says(t, "transaction.version=2", "whole; the cut is of")
-	s.stop()
-
-	// 0.4.0 opens the state, and copies past the cut.
-	plain := s.conf
-	plain.links = slices.Clone(plain.links[:1])
-	plain.links[0].more = nil
-	released := newService(t, plain)
-	released.binary = program040(t)
-	released.start().copied(a.src, "debits", "credits")
-	released.kill()
-	s.command("failover", "plan", s.link()).says(t, "not whole", "without regard to cuts")
-	s.start().awaitCut()
 	s.stop()
 	stop()
 

@@ -13,16 +13,10 @@ import (
 	"lockstep/internal/test/soakcheck"
 )
 
-func withUpgrade(t *testing.T) soakFeature { return upgradingFrom(releasedProgram(t), false) }
-
-func withUpgradeFrom040(t *testing.T) soakFeature { return upgradingFrom(program040(t), true) }
-
-// upgradingFrom starts with a release's binary, and replaces one node in each of three rounds. lingers says that a node
-// of that release keeps its lanes while it waits for a target that is down.
-func upgradingFrom(released string, lingers bool) soakFeature {
-	upgrade := soakFault{name: "nodes: one is upgraded", domain: "nodes", beside: []string{"source", "target"}, inject: func(s *soak, victim int32, meanwhile func()) {
-		s.upgradeNode(victim, lingers, meanwhile)
-	}}
+// withUpgrade starts with the newest release's binary, and replaces one node in each of three rounds.
+func withUpgrade(t *testing.T) soakFeature {
+	released := releasedProgram(t)
+	upgrade := soakFault{name: "nodes: one is upgraded", domain: "nodes", beside: []string{"source", "target"}, inject: (*soak).upgradeNode}
 	return soakFeature{
 		faults: []soakFault{upgrade, upgrade, upgrade},
 		beforeStart: func(s *soak) {
@@ -33,7 +27,7 @@ func upgradingFrom(released string, lingers bool) soakFeature {
 	}
 }
 
-func (s *soak) upgradeNode(victim int32, lingers bool, meanwhile func()) {
+func (s *soak) upgradeNode(victim int32, meanwhile func()) {
 	i := int(victim - 1)
 	for s.nodes[i].binary == "" {
 		i = (i + 1) % len(s.nodes)
@@ -44,9 +38,6 @@ func (s *soak) upgradeNode(victim int32, lingers bool, meanwhile func()) {
 		limit := time.AfterFunc(stopPatience, func() { old.signal(s.t, os.Kill) }) // as a supervisor does
 		<-old.done
 		limit.Stop()
-		if lingers {
-			s.observer.setNodeAway(i, true) // it has left only now
-		}
 		meanwhile()
 		s.nodes[i].binary = ""
 		s.nodes[i].launch()

@@ -19,27 +19,24 @@ func soakOptions() []soakOption {
 	return []soakOption{
 		{"rack", withRack}, {"preserve", withPreservedOffsets}, {"whole", withWholeTransactions}, {"upgrade", withUpgrade},
 		{"five", withFiveNodes}, {"wide", withManyPartitions}, {"secure", withSecurity}, {"wave", withWave},
-		{"unclean", withUncleanElections}, {"trips", withTwoRoundTrips}, {"upgrade040", withUpgradeFrom040},
+		{"unclean", withUncleanElections}, {"trips", withTwoRoundTrips},
 	}
 }
 
 // soakSeries is the number of seeds that together draw every option: 1 to 6, 7 to 12, and so on.
 const soakSeries = 6
 
-// drawSoakOptions gives one seed of a series the large soak, and deals each other option to two of the remaining seeds. Of the
-// two upgrades, one starts with 0.4.0 and one with the newest release.
+// drawSoakOptions gives one seed of a series the large soak, and deals each other option to two of the remaining seeds.
 func drawSoakOptions(seed uint64) []string {
 	r := rand.New(rand.NewPCG((seed-1)/soakSeries, 6))
 	hands := make([][]string, soakSeries-1)
-	for _, name := range []string{"upgrade040", "preserve", "whole", "unclean", "secure", "wave", "trips", "rack"} {
-		open := slices.DeleteFunc(r.Perm(len(hands)), func(i int) bool { return checkSoakOptions(append([]string{name}, hands[i]...)) != nil })
+	for _, name := range []string{"upgrade", "preserve", "whole", "unclean", "secure", "wave", "trips", "rack"} {
+		open := r.Perm(len(hands))
 		slices.SortStableFunc(open, func(a, b int) int { return len(hands[a]) - len(hands[b]) })
 		for _, i := range open[:2] {
 			hands[i] = append(hands[i], name)
 		}
 	}
-	first := slices.IndexFunc(hands, func(hand []string) bool { return slices.Contains(hand, "upgrade040") })
-	hands[first][0] = "upgrade" // it was dealt first
 	return append(hands, []string{"five", "wide"})[(seed-1)%soakSeries]
 }
 
@@ -69,9 +66,6 @@ func checkSoakOptions(names []string) error {
 	for _, name := range names {
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("unknown option %q; the options are: %s", name, strings.Join(known, " "))
-		}
-		if (name == "preserve" || name == "whole" || name == "upgrade") && slices.Contains(names, "upgrade040") {
-			return fmt.Errorf("the option upgrade040 starts with 0.4.0, which excludes %s", name)
 		}
 	}
 	return nil

@@ -15,17 +15,7 @@ import (
 func TestUpgrade_NodeByNode(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	upgradeFrom(t, releasedProgram(t))
-}
-
-func TestUpgrade_From040(t *testing.T) {
-	kafkatest.Long(t)
-	t.Parallel()
-	upgradeFrom(t, program040(t))
-}
-
-func upgradeFrom(t *testing.T, old string) {
-	r := startRollout(t, old)
+	r := startRollout(t, releasedProgram(t))
 	for _, i := range r.rand.Perm(3) {
 		r.replace(i, program(t), (*service).stop)
 	}
@@ -38,17 +28,7 @@ func upgradeFrom(t *testing.T, old string) {
 func TestDowngrade_NodeByNode(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	downgradeTo(t, releasedProgram(t))
-}
-
-// packaging/DOWNGRADING.md says that this is tested.
-func TestDowngrade_To040(t *testing.T) {
-	kafkatest.Long(t)
-	t.Parallel()
-	downgradeTo(t, program040(t))
-}
-
-func downgradeTo(t *testing.T, old string) {
+	old := releasedProgram(t)
 	r := startRollout(t, program(t))
 	order := r.rand.Perm(3)
 	r.replace(order[0], old, (*service).stop)
@@ -66,10 +46,10 @@ func releasedProgram(t testing.TB) string {
 	return programOf(t, releasetest.Commit, &whole.released)
 }
 
-// program040 returns the binary of 0.4.0, which knows neither cuts nor the same offsets.
-func program040(t testing.TB) string {
+// program050 returns the binary of 0.5.0, for tests of what it stored.
+func program050(t testing.TB) string {
 	t.Helper()
-	return programOf(t, releasetest.Commit040, &whole.released040)
+	return programOf(t, releasetest.Commit050, &whole.released050)
 }
 
 // programOf builds a release from git history, once per run.

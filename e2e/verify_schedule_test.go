@@ -182,7 +182,7 @@ func TestVerifySchedule_NothingUnderTraffic(t *testing.T) {
 }
 
 // A manual run stores its mismatch without a service. The mismatch stays while the target has the record, whatever later runs skip
-// and the source deletes, and the binaries of 0.4.0 and of the newest release still run the link.
+// and the source deletes, and the newest release still runs the link.
 func TestVerifyManual_MismatchLastsAsLongAsTheRecord(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
@@ -197,12 +197,10 @@ func TestVerifyManual_MismatchLastsAsLongAsTheRecord(t *testing.T) {
 	s.stop()
 	s.command("verify").want(t, 1).says(t, "the failover verdict is no", "--acknowledge")
 
-	for i, released := range []string{releasedProgram(t), program040(t)} {
-		s.binary = released
-		kafkatest.Produce(t, src, other, 0, kafkatest.Records(10, 4+uint64(i)))
-		s.start().copied(src, other)
-		s.stop()
-	}
+	s.binary = releasedProgram(t)
+	kafkatest.Produce(t, src, other, 0, kafkatest.Records(10, 4))
+	s.start().copied(src, other)
+	s.stop()
 	s.binary = ""
 
 	s.command("verify", "--topics", other).want(t, 0)

@@ -27,7 +27,7 @@ type wholeRun struct {
 	clusters    once[[2]*kafkatest.Cluster]
 	program     once[string]
 	released    once[string]
-	released040 once[string]
+	released050 once[string]
 	tidy        tidier
 }
 

@@ -16,5 +16,4 @@ version=${commit:0:8}
 if [[ -f $tree/cmd/lockstep/VERSION ]]; then # up to 0.4.0, a binary prints only its commit
 	version=$(<"$tree/cmd/lockstep/VERSION")+$version
 fi
-# 0.4.0 links gRPC, and is 10 MB smaller with this tag.
-go build -C "$tree" -buildvcs=false -tags grpcnotrace -ldflags "-s -w -X main.version=$version" -o "${2:-$PWD/bin/lockstep-previous}" ./cmd/lockstep
+go build -C "$tree" -buildvcs=false -ldflags "-s -w -X main.version=$version" -o "${2:-$PWD/bin/lockstep-previous}" ./cmd/lockstep

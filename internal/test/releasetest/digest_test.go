@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// digestDir has a configuration for each release, and its digest. Both files are named after the commit.
+// digestDir has a configuration of the newest release, and its digest. Both files are named after the commit.
 const digestDir = "testdata/digest"
 
 // In a rolling upgrade, a node whose digest of the same file differs gets no lanes.
@@ -21,16 +21,14 @@ func TestDigest_EqualsThatOfTheRelease(t *testing.T) {
 	if updating() {
 		recordDigest(t)
 	}
-	for _, commit := range []string{Commit040[:7], Commit[:7]} {
-		var want map[string]string
-		check(t, json.Unmarshal(readFile(t, filepath.Join(digestDir, commit+".json")), &want))
-		c, err := config.Load(config.Source{File: filepath.Join(digestDir, commit+".yaml")})
-		check(t, err)
-		got := c.Digest()
-		for key := range xslices.Union(maps.Keys(want), maps.Keys(got)) {
-			if got[key] != want[key] {
-				t.Errorf("%s has the digest %q, and %q in release %s: Config.Digest must leave out the default of a new key", key, got[key], want[key], commit)
-			}
+	var want map[string]string
+	check(t, json.Unmarshal(readFile(t, filepath.Join(digestDir, Commit[:7]+".json")), &want))
+	c, err := config.Load(config.Source{File: filepath.Join(digestDir, Commit[:7]+".yaml")})
+	check(t, err)
+	got := c.Digest()
+	for key := range xslices.Union(maps.Keys(want), maps.Keys(got)) {
+		if got[key] != want[key] {
+			t.Errorf("%s has the digest %q, and %q in the release: Config.Digest must leave out the default of a new key", key, got[key], want[key])
 		}
 	}
 }

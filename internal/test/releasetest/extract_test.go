@@ -17,21 +17,19 @@ import (
 const module = "lockstep"
 
 // surfaceOf reads the surface of a tree. It asks the binary and the type checker, so code may move between files and packages.
-func surfaceOf(t *testing.T, tree string) (s surface) {
+func surfaceOf(t *testing.T, tree string) surface {
 	t.Helper()
 	keys, err := filepath.Abs("testdata/keys/main.go")
 	check(t, err)
-	s.names = slices.Concat(commandNames(t, binary(t, tree)), lines(output(t, tree, "go", "run", keys)))
+	names := slices.Concat(commandNames(t, binary(t, tree)), lines(output(t, tree, "go", "run", keys)))
 	for _, p := range productPackages(t, tree) {
-		s.names = append(s.names, constantNames(p)...)
+		names = append(names, constantNames(p)...)
 		if isPublic(p.Types) {
-			s.names = append(s.names, jsonNames(p.Types)...)
-			s.packages = append(s.packages, p.Types)
+			names = append(names, jsonNames(p.Types)...)
 		}
 	}
-	slices.Sort(s.names)
-	s.names = slices.Compact(s.names)
-	return s
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // helpFlag matches the line of a flag in --help: its shorthand, its name, and the word for its value if it needs one.
@@ -90,7 +88,7 @@ var (
 )
 
 // constantNames lists the routes and metrics among a package's constant expressions. The states and reasons that users see are
-// constants of internal/model and the names in the table of findings, which apidiff does not cover.
+// constants of internal/model and the names in the table of findings.
 func constantNames(p *packages.Package) (names []string) {
 	for _, file := range p.Syntax {
 		ast.Inspect(file, func(n ast.Node) bool {
@@ -145,7 +143,7 @@ func stringOf(v constant.Value) string {
 	return constant.StringVal(v)
 }
 
-// jsonNames lists the JSON fields of a package's exported types. apidiff ignores struct tags.
+// jsonNames lists the JSON fields of a package's exported types.
 func jsonNames(p *types.Package) (names []string) {
 	for _, name := range p.Scope().Names() {
 		if typ, ok := p.Scope().Lookup(name).(*types.TypeName); ok && typ.Exported() {

@@ -18,9 +18,6 @@ import (
 // root is the repository, seen from this package.
 const root = "../../.."
 
-// released returns the path of a file that the released commit made.
-func released(name string) string { return filepath.Join("testdata", "released", name) }
-
 // storedBy returns the path of the zip file with what a release stored.
 func storedBy(commit string) string { return filepath.Join("testdata", "stored", commit[:7]+".zip") }
 

@@ -105,6 +105,7 @@ func record(t *testing.T) {
 	recordFeatures(t, r.program, r.out)
 	recordSplitRun(t, r.program, r.out)
 	recordRoundTrip(t, r.program, r.out)
+	recordLoss(t, r.program, r.out)
 	saveZip(t, storedBy(Commit), r.out)
 }
 

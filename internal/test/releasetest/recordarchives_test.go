@@ -49,6 +49,7 @@ func archivers() []archiver {
 		{"264f2d6b", v2, true},
 		{"669974df", append(v1, v2...), true},
 		{"4eff9c3b", append(v1, v2...), true},
+		{"de5f4160", append(v1, v2...), true},
 	}
 }
 

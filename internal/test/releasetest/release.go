@@ -1,5 +1,5 @@
 // Package releasetest checks that this tree stays compatible with the released commit: its commands, flags, configuration
-// keys, routes, JSON fields, metrics, state names and exported Go names still exist, and what it stored still opens.
+// keys, routes, JSON fields, metrics and state names still exist, and what it stored still opens.
 //
 // The tests compare with files in testdata/released and testdata/stored, so they need no git history. Those files are made by a
 // released commit's own code, never by this tree's. What older releases stored stays in testdata/stored. To make
@@ -18,10 +18,10 @@ import (
 )
 
 // Commit is the newest release. packaging/previous.sh reads the next line.
-const Commit = "4eff9c3bf8ce797bcd67b68ad030dc53ced2f8d7"
+const Commit = "de5f41605e6a6726783a4b41c334ed87ef053852"
 
-// Commit040 is release 0.4.0, the last one without offsets: preserve and transactions: whole.
-const Commit040 = "669974dfa0f56c47210cbcb5a652954aec467644"
+// Commit050 is release 0.5.0, the last one whose failback stores no list of the tail that it keeps.
+const Commit050 = "4eff9c3bf8ce797bcd67b68ad030dc53ced2f8d7"
 
 // Export writes the files of a commit from the git repository at root into dir, which must exist.
 func Export(ctx context.Context, root, commit, dir string) error {

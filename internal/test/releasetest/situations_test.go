@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 // situation is a state in which a release's binary leaves two clusters and its own files.
@@ -21,8 +23,10 @@ type sequels map[string]func(*site)
 
 // situationsByCommit lists what each release has left. Releases before 0.5.0 have none.
 func situationsByCommit() map[string][]situation {
+	since050 := slices.Concat(sameOffsetSituations(), pendingSituations(), cutOffSituations(), archiveSituations())
 	return map[string][]situation{
-		"4eff9c3b": slices.Concat(sameOffsetSituations(), pendingSituations(), cutOffSituations(), archiveSituations()),
+		"4eff9c3b": since050,
+		"de5f4160": since050,
 	}
 }
 
@@ -30,11 +34,27 @@ func situationFile(commit string, s situation) string {
 	return filepath.Join("testdata", "stored", commit[:7]+"-situations", s.name+".zip")
 }
 
-// This tree's binary continues from each situation. The recordings grow older, so no sequel may depend on their age.
 func TestStored_ContinuesWhatTheReleaseLeft(t *testing.T) {
 	t.Parallel()
+	newest := Commit[:8]
+	continueFrom(t, map[string][]situation{newest: situationsByCommit()[newest]})
+}
+
+func TestStored_ContinuesWhatEarlierReleasesLeft(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	earlier := situationsByCommit()
+	delete(earlier, Commit[:8])
+	continueFrom(t, earlier)
+}
+
+// continueFrom runs each sequel with this tree's binary. The recordings grow older, so no sequel may depend on their age.
+func continueFrom(t *testing.T, byCommit map[string][]situation) {
 	program := binary(t, root)
-	for commit, situations := range situationsByCommit() {
+	for commit, situations := range byCommit {
+		if len(situations) == 0 {
+			t.Errorf("situationsByCommit lacks %s", commit)
+		}
 		if updating() {
 			recordSituations(t, commit, situations)
 		}

@@ -52,7 +52,7 @@ func TestStored_OpensWhatTheReleaseWrote(t *testing.T) {
 			"staging slice": testStagingSlice,
 		}},
 		{"d96a53b", checks{"split run": testSplitRun}},
-		{Commit040[:7], checks{
+		{"669974d", checks{
 			"sinks":               testSinks,
 			"leader epochs":       testLeaderEpochs,
 			"retired lane":        testRetiredLane,
@@ -63,7 +63,8 @@ func TestStored_OpensWhatTheReleaseWrote(t *testing.T) {
 			"handed-over ACLs":    testHandedOverACLs,
 			"failback":            testFailback,
 		}},
-		{Commit[:7], checks{"stable offsets": testStableOffsets}},
+		{Commit050[:7], checks{"stable offsets": testStableOffsets}},
+		{Commit[:7], checks{"survey": testSurvey, "loss": testLoss, "kept tail": testKeptTail}},
 	} {
 		maps.Copy(all, release.added)
 		for name, test := range all {

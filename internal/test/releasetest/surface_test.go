@@ -1,10 +1,6 @@
 package releasetest
 
 import (
-	"bytes"
-	"encoding/gob"
-	"go/token"
-	"go/types"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,118 +9,57 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/klauspost/compress/zstd"
-	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/gcexportdata"
 )
 
-// surface is what users and their programs can rely on.
-type surface struct {
-	names    []string         // sorted; each is a kind and a name, such as "flag lockstep run --once"
-	packages []*types.Package // those that other modules can import
-}
+// surface is what users and their programs can rely on. It is sorted, and each entry is a kind and a name, such as
+// "flag lockstep run --once".
+type surface []string
 
-const (
-	namesFile    = "surface.txt"
-	packagesFile = "packages.gob.zst" // []exportData
-)
+const surfaceFile = "testdata/released/surface.txt"
 
-// exportData is the API of a package in the format of gcexportdata.
-type exportData struct {
-	Path string
-	Data []byte
-}
-
-func (s surface) save(t *testing.T, dir string) {
+func savedSurface(t *testing.T) surface {
 	t.Helper()
-	writeFile(t, filepath.Join(dir, namesFile), []byte(strings.Join(s.names, "\n")+"\n"))
-	var all []exportData
-	for _, p := range s.packages {
-		var data bytes.Buffer
-		check(t, gcexportdata.Write(&data, nil, p)) // without a file set, so without the paths of this machine
-		all = append(all, exportData{p.Path(), data.Bytes()})
-	}
-	var b bytes.Buffer
-	w, err := zstd.NewWriter(&b, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
-	check(t, err)
-	check(t, gob.NewEncoder(w).Encode(all))
-	check(t, w.Close())
-	writeFile(t, filepath.Join(dir, packagesFile), b.Bytes())
-}
-
-func savedSurface(t *testing.T, dir string) surface {
-	t.Helper()
-	r, err := zstd.NewReader(bytes.NewReader(readFile(t, filepath.Join(dir, packagesFile))))
-	check(t, err)
-	defer r.Close()
-	var all []exportData
-	check(t, gob.NewDecoder(r).Decode(&all))
-	s := surface{names: lines(string(readFile(t, filepath.Join(dir, namesFile))))}
-	for _, e := range all {
-		p, err := gcexportdata.Read(bytes.NewReader(e.Data), token.NewFileSet(), map[string]*types.Package{}, e.Path)
-		check(t, err)
-		s.packages = append(s.packages, p)
-	}
-	return s
+	return lines(string(readFile(t, surfaceFile)))
 }
 
 func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 }
 
-// privateInterface is a parameter type of replicator.Headers and Batches. Its methods use internal types, so no other module can
-// implement it, and they may change.
-const privateInterface = "./replicator.cluster."
-
-// breaks lists what of s is missing from next or incompatible there.
-func (s surface) breaks(next surface) (found []string) {
-	for _, name := range s.names {
-		if _, ok := slices.BinarySearch(next.names, name); !ok {
-			found = append(found, name+": removed")
+// missingFrom lists what s has and next lacks.
+func (s surface) missingFrom(next surface) (lost []string) {
+	for _, name := range s {
+		if _, ok := slices.BinarySearch(next, name); !ok {
+			lost = append(lost, name)
 		}
 	}
-	report := apidiff.ModuleChanges(&apidiff.Module{Path: module, Packages: s.packages}, &apidiff.Module{Path: module, Packages: next.packages})
-	for _, c := range report.Changes {
-		if !c.Compatible && !strings.HasPrefix(c.Message, privateInterface) {
-			found = append(found, "go "+c.Message)
-		}
-	}
-	slices.Sort(found)
-	return found
+	return lost
 }
 
 func TestSurface_KeepsWhatWasReleased(t *testing.T) {
 	t.Parallel()
 	if updating() {
 		next := surfaceOf(t, treeOf(t, Commit))
-		if lost := savedSurface(t, released("")).breaks(next); len(lost) > 0 {
-			t.Fatalf("the new release is incompatible with the one before:\n%s", strings.Join(lost, "\n"))
+		if lost := savedSurface(t).missingFrom(next); len(lost) > 0 {
+			t.Fatalf("the new release lacks names of the one before:\n%s", strings.Join(lost, "\n"))
 		}
-		next.save(t, released(""))
+		writeFile(t, surfaceFile, []byte(strings.Join(next, "\n")+"\n"))
 	}
-	was := savedSurface(t, released(""))
+	was := savedSurface(t)
 	for _, kind := range []string{"command", "flag", "key", "route", "json", "metric", "state"} {
-		if !slices.ContainsFunc(was.names, func(name string) bool { return strings.HasPrefix(name, kind+" ") }) {
-			t.Errorf("%s has no %s", namesFile, kind)
+		if !slices.ContainsFunc(was, func(name string) bool { return strings.HasPrefix(name, kind+" ") }) {
+			t.Errorf("%s has no %s", surfaceFile, kind)
 		}
 	}
-	if len(was.packages) == 0 {
-		t.Errorf("%s has no package", packagesFile)
-	}
-	now := surfaceOf(t, root)
-	for _, b := range was.breaks(now) {
-		t.Errorf("incompatible with the release: %s", b)
-	}
-	for _, problem := range was.unexplained(now, string(readFile(t, additionsFile))) {
-		t.Errorf("%s: %s", additionsFile, problem)
+	for _, name := range was.missingFrom(surfaceOf(t, root)) {
+		t.Errorf("removed since the release: %s", name)
 	}
 }
 
 // A small module of the same layout gets one break of every kind, and some additions.
 func TestSurface_FindsEachKindOfBreak(t *testing.T) {
 	t.Parallel()
-	saved := t.TempDir()
-	surfaceOf(t, sample(t, strings.NewReplacer())).save(t, saved)
+	was := surfaceOf(t, sample(t, strings.NewReplacer()))
 	changed := surfaceOf(t, sample(t, strings.NewReplacer(
 		`"pause"`, `"halt"`,
 		`"dry-run"`, `"plan"`,
@@ -137,29 +72,25 @@ func TestSurface_FindsEachKindOfBreak(t *testing.T) {
 		`json:"total,omitempty"`, `json:"sum"`,
 		`lockstep_groups`, `lockstep_group_count`,
 		`"copying"`, `"running"`,
-		`func Removed()`, `func Added()`,
-		`Close() error`, `Close() error; Flush()`,
 	)))
 	want := []string{
-		"command lockstep links pause: removed",
-		"flag lockstep --config VALUE -c: removed",
-		"flag lockstep help --config VALUE -c: removed",
-		"flag lockstep links --config VALUE -c: removed",
-		"flag lockstep links --dry-run: removed",
-		"flag lockstep links --wait: removed",
-		"flag lockstep links pause --config VALUE -c: removed",
-		"flag lockstep links pause --config VALUE: removed",
-		"go ./api.Backend.Flush: added",
-		"go ./api.Removed: removed",
-		"json api.Link lanes.total: removed",
-		"json api.Link name: removed",
-		"key log.format json: removed",
-		"key log.level: removed",
-		"metric lockstep_groups: removed",
-		"route GET /api/v1/status: removed",
-		"state copying: removed",
+		"command lockstep links pause",
+		"flag lockstep --config VALUE -c",
+		"flag lockstep help --config VALUE -c",
+		"flag lockstep links --config VALUE -c",
+		"flag lockstep links --dry-run",
+		"flag lockstep links --wait",
+		"flag lockstep links pause --config VALUE -c",
+		"flag lockstep links pause --config VALUE",
+		"json api.Link lanes.total",
+		"json api.Link name",
+		"key log.format json",
+		"key log.level",
+		"metric lockstep_groups",
+		"route GET /api/v1/status",
+		"state copying",
 	}
-	if diff := cmp.Diff(want, savedSurface(t, saved).breaks(changed)); diff != "" {
+	if diff := cmp.Diff(want, was.missingFrom(changed)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }

@@ -21,7 +21,7 @@ type rule struct {
 
 const self = "lockstep"
 
-// foundation is internal/base, and the packages of its layer whose paths are released.
+// foundation is internal/base, and the other packages of its layer.
 var foundation = []string{"internal/base", "internal/kafka", "internal/logscan", "internal/model", "internal/rules", "internal/statelog", "internal/when", "config", "replicator/batch"}
 
 func importPaths(dirs []string) (paths []string) {

@@ -53,7 +53,7 @@ func parts() []part {
 		{"exact", `e2e/Exact_*`},
 		{"pending", `e2e/Pending_*`},
 		{"outages", `e2e/Trio_All* e2e/Trio_Chaos e2e/Trio_CutOff* e2e/Trio_Frozen* e2e/Trio_Killed e2e/Trio_Two* e2e/Trio_Wiped*`},
-		{"nodes", `e2e/Trio_* e2e/Upgrade_* e2e/Downgrade_*`},
+		{"nodes", `e2e/Trio_* e2e/Upgrade_* e2e/Downgrade_* internal/test/releasetest/*`},
 		{"migration", `e2e/Adopt_* e2e/MirrorMaker_* e2e/MM2File_*`},
 		{"versions", `e2e/ByName_* e2e/Versions_* e2e/Requests_* e2e/Policy_* e2e/Probe_*`},
 		{"access", `e2e/Login_* e2e/Permissions_* internal/base/grants/* internal/kafka/*`},

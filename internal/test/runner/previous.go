@@ -18,11 +18,17 @@ const (
 	previousPart = "previous"
 	// mayFailFile lists those that may fail.
 	mayFailFile = "e2e/previous-may-fail.txt"
+	// changelogFile has the upgrade steps that the reason changed: names.
+	changelogFile = "CHANGELOG.md"
 )
 
 // runPrevious runs the release's scenarios that match, or without a pattern those of previousScenarios.
 func (p phase) runPrevious(match string) error {
 	text, err := os.ReadFile(mayFailFile)
+	if err != nil {
+		return err
+	}
+	changelog, err := os.ReadFile(changelogFile)
 	if err != nil {
 		return err
 	}
@@ -38,7 +44,7 @@ func (p phase) runPrevious(match string) error {
 	if err != nil {
 		return err
 	}
-	reasons, err := parseMayFail(string(text), released)
+	reasons, err := parseMayFail(string(text), released, upgradeSteps(string(changelog)))
 	if err != nil {
 		return err
 	}
@@ -87,10 +93,20 @@ var wrongExitCode = regexp.MustCompile(`exit code -?\d+, want`)
 func (m mayFail) excuses(name, log string) (reason string, ok bool) {
 	top, _, _ := strings.Cut(name, "/")
 	reason, ok = m[top]
-	return reason, ok && !runtimeReport.MatchString(log) && (strings.HasPrefix(reason, "corrected:") || !wrongExitCode.MatchString(log))
+	rewordedExitCode := strings.HasPrefix(reason, "reworded:") && wrongExitCode.MatchString(log)
+	return reason, ok && !runtimeReport.MatchString(log) && !rewordedExitCode
 }
 
-func parseMayFail(text string, released []test) (mayFail, error) {
+// upgradeSteps returns the text under "What to do" in the changelog's newest section, on one line.
+func upgradeSteps(changelog string) string {
+	_, releases, _ := strings.Cut(changelog, "\n## ")
+	newest, _, _ := strings.Cut(releases, "\n## ")
+	_, rest, _ := strings.Cut(newest, "\n### What to do")
+	steps, _, _ := strings.Cut(rest, "\n### ")
+	return strings.Join(strings.Fields(steps), " ")
+}
+
+func parseMayFail(text string, released []test, steps string) (mayFail, error) {
 	reasons := mayFail{}
 	for i, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)
@@ -100,8 +116,11 @@ func parseMayFail(text string, released []test) (mayFail, error) {
 		if !slices.ContainsFunc(released, func(t test) bool { return t.dir == "e2e" && t.name == words[0] }) {
 			return nil, fmt.Errorf("%s:%d: the release has no scenario %s", mayFailFile, i+1, words[0])
 		}
-		if len(words) < 3 || words[1] != "reworded:" && words[1] != "corrected:" {
-			return nil, fmt.Errorf("%s:%d: after the name, want reworded: or corrected:, and what has changed", mayFailFile, i+1)
+		if len(words) < 3 || !slices.Contains([]string{"reworded:", "corrected:", "changed:"}, words[1]) {
+			return nil, fmt.Errorf("%s:%d: after the name, want reworded:, corrected: or changed:, and what has changed", mayFailFile, i+1)
+		}
+		if step := strings.Join(words[2:], " "); words[1] == "changed:" && !strings.Contains(steps, step) {
+			return nil, fmt.Errorf("%s:%d: the newest section of %s has no step %q under What to do", mayFailFile, i+1, changelogFile, step)
 		}
 		reasons[words[0]] = strings.Join(words[1:], " ")
 	}

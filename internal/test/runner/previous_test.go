@@ -36,13 +36,20 @@ func TestPrevious_SelectsScenarios(t *testing.T) {
 
 func TestPrevious_ListNeedsAScenarioAndAReason(t *testing.T) {
 	t.Parallel()
+	const changelog = "# Changelog\n\n## 0.7.0\n\n### What you gain\n\n- A gain.\n\n### What to do\n\n- **Pass a\n  token.** Loopback is a viewer.\n\n" +
+		"### Other changes\n\n- A detail.\n\n## 0.6.0\n\n### What to do\n\n- An old step.\n"
 	for text, want := range map[string]string{
+		"TestCopy_Long changed: Pass a token.":                        "map[TestCopy_Long:changed: Pass a token.] <nil>",
+		"TestCopy_Long changed: A gain.":                              `:1: the newest section of CHANGELOG.md has no step "A gain."`,
+		"TestCopy_Long changed: A detail.":                            `has no step "A detail."`,
+		"TestCopy_Long changed: An old step.":                         `has no step "An old step."`,
+		"TestCopy_Long changed:":                                      ":1: after the name, want",
 		"# a comment\r\n\r\nTestCopy_Long  reworded: the summary\r\n": "map[TestCopy_Long:reworded: the summary] <nil>",
 		"TestCopy_Gone reworded: the summary":                         ":1: the release has no scenario TestCopy_Gone",
 		"\nTestCopy_Long exits with 3 now":                            ":2: after the name, want",
 		"TestCopy_Long corrected:":                                    ":1: after the name, want",
 	} {
-		reasons, err := parseMayFail(text, releasedTests())
+		reasons, err := parseMayFail(text, releasedTests(), upgradeSteps(changelog))
 		if got := fmt.Sprint(reasons, " ", err); !strings.Contains(got, want) {
 			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
@@ -61,6 +68,7 @@ func TestPrevious_ExcusesOnlyWhatIsListed(t *testing.T) {
 	}{
 		"reworded":              {fails("TestReworded/4.3.1", lacks), false},
 		"corrected":             {fails("TestCorrected", exits), false},
+		"changed":               {fails("TestChanged", exits), false},
 		"not listed":            {append(fails("TestReworded", lacks), fails("TestOther", lacks)...), true},
 		"an exit code":          {fails("TestReworded", exits), true},
 		"a crash":               {fails("TestCorrected", "panic: nil\n"), true},
@@ -69,7 +77,7 @@ func TestPrevious_ExcusesOnlyWhatIsListed(t *testing.T) {
 	} {
 		r := newReport(io.Discard, false)
 		run := r.newRun(false)
-		run.mayFail = mayFail{"TestReworded": "reworded: the verdict", "TestCorrected": "corrected: the verdict"}
+		run.mayFail = mayFail{"TestReworded": "reworded: the verdict", "TestCorrected": "corrected: the verdict", "TestChanged": "changed: Pass a token."}
 		for _, e := range append(c.events, event{Action: "fail"}) {
 			e.Package = "lockstep/e2e"
 			if err := json.NewEncoder(run).Encode(e); err != nil {

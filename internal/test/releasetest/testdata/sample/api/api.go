@@ -10,7 +10,3 @@ type Link struct {
 	Name  string          `json:"name"`
 	Lanes []*model.Counts `json:"lanes"`
 }
-
-type Backend interface{ Close() error }
-
-func Removed() {}
