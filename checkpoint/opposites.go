@@ -20,7 +20,8 @@ import (
 // OppositeOptions configure Opposites.
 type OppositeOptions struct {
 	Source, Target *kafka.Cluster
-	// Selects returns the mirror's name of a source topic that the link copies itself. Such a topic gets no inverse lane.
+	// Selects returns the mirror's name of a source topic that the link copies itself. Such a topic gets no inverse lane, and
+	// neither does the mirror of an original whose name the link does not select.
 	Selects func(topic string) (dst string, ok bool)
 	// Renames says that the link gives topics other names, so an opposite link may commit in their originals at any time.
 	Renames bool
@@ -29,7 +30,7 @@ type OppositeOptions struct {
 
 // Opposites follows the links that copy from a link's target to its source under other topic names. It finds them by their
 // state topics on the source, so they may run in any process. A group's offset in such a mirror is committed in the
-// original topic, through the inverse of the opposite link's offset map.
+// original topic, through the inverse of the opposite link's offset map, if the link selects the original's name.
 type Opposites struct {
 	opt OppositeOptions
 
@@ -184,7 +185,9 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 		if !ok {
 			continue
 		}
-		if _, selected := o.opt.Selects(topic); selected || o.reversed(topic) {
+		_, copied := o.opt.Selects(topic)
+		_, given := o.opt.Selects(r.Original)
+		if copied || !given || o.reversed(topic) {
 			continue
 		}
 		for _, p := range t.Parts {
@@ -238,7 +241,7 @@ func (o *Opposites) likelyOriginal(topic string, dst kafka.Meta, anyPrefix bool)
 		if _, exists := dst.Topics[original]; !exists {
 			continue
 		}
-		if own, selected := o.opt.Selects(original); !selected || own != original { // not this link's own mirror
+		if own, selected := o.opt.Selects(original); selected && own != original { // not this link's own mirror
 			return original, true
 		}
 	}

@@ -49,7 +49,8 @@ func (s *Standby) addInverseLanes(ctx context.Context, in *checkpoint.Input, obs
 		if _, added := in.Lanes[k]; added {
 			continue
 		}
-		if lane, ok := topics.Lane(k); ok {
+		lane, mirror := topics.Lane(k)
+		if given, _ := s.Link.Selects(lane.DstTopic); mirror && given {
 			lane.Inverse.Err = unread
 			in.Lanes[k] = lane
 		}
