@@ -42,6 +42,8 @@ type ConfigFailure struct {
 	At     time.Time `json:"at"`
 	Hash   string    `json:"hash"`
 	Faults []string  `json:"faults"`
+	// AtStart says that the service has started with these errors, and runs the links and archives that they do not concern.
+	AtStart bool `json:"at_start,omitempty"`
 }
 
 // LinkStatus is the response to GET /api/v1/links/{link}.

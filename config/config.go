@@ -20,6 +20,8 @@ type Config struct {
 
 	// Warnings are about keys that probably do not do what was meant.
 	Warnings []Fault `yaml:"-" json:"-"`
+	// Invalid is what errors keep out of Clusters, Links and Archives; see Source.Isolate.
+	Invalid Invalid `yaml:"-" json:"-"`
 }
 
 // Link returns the link of a name.

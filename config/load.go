@@ -35,25 +35,36 @@ type Source struct {
 	Client bool
 	// ClustersOnly is set by commands that need neither links nor archives.
 	ClustersOnly bool
-	// Partly makes Load return what it could read beside its error. Invalid values are absent from that.
+	// Partly makes Load return what it could read beside its error. Invalid values are absent from that, and Config.Invalid only names parts.
 	Partly bool
+	// Isolate makes Load succeed if the errors concern only some links, archives and clusters. Those are then in Config.Invalid.
+	Isolate bool
 	// ReadOnly promises that no entry of a link's lists is changed in place. Otherwise each match compares the whole list first.
 	ReadOnly bool
 }
 
 // Load reads the configuration: defaults, then the file, then LOCKSTEP_ variables, then flags; the later one wins
 // for each key, and lists are replaced as a whole. The error is an *Errors with every fault that was found; the
-// configuration is then nil, unless Partly is set.
+// configuration is then nil, unless Partly or Isolate is set.
 func Load(s Source) (*Config, error) {
 	l := &loader{reader: newReader(), source: s, lookup: lookupIn(s.Env)}
-	if l.read() {
+	readable := l.read()
+	unread := slices.Clone(l.faults)
+	if readable {
 		l.complete()
 	}
-	if len(l.faults) > 0 && s.Partly {
-		return l.config, newErrors(l.faults)
-	}
 	if len(l.faults) > 0 {
-		return nil, newErrors(l.faults)
+		rest := l.isolate(unread)
+		if s.Partly && rest != nil {
+			l.config.Invalid = rest.Invalid
+		}
+		if s.Partly {
+			return l.config, newErrors(l.faults)
+		}
+		if rest == nil || !s.Isolate {
+			return nil, newErrors(l.faults)
+		}
+		l.config = rest
 	}
 	if !s.ReadOnly {
 		for i := range l.config.Links {

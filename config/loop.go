@@ -104,7 +104,8 @@ func (l *loader) wholeLinks() []Link {
 	return links
 }
 
-// collision reports c once per kind and set of links, at topics.include of the link that is last in the file.
+// collision reports c once per kind and set of links, at topics.include of the link that is last in the file. A staging
+// link comes before that, so that its error stops no standby.
 func (l *loader) collision(c Collision, reported map[string]bool) {
 	names := slices.Sorted(slices.Values(c.Links()))
 	key := string(c.Kind) + " " + strings.Join(names, " ")
@@ -112,10 +113,10 @@ func (l *loader) collision(c Collision, reported map[string]bool) {
 		return
 	}
 	reported[key] = true
-	last := 0
+	last, staging := 0, false
 	for i, link := range l.config.Links {
-		if slices.Contains(names, link.Name) {
-			last = i
+		if slices.Contains(names, link.Name) && (link.Staging() || !staging) {
+			last, staging = i, link.Staging()
 		}
 	}
 	at := path{"links", index(last), "topics", "include"}

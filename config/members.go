@@ -189,8 +189,13 @@ func (l *loader) checkMembersPort(listen string) {
 }
 
 // Digest returns a hash of each setting that all nodes must agree on, keyed like Change.Key. It omits per-node settings,
-// secrets and file paths.
+// secrets and file paths. What is invalid counts as it is written.
 func (c *Config) Digest() map[string]string {
+	if written := c.Invalid.written; written != nil {
+		out := written.Digest()
+		maps.Copy(out, c.Invalid.marks)
+		return out
+	}
 	blank := &Config{Clusters: make(map[string]Cluster, len(c.Clusters))}
 	out := make(map[string]string)
 	for name, k := range c.Clusters {

@@ -21,16 +21,20 @@ type reader struct {
 
 	// bad holds paths whose value could not be used. What would follow from their absence is not reported too.
 	bad map[string]bool
+
+	// paths has the path of each fault that has one.
+	paths map[Fault]path
 }
 
 func newReader() *reader {
-	return &reader{schema: keyTree(), places: map[string]Place{}, bad: map[string]bool{}}
+	return &reader{schema: keyTree(), places: map[string]Place{}, bad: map[string]bool{}, paths: map[Fault]path{}}
 }
 
 // fault reports what is wrong at a path and marks the path as not usable. The empty path is the whole configuration.
 func (r *reader) fault(f Fault, at path) {
 	f.Key = at.String()
 	r.report(f)
+	r.paths[f] = at
 	r.bad[at.key()] = true
 }
 

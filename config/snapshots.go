@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // Snapshots says where snapshots of committed offsets, topic configs, ACLs and quotas are stored, and how often the service
@@ -35,7 +36,7 @@ func (c *Config) SnapshotClusters() []string {
 	if len(c.Snapshots.Clusters) == 0 {
 		return slices.Sorted(maps.Keys(c.Clusters))
 	}
-	return c.Snapshots.Clusters
+	return xslices.Filter(c.Snapshots.Clusters, func(name string) bool { return c.Invalid.Of(ClusterPart(name)) == nil })
 }
 
 const bucketAllowed = "a directory, s3://bucket/prefix?region=eu-central-1 (&endpoint=https://host:port for providers other than Amazon), " +

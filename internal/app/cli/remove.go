@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,12 +64,12 @@ It is rejected while the link is in the configuration, or if an owner sends a he
 }
 
 func (a *app) remove(cmd *cobra.Command, c *ui.Consent, cfg *config.Config, link, target string) error {
-	if _, ok := cfg.Link(link); ok {
+	if _, valid := cfg.Link(link); valid || cfg.Invalid.Of(config.LinkPart(link)) != nil {
 		return ui.Refused(fmt.Errorf("the configuration has link %s: first remove it there and stop the service that runs it", link))
 	}
 	settings, ok := cfg.Clusters[target]
 	if !ok {
-		return ui.Usage(fmt.Errorf("the configuration has no cluster %q", target))
+		return cmp.Or(cfg.Invalid.Of(config.ClusterPart(target)), ui.Usage(fmt.Errorf("the configuration has no cluster %q", target)))
 	}
 	log := command.NewLogger(a.Stderr, config.Log{Level: "warn"})
 	dst, err := kafka.Dial(settings, kafka.Options{Logger: log})

@@ -50,7 +50,8 @@ the state topic was lost) is not copied again: once its producer has stopped, th
 its last record. Add --dry-run to see every partition first.
 
 A changed configuration file is applied within seconds, or at once on SIGHUP, without disturbing
-other lanes. An invalid file is not applied.
+other lanes. An invalid file is not applied. At the start, an error in one link or archive stops only
+that one.
 
 ` + periodHelp + ` They need --once. If the link has copied
 before, --from must be the earlier --from or the end of the earlier --to; otherwise use links refresh.`,

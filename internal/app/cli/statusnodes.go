@@ -21,7 +21,11 @@ func configTroubles(out io.Writer, c *api.ConfigStatus) {
 		if n := len(f.Faults) - 1; n > 0 {
 			more = fmt.Sprintf(" (and %d more; the log and -o json have all)", n)
 		}
-		ui.Printf(out, "\nthe changed configuration is not applied, since %s: %s%s\n", f.At.UTC().Format("2006-01-02 15:04:05Z"), f.Faults[0], more)
+		what := "the changed configuration is not applied"
+		if f.AtStart {
+			what = "a part of the configuration is not used"
+		}
+		ui.Printf(out, "\n%s, since %s: %s%s\n", what, f.At.UTC().Format("2006-01-02 15:04:05Z"), f.Faults[0], more)
 	}
 	if len(c.Pending) > 0 {
 		keys := xslices.Map(c.Pending, func(p api.ConfigChange) string { return p.Key })

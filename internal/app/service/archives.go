@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
 )
@@ -39,11 +40,15 @@ func newArchives(n *Node) *archives {
 // checkArchives reports the first archive whose writer cannot be created. It sends no request.
 func checkArchives(cfg *config.Config, log *slog.Logger) error {
 	for _, a := range cfg.Archives {
-		if err := withWriter(standby.NewPool(log), cfg, a, log, func(*archive.Writer) error { return nil }); err != nil {
+		if err := checkArchive(cfg, a, log); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func checkArchive(cfg *config.Config, a config.Archive, log *slog.Logger) error {
+	return withWriter(standby.NewPool(log), cfg, a, log, func(*archive.Writer) error { return nil })
 }
 
 func withWriter(clients *standby.Pool, cfg *config.Config, a config.Archive, log *slog.Logger, use func(*archive.Writer) error) error {
@@ -82,7 +87,8 @@ func (s *archives) retune(next *config.Config, what []config.Change) {
 	concerns := func(c config.Change) bool {
 		return strings.HasPrefix(c.Key, "archives[") || slices.ContainsFunc(next.Archives, func(a config.Archive) bool { return a.Source == c.Cluster })
 	}
-	if keys := archiveKeyHashes(next); keys != s.keys || slices.ContainsFunc(what, concerns) {
+	active, _ := s.cfg.get()
+	if keys := archiveKeyHashes(next); keys != s.keys || len(active.Invalid.Archives) > 0 || slices.ContainsFunc(what, concerns) {
 		s.keys = keys
 		s.cfg.set(next)
 	}
@@ -159,7 +165,7 @@ func (s *archives) status(all bool) (out []model.ArchiveStatus) {
 			out = append(out, idle)
 		}
 	}
-	return out
+	return append(out, xslices.Map(cfg.Invalid.Archives, invalidArchive)...)
 }
 
 func startingArchive(a config.Archive) model.ArchiveStatus {

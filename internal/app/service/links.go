@@ -169,6 +169,9 @@ func (s *links) make(cfg *config.Config, rules ruleSets, how Mode) error {
 		list = append(list, &running{cfg: c, link: l, all: s, done: make(chan struct{})})
 		s.set(list)
 	}
+	if !how.Once {
+		s.set(append(list, xslices.Map(cfg.Invalid.Links, s.invalid)...))
+	}
 	return nil
 }
 
@@ -176,7 +179,9 @@ func (s *links) make(cfg *config.Config, rules ruleSets, how Mode) error {
 // is shown as stopped while other links or archives run. run also applies reloaded configurations.
 func (s *links) run(ctx, hard context.Context, how Mode) error {
 	for _, r := range s.now() {
-		s.begin(ctx, hard, how.Once, r)
+		if r.link != nil {
+			s.begin(ctx, hard, how.Once, r)
+		}
 	}
 	for {
 		select {

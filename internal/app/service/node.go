@@ -74,14 +74,11 @@ type Mode struct {
 
 // New creates a node and locks its data directory. It sends no requests to brokers.
 func New(set *Settings, o Options) (*Node, error) {
-	cfg := set.First
-	rules, err := openRules(cfg)
+	cfg, rules, err := openUsable(set.First, o.Logger)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkArchives(cfg, o.Logger); err != nil {
-		return nil, err
-	}
+	set.First = cfg
 	home, err := cluster.Open(cfg.Node.DataDir)
 	if err != nil {
 		if errors.Is(err, cluster.ErrInUse) {
@@ -292,6 +289,9 @@ func (n *Node) workOnce(ctx, hard context.Context, how Mode) (err error) {
 	}
 	if len(n.cfg.Links) > 0 {
 		err = n.links.run(ctx, hard, how)
+	}
+	if how.Refresh == nil {
+		err = errors.Join(err, n.cfg.Invalid.Err())
 	}
 	return errors.Join(err, archiving.Wait())
 }

@@ -39,6 +39,7 @@ type reloader struct {
 	last    string // hash of the content that was seen last
 	tried   string // hash of the content that was loaded last, with or without success
 	waiting string // hash of the content that waits for other nodes to have the same
+	atStart string // hash of the first content, while that is active and has errors
 	warned  []config.Fault
 
 	mu     sync.Mutex // guards status
@@ -58,7 +59,19 @@ func newReloader(set *Settings, apply func(context.Context, *config.Config, rule
 	reg.MustRegister(r.success, r.failed)
 	r.loaded(set.content, nil)
 	r.warn(set.First)
+	if err := set.First.Invalid.Err(); err != nil {
+		r.startedWith(err)
+	}
 	return r
+}
+
+// startedWith reports the errors of the first configuration as those of a failed load, so that polls try it again.
+func (r *reloader) startedWith(err error) {
+	r.status.Failed = &api.ConfigFailure{At: r.status.LoadedAt, Hash: r.status.Hash, Faults: faultsOf(err), AtStart: true}
+	r.atStart = r.last
+	for _, fault := range r.status.Failed.Faults {
+		r.log.Error("error in the configuration; what it concerns is stopped", "fault", fault)
+	}
 }
 
 // pollEvery is how often the file is read.
@@ -139,7 +152,7 @@ func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 	if err := r.apply(ctx, next, rules, what); err != nil {
 		return // the process ends
 	}
-	r.inForce = next
+	r.inForce, r.atStart = next, ""
 	for _, c := range what {
 		r.log.Info("setting changed", "key", c.Key, "old", c.Old, "new", c.New, "taken_over", c.Reload.Words())
 	}
@@ -182,10 +195,10 @@ func (r *reloader) loaded(seen fileContent, waits []config.Change) {
 
 // refuse records and logs a failed load. The same errors as last time are reported again only if the reload was requested.
 func (r *reloader) refuse(seen fileContent, err error, asked bool) {
-	f := &api.ConfigFailure{At: r.now().UTC(), Hash: seen.hash, Faults: faultsOf(err)}
+	f := &api.ConfigFailure{At: r.now().UTC(), Hash: seen.hash, Faults: faultsOf(err), AtStart: r.atStart != "" && r.atStart == seen.version()}
 	r.mu.Lock()
 	was := r.status.Failed
-	known := !asked && was != nil && slices.Equal(was.Faults, f.Faults)
+	known := !asked && was != nil && was.AtStart == f.AtStart && (f.AtStart || slices.Equal(was.Faults, f.Faults))
 	if !known {
 		r.failed.Inc() // before Status can show the failure
 		r.status.Failed = f
@@ -244,6 +257,7 @@ func (s *Settings) load(seen fileContent) (*config.Config, error) {
 	}
 	source := s.source
 	source.Text, source.Running = seen.text, s.First
+	source.Isolate = s.First == nil // a reload has a valid configuration to keep
 	cfg, err := config.Load(source)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,8 @@
 package service
 
 import (
+	"maps"
+
 	"lockstep/config"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
@@ -25,7 +27,11 @@ func openRules(cfg *config.Config) (ruleSets, error) {
 // digest is cfg.Digest with the fingerprints of the mask keys.
 func (s ruleSets) digest(cfg *config.Config) map[string]string {
 	out := cfg.Digest()
-	for link, set := range s {
+	sets := maps.Clone(s)
+	for _, l := range cfg.Invalid.Links {
+		sets[l.Name], _ = rules.New(l, rules.Options{}) // without a usable key there is no fingerprint
+	}
+	for link, set := range sets {
 		if key := set.KeyFingerprint(); key != "" {
 			out["links["+link+"].mask_key"] = key
 		}

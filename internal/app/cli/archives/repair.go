@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -44,9 +45,12 @@ code is 5 if the source no longer has something that an earlier time needs.`,
 		if err != nil {
 			return err
 		}
-		chosen, err := chooseArchive(cfg.Archives, args)
+		chosen, err := chooseArchive(slices.Concat(cfg.Archives, cfg.Invalid.Archives), args)
 		if err != nil {
 			return ui.Usage(err)
+		}
+		if err := cfg.Invalid.Of(config.ArchivePart(chosen.Name)); err != nil {
+			return err
 		}
 		var work atomic.Pointer[ui.Work]
 		work.Store(&ui.Work{})

@@ -214,7 +214,8 @@ func completeSchemasAndRules(cmd *cobra.Command, f *restoreFlags, load func() (*
 		return nil
 	}
 	cfg, err := load()
-	if err != nil {
+	onlyElsewhere := cfg.Invalid.Err() != nil && cfg.Invalid.Of(config.LinkPart(f.rules)) == nil
+	if err != nil && !onlyElsewhere {
 		return err
 	}
 	link, ok := cfg.Link(f.rules)

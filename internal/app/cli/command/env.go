@@ -52,12 +52,13 @@ type Env struct {
 // DefaultConfigFile is the configuration without -c.
 const DefaultConfigFile = "lockstep.yaml"
 
-// Load reads the configuration that the command line names. The service's own keys and tokens need not be readable.
+// Load reads the configuration that the command line names. The service's own keys and tokens need not be readable, and
+// some links, archives or clusters may be invalid.
 func (e *Env) Load(cmd *cobra.Command) (*config.Config, error) {
 	if e.loaded != nil && e.loadedFor == cmd {
 		return e.loaded, nil
 	}
-	return e.load(cmd, func(s *config.Source) { s.Client = true })
+	return e.load(cmd, func(s *config.Source) { s.Client, s.Isolate = true, true })
 }
 
 // LoadAsService reads the configuration with every check that the service makes.
@@ -67,7 +68,7 @@ func (e *Env) LoadAsService(cmd *cobra.Command) (*config.Config, error) {
 
 // LoadClusters is Load for a command that needs neither links nor archives.
 func (e *Env) LoadClusters(cmd *cobra.Command) (*config.Config, error) {
-	return e.load(cmd, func(s *config.Source) { s.Client, s.ClustersOnly = true, true })
+	return e.load(cmd, func(s *config.Source) { s.Client, s.Isolate, s.ClustersOnly = true, true, true })
 }
 
 // LoadPartly is LoadClusters for a command that needs only some keys. Beside an error it returns what could be read, never nil.
@@ -96,7 +97,27 @@ func (e *Env) load(cmd *cobra.Command, adjust func(*config.Source)) (*config.Con
 	defer waiting.BeginUnlimited(cmd.Context(), "the configuration to be read").End(cmd.Context())
 	e.loaded, err = input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })
 	e.loadedFor = cmd
+	if err == nil {
+		e.warnOfInvalid(e.loaded.Invalid)
+	}
 	return e.loaded, err
+}
+
+// warnOfInvalid prints the first error of a configuration that is used in part.
+func (e *Env) warnOfInvalid(invalid config.Invalid) {
+	if bad, ok := errors.AsType[*config.Errors](invalid.Err()); ok {
+		first := bad.Faults[0]
+		first.Allowed = ""
+		ui.Printf(e.Stderr, "warning: a part of the configuration is not used; lockstep validate lists its errors. The first: %s\n", first)
+	}
+}
+
+// Invalid returns what errors keep out of the configuration that the command has loaded, if any.
+func (e *Env) Invalid() config.Invalid {
+	if e.loaded == nil {
+		return config.Invalid{}
+	}
+	return e.loaded.Invalid
 }
 
 // Source returns where the configuration comes from.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,12 +75,20 @@ func (e *Env) takeLink(cmd *cobra.Command, usage string, fallback func(*cobra.Co
 		if err := cmd.Flag(linkFlag).Value.Set(link); err != nil {
 			return err
 		}
-		return run(cmd, args)
+		return e.explainUnknownLink(link, run(cmd, args))
 	}
 	if cmd.ValidArgsFunction == nil && valid(cmd, []string{""}) != nil {
 		cmd.ValidArgsFunction = e.CompleteLinks
 	}
 	return cmd
+}
+
+// explainUnknownLink replaces the error of a command that has not found a link, if that is because the link is invalid.
+func (e *Env) explainUnknownLink(link string, err error) error {
+	if answer, ok := errors.AsType[*api.Error](err); ok && answer.Code == api.CodeNotFound && link != "" {
+		return cmp.Or(e.Invalid().Of(config.LinkPart(link)), err)
+	}
+	return err
 }
 
 // AddLinkFlag adds --link, unless cmd has it, with completion.
@@ -159,14 +168,14 @@ func (e *Env) links(cmd *cobra.Command) ([]string, error) {
 	return xslices.Map(links, func(l api.Link) string { return l.Name }), err
 }
 
-// Links returns the links of the service that --server names, else those of the configuration. Without a valid
-// configuration they are those of the running service, which keeps its last valid one.
+// Links returns the links of the service that --server names, else those of the configuration, also invalid ones.
+// Without a usable configuration they are those of the running service, which keeps its last valid one.
 func (e *Env) Links(cmd *cobra.Command) ([]api.Link, error) {
 	var invalid error
 	if e.Server == "" && e.hasConfig() {
 		var cfg *config.Config
 		if cfg, invalid = e.Load(cmd); invalid == nil {
-			return xslices.Map(cfg.Links, func(l config.Link) api.Link { return standby.Configured(cfg, l) }), nil
+			return xslices.Map(slices.Concat(cfg.Links, cfg.Invalid.Links), func(l config.Link) api.Link { return standby.Configured(cfg, l) }), nil
 		}
 	}
 	svc, err := e.Service(cmd)

@@ -13,6 +13,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/failover/failback"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
@@ -55,7 +56,13 @@ func (a *app) withRunner(cmd *cobra.Command, of standby.RunOptions, do func(api.
 	}
 	o := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
 	defer o.Close()
-	return explainTarget(a.Stderr, do(&standby.Runner{RunOptions: placeExport(cmd, of, cfg), Offline: o}))
+	err = do(&standby.Runner{RunOptions: placeExport(cmd, of, cfg), Offline: o})
+	if missing, ok := errors.AsType[*failback.MissingError](err); ok {
+		if reverse, none := failback.Reverse(cfg.Invalid.Links, missing.Forth); none == nil {
+			return cfg.Invalid.Of(config.LinkPart(reverse.Name))
+		}
+	}
+	return explainTarget(a.Stderr, err)
 }
 
 func (a *app) withService(cmd *cobra.Command, kind model.FailoverKind, do func(api.FailoverKeeper) error) error {

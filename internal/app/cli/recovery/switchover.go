@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/failover/failback"
 	"lockstep/internal/app/cli/command"
@@ -87,6 +89,9 @@ func (s *switchover) choosePair() error {
 	}
 	s.forward, s.reverse, err = pairFor(links, command.Link(s.cmd), s.to)
 	if err != nil || s.reverse.Name != "" {
+		return cmp.Or(err, s.Invalid().Of(config.LinkPart(s.reverse.Name))) // it has the errors of the forward link too
+	}
+	if err := s.Invalid().Of(config.LinkPart(s.forward.Name)); err != nil {
 		return err
 	}
 	if _, err := s.plan(move{kind: model.KindFailback, link: s.forward}); err != nil { // it has the line to add

@@ -109,6 +109,9 @@ func (v *archive) list(ctx context.Context, cluster string) ([]snapshot.Entry, e
 
 // known refuses a name that is no cluster's.
 func (v *archive) known(cluster string) error {
+	if err := v.Config.Invalid.Of(config.ClusterPart(cluster)); err != nil {
+		return err
+	}
 	if _, ok := v.Config.Clusters[cluster]; !ok {
 		return ui.Usage(fmt.Errorf("the configuration has no cluster %q, but %s", cluster, strings.Join(command.SortedKeys(v.Config.Clusters), ", ")))
 	}

@@ -81,12 +81,16 @@ func collect(cmd *cobra.Command, e *command.Env, o options, b *bundle) {
 	})
 }
 
-// collectConfig adds the configuration that this command reads, and returns it if it is valid.
+// collectConfig adds the configuration that this command reads if it is valid, and returns what is usable of it.
 func collectConfig(cmd *cobra.Command, e *command.Env, b *bundle) *config.Config {
 	cfg, err := e.Load(cmd)
 	if err != nil {
 		b.add("config.yaml", nil, redactLoadError(err))
 		return nil
+	}
+	if err := cfg.Invalid.Err(); err != nil {
+		b.add("config.yaml", nil, redactLoadError(err))
+		return cfg
 	}
 	text, err := redactConfig(cfg)
 	b.add("config.yaml", text, err)

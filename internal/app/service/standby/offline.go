@@ -60,6 +60,9 @@ func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 		return state, state.View.Barrier(ctx)
 	}
 	cfg, ok := o.cfg.Link(name)
+	if o.cfg.Invalid.Of(config.LinkPart(name)) != nil {
+		return nil, api.NotFound("lockstep validate lists them", "the configuration of link %q has errors", name)
+	}
 	if !ok {
 		return nil, api.NotFound("the configuration names the links", "no link %q", name)
 	}

@@ -68,7 +68,7 @@ const copies = (link) => link.state !== 'failed_over' && !isIdle(link);
 /** @param {Overview} overview */
 function configNotices({ config }) {
   return [
-    config?.failed && notice('bad', h('strong', {}, 'The configuration file is invalid, so the previous one stays active.'), bullets(config.failed.faults)),
+    config?.failed && notice('bad', h('strong', {}, config.failed.at_start ? 'The configuration has errors, so a part of it is not used.' : 'The configuration file is invalid, so the previous one stays active.'), bullets(config.failed.faults)),
     config?.pending && notice('warn', `These changes need a restart: ${config.pending.map((change) => change.key).join(', ')}.`),
   ];
 }

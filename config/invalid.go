@@ -1,0 +1,218 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"lockstep/internal/base/xslices"
+)
+
+// Invalid lists the parts of a configuration that cannot be used, while the others can. A link or an archive is invalid if it has an
+// error, or needs a cluster or a forward link that has one. The zero value lists nothing.
+type Invalid struct {
+	// Links and Archives have only the keys that say what each is. Of several with one name, they have the first, and none without.
+	Links    []Link
+	Archives []Archive
+
+	faults  []Fault
+	of      map[Part][]Fault
+	written *Config           // with the invalid parts, whose invalid values are absent
+	marks   map[string]string // for the digest: the errors that the values in written do not imply
+}
+
+// Part is a cluster, a link or an archive.
+type Part struct{ list, name string }
+
+// ClusterPart returns the part that is a cluster.
+func ClusterPart(name string) Part { return Part{"clusters", name} }
+
+// LinkPart returns the part that is a link.
+func LinkPart(name string) Part { return Part{"links", name} }
+
+// ArchivePart returns the part that is an archive.
+func ArchivePart(name string) Part { return Part{"archives", name} }
+
+// String returns the part's key, as in Change.Key.
+func (p Part) String() string {
+	if p.list == "clusters" {
+		return path{p.list, p.name}.String()
+	}
+	return p.list + "[" + p.name + "]"
+}
+
+// Err returns all errors as an *Errors, or nil if there is none.
+func (v Invalid) Err() error { return errorOf(v.faults) }
+
+// Of returns the errors that make a part invalid as an *Errors, or nil if there is none.
+func (v Invalid) Of(p Part) error { return errorOf(v.of[p]) }
+
+func errorOf(faults []Fault) error {
+	if len(faults) == 0 {
+		return nil
+	}
+	return newErrors(slices.Clone(faults))
+}
+
+// Without returns the configuration without a part that has turned out to be unusable, and without those that need it. local says that
+// the cause may lie on this machine, as with a key file. If no link and no archive is left, it returns cause and the earlier errors.
+func (c *Config) Without(p Part, cause error, local bool) (*Config, error) {
+	next := *c
+	next.Invalid.add(p, Fault{Key: p.String(), What: cause.Error()})
+	if local {
+		next.Invalid.mark(p.String(), "")
+	}
+	if !next.dropInvalid() {
+		return nil, errors.Join(c.Invalid.Err(), cause)
+	}
+	return &next, nil
+}
+
+// add records an error of a part. It leaves the Invalid that v was copied from as it is.
+func (v *Invalid) add(p Part, f Fault) {
+	if !slices.Contains(v.faults, f) {
+		v.faults = append(slices.Clip(v.faults), f)
+	}
+	of := map[Part][]Fault{}
+	maps.Copy(of, v.of)
+	of[p] = append(slices.Clip(of[p]), f)
+	v.of = of
+}
+
+// mark makes the digest differ from that of a node without an error at key. Otherwise this node could get lanes that it cannot copy,
+// or become the leader and stop the link on all nodes.
+func (v *Invalid) mark(key, value string) {
+	marks := map[string]string{key + ".error": digest(value)}
+	maps.Copy(marks, v.marks)
+	v.marks = marks
+}
+
+// dropInvalid removes the parts with errors and those that need them, and reports whether a link or an archive is left.
+func (c *Config) dropInvalid() bool {
+	v := &c.Invalid
+	if v.written == nil {
+		written := *c
+		written.Invalid = Invalid{}
+		v.written = &written
+	}
+	inherit := func(p Part, needs ...Part) {
+		for _, needed := range needs {
+			for _, f := range v.of[needed] {
+				if needed.name != "" && !slices.Contains(v.of[p], f) {
+					v.add(p, f)
+				}
+			}
+		}
+	}
+	for _, l := range c.Links {
+		inherit(LinkPart(l.Name), ClusterPart(l.Source), ClusterPart(l.Target), ClusterPart(l.Failover.FenceAs))
+	}
+	for _, l := range c.Links {
+		inherit(LinkPart(l.Name), LinkPart(l.ReverseOf))
+	}
+	for _, a := range c.Archives {
+		inherit(ArchivePart(a.Name), ClusterPart(a.Source))
+	}
+	c.Clusters = maps.Clone(c.Clusters)
+	maps.DeleteFunc(c.Clusters, func(name string, _ Cluster) bool { return v.of[ClusterPart(name)] != nil })
+	c.Links = xslices.Filter(c.Links, func(l Link) bool { return v.of[LinkPart(l.Name)] == nil })
+	c.Archives = xslices.Filter(c.Archives, func(a Archive) bool { return v.of[ArchivePart(a.Name)] == nil })
+	v.list()
+	return len(c.Links)+len(c.Archives) > 0
+}
+
+// list sets Links and Archives.
+func (v *Invalid) list() {
+	listed := map[Part]bool{}
+	isNew := func(p Part) bool {
+		first := !listed[p]
+		listed[p] = true
+		return first && p.name != "" && v.of[p] != nil
+	}
+	v.Links, v.Archives = nil, nil
+	for _, l := range v.written.Links {
+		if isNew(LinkPart(l.Name)) {
+			v.Links = append(v.Links, Link{Name: l.Name, Purpose: l.Purpose, Source: l.Source, Target: l.Target, ReverseOf: l.ReverseOf, MaskKey: l.MaskKey})
+		}
+	}
+	for _, a := range v.written.Archives {
+		if isNew(ArchivePart(a.Name)) {
+			v.Archives = append(v.Archives, Archive{Name: a.Name, Source: a.Source, URL: a.URL, Every: a.Every})
+		}
+	}
+}
+
+// isolate returns the configuration without the parts that have errors, or nil if an error may concern more, or nothing is left.
+// unread are the errors of keys whose values were not taken.
+func (l *loader) isolate(unread []Fault) *Config {
+	if l.config == nil || l.full() {
+		return nil
+	}
+	rest := *l.config
+	v := &rest.Invalid
+	for _, f := range l.faults {
+		at := l.paths[f]
+		parts := l.partsAt(at)
+		if len(parts) == 0 {
+			return nil
+		}
+		for _, p := range parts {
+			v.add(p, f)
+		}
+		key := fmt.Sprintf("%s.%s", parts[0], at[2:])
+		if slices.Contains(unread, f) {
+			v.mark(key, f.What)
+		} else if l.mayBeLocal(at) {
+			v.mark(key, "")
+		}
+	}
+	if !rest.dropInvalid() {
+		return nil
+	}
+	return &rest
+}
+
+// mayBeLocal reports whether an error in a part may come from a file or a variable of this machine.
+func (l *loader) mayBeLocal(at path) bool {
+	if at[0] == "clusters" {
+		return true
+	}
+	n := l.schema.at(at[:min(len(at), 3)])
+	return n != nil && n.Type == TypeSecret
+}
+
+// partsAt returns the parts that an error at a path makes invalid, or nil if it concerns the whole configuration.
+func (l *loader) partsAt(at path) []Part {
+	if len(at) < 2 {
+		return nil
+	}
+	i, isEntry := isIndex(at[1])
+	switch {
+	case at[0] == "clusters" && l.isCluster(at[1]):
+		return []Part{ClusterPart(at[1])}
+	case at[0] == "links" && isEntry && i < len(l.config.Links):
+		return l.entryParts(at[0], i, func(i int) string { return l.config.Links[i].Name })
+	case at[0] == "archives" && isEntry && i < len(l.config.Archives):
+		return l.entryParts(at[0], i, func(i int) string { return l.config.Archives[i].Name })
+	}
+	return nil
+}
+
+// isCluster tells a cluster from a section of one, such as tls, that is indented like a cluster.
+func (l *loader) isCluster(name string) bool {
+	return l.has(path{"clusters", name, "brokers"}) || l.has(path{"clusters", name, "properties"}) ||
+		slices.ContainsFunc(l.config.Links, func(link Link) bool { return link.Source == name || link.Target == name }) ||
+		slices.ContainsFunc(l.config.Archives, func(a Archive) bool { return a.Source == name })
+}
+
+// entryParts returns entry i of a list. One with neither a name nor a source may be the rest of the entry before it, which must not run
+// without its rules or its key.
+func (l *loader) entryParts(list string, i int, nameOf func(int) string) []Part {
+	parts := []Part{{list, nameOf(i)}}
+	whole := l.has(path{list, index(i), "name"}) || l.has(path{list, index(i), "source"})
+	if whole || i == 0 {
+		return parts
+	}
+	return append(parts, l.entryParts(list, i-1, nameOf)...)
+}

@@ -1,0 +1,59 @@
+package service
+
+import (
+	"errors"
+	"log/slog"
+
+	"lockstep/config"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/schemas"
+)
+
+// errInvalid is the error that status shows for an invalid link or archive. It quotes nothing, since support bundles have it too.
+var errInvalid = errors.New("its configuration has errors, which lockstep validate lists")
+
+// openUsable returns a first configuration without the parts that cannot be constructed, and the rules of its links. It sends no request.
+func openUsable(first *config.Config, log *slog.Logger) (cfg *config.Config, sets ruleSets, err error) {
+	cfg, sets = first, make(ruleSets)
+	drop := func(p config.Part, cause error, local bool) {
+		if err == nil && cause != nil && cfg.Invalid.Of(p) == nil {
+			cfg, err = cfg.Without(p, cause, local)
+		}
+	}
+	for _, l := range first.Links {
+		set, cause := schemas.OpenRules(first, l)
+		sets[l.Name] = set
+		drop(config.LinkPart(l.Name), cause, false)
+		for _, name := range []string{l.Source, l.Target} {
+			drop(config.ClusterPart(name), checkCluster(first.Clusters[name]), true)
+		}
+	}
+	for _, a := range first.Archives {
+		drop(config.ArchivePart(a.Name), checkArchive(first, a, log), true)
+	}
+	return cfg, sets, err
+}
+
+// checkCluster returns why a cluster's clients cannot be created, as with a damaged certificate.
+func checkCluster(c config.Cluster) error {
+	clients, err := kafka.Dial(c, kafka.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	clients.Close()
+	return nil
+}
+
+// invalid returns a stopped link in place of one that the configuration's errors concern.
+func (s *links) invalid(cfg config.Link) *running {
+	r := &running{cfg: cfg, all: s, noted: true, done: make(chan struct{})}
+	r.close(errInvalid)
+	return r
+}
+
+func invalidArchive(a config.Archive) model.ArchiveStatus {
+	status := startingArchive(a)
+	status.State, status.Error = model.ArchiveFailing, errInvalid.Error()
+	return status
+}
