@@ -47,6 +47,7 @@ func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (row
 	if err := j.View.Barrier(ctx); err != nil {
 		return nil, nil, err
 	}
+	ctx = waitingForSource(ctx, j.opts.Planned && j.observed.Source == nil)
 	rows, unread, err = j.planGroups(ctx, j.opts, j.observed.scope, j.endedLanes(), j.Journal.Frozen(j.Link.Name, run.ID), j.offsetsOfCut(run), !j.resumed || j.observed.Source == nil)
 	if err != nil {
 		return nil, nil, err

@@ -64,7 +64,7 @@ func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
 	if len(p.Hidden) == 0 || p.Source != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sourceLimit(ctx, sourceTimeout))
 	defer cancel()
 	src, err := s.Src.Metadata(ctx, p.Hidden...)
 	mirrors := s.mirrorNames(linkstate.Scope{Topics: p.Hidden})

@@ -58,7 +58,7 @@ func (s *Standby) compareAccess(ctx context.Context, scope linkstate.Scope, e Ev
 			}
 		}
 	}
-	ctx, done := waiting.Optional(ctx, sourceTimeout)
+	ctx, done := waiting.Optional(ctx, sourceLimit(ctx, sourceTimeout))
 	defer done()
 	lacking, uses, err := acl.Lacking(ctx, s.Src, s.Dst, map[kmsg.ACLResourceType]map[string]string{kmsg.ACLResourceTypeTopic: topics, kmsg.ACLResourceTypeGroup: groups})
 	if err == nil {

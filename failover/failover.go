@@ -131,7 +131,8 @@ func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error
 	if freeze := run.Step(StepFreeze); freeze != nil && freeze.State != model.RunDone && !run.Started(StepStop) || s.mustRedrain(run) {
 		scope = s.newScope(scope.Topics) // an operator may have excluded a topic that the run was waiting for
 	}
-	p, err := s.look(ctx, run.Plan.Options, scope)
+	needsSource := run.Plan.Options.Planned && (!run.Started(StepStop) || s.mustRedrain(run))
+	p, err := s.look(waitingForSource(ctx, needsSource), run.Plan.Options, scope)
 	if err != nil {
 		return nil, err
 	}

@@ -16,20 +16,25 @@ import (
 	"lockstep/replicator"
 )
 
-// foreseeWithin bounds the optional work of WarnOfSkips.
-const foreseeWithin = 5 * time.Second
+// ForeseeWithin bounds the optional work of WarnOfSkips. It takes some twenty round trips to the target.
+const ForeseeWithin = 30 * time.Second
+
+// SkipsUnchecked is the warning that takes the place of those of WarnOfSkips if a link's state cannot be read.
+func SkipsUnchecked(link string, cause error) string {
+	return fmt.Sprintf("link %s: could not check whether groups would skip records: %v", link, cause)
+}
 
 // WarnOfSkips returns a warning for each group that would skip records which the target has, once it has these offsets there. They
-// are by the names of group and partition on the target. It fails nothing: what it cannot read, it does not warn of.
+// are by the names of group and partition on the target. It fails nothing.
 func (s *Standby) WarnOfSkips(ctx context.Context, offsets map[string]map[checkpoint.Key]int64) (warnings []string) {
-	ctx, done := waiting.Optional(ctx, foreseeWithin)
+	ctx, done := waiting.Optional(ctx, ForeseeWithin)
 	defer done()
 	if len(offsets) == 0 || s.State().Rests() {
 		return nil
 	}
 	p, err := s.observeStoredGroups(ctx)
-	if err != nil {
-		return nil
+	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+		return []string{SkipsUnchecked(s.Link.Name, err)}
 	}
 	for _, g := range newVerdict(p, model.FailoverOptions{}).outcomesAt(offsets) {
 		warnings = append(warnings, fmt.Sprintf("group %s would skip %s: %s", g.Name, phrase.Records(g.Skips()), g.Cause()))

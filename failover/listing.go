@@ -30,7 +30,7 @@ const listTimeout = 4 * time.Second
 
 // listSource lists the source's topics and groups, and the log start offsets of parts.
 func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sourceLimit(ctx, listTimeout))
 	defer cancel()
 	var wg sync.WaitGroup
 	wg.Go(func() {

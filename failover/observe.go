@@ -117,16 +117,13 @@ func (l *Lane) Missing() int64 {
 	return -1
 }
 
-// sourceTimeout bounds requests to the source. It is short, so that a source that is down does not delay the failover.
-const sourceTimeout = 2 * time.Second
-
 // Look returns the observed state of the link, or of the topics in o. It writes nothing, and the source may be unreachable.
 // Reads of a healthy target that fail are retried for a few seconds.
 func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (Picture, error) {
 	if err := s.View.Barrier(ctx); err != nil {
 		return Picture{}, err
 	}
-	return s.look(ctx, o, s.newScope(o.Topics))
+	return s.look(waitingForSource(ctx, o.Planned), o, s.newScope(o.Topics))
 }
 
 func (s *Standby) look(ctx context.Context, o model.FailoverOptions, scope linkstate.Scope) (p Picture, err error) {
@@ -224,7 +221,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.Promotes, p.reads, p.clients = promotes, reading, clients
 	p.shareSince = s.findShareTimes(ctx, &p)
 	p.Inventory.Evidence = evidence
-	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
+	p.Problems = slices.Concat(p.Problems, ofSrc.addresses, ofDst.addresses, ofSrc.unchecked, ofDst.unchecked, s.quotaFindings(ctx, p.Lanes, slices.Concat(ofDst.quotas, ofSrc.quotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
 	s.observeHandOver(ctx, &p, o, forJobs)
 	p.Target, p.Schemas = health, schemaStatus
@@ -246,13 +243,14 @@ func (s *Standby) observeTargetGroups(ctx context.Context, p *Picture) error {
 type brokerFacts struct {
 	addresses []model.Finding
 	quotas    []readers.Quota
+	unchecked []model.Finding // if the quotas were not read in time
 	lacks     []kafka.Lack
 }
 
 // checkBrokers fills in facts, which are complete when wg is done.
 func (s *Standby) checkBrokers(ctx context.Context, wg *sync.WaitGroup, c *kafka.Cluster, side kafka.Side, facts *brokerFacts) {
 	wg.Go(func() { facts.addresses = AddressFindings(ctx, c) })
-	wg.Go(func() { facts.quotas = s.smallQuotas(ctx, c) })
+	wg.Go(func() { facts.quotas, facts.unchecked = s.smallQuotas(ctx, c) })
 	wg.Go(func() { facts.lacks = s.unsupportedRequests(ctx, c, side) })
 }
 
@@ -261,7 +259,7 @@ func (s *Standby) checkBrokers(ctx context.Context, wg *sync.WaitGroup, c *kafka
 func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, side kafka.Side) []kafka.Lack {
 	if side == kafka.Source {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, sourceTimeout)
+		ctx, cancel = context.WithTimeout(ctx, sourceLimit(ctx, sourceTimeout))
 		defer cancel()
 	}
 	lacks, _ := c.CheckRequests(ctx, side, s.Link)

@@ -26,7 +26,8 @@ func sourceParts(lanes []Lane) []kafka.Part {
 
 // listSourceEnds lists the source's end offsets at the link's isolation level. It sets p.Source, and touches no other field of p.
 func (s *Standby) listSourceEnds(ctx context.Context, p *Picture, parts []kafka.Part) map[kafka.Part]kafka.Offset {
-	ctx, cancel := context.WithTimeoutCause(ctx, sourceTimeout, fmt.Errorf("no response within %s", sourceTimeout))
+	limit := sourceLimit(ctx, sourceTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %s", limit.Round(time.Second)))
 	defer cancel()
 	p.Source = s.Src.Reachable(ctx)
 	if p.Source != nil {
@@ -45,7 +46,7 @@ func (s *Standby) listSourceEnds(ctx context.Context, p *Picture, parts []kafka.
 
 // applySourceEnds copies the end offsets into p's lanes, and computes each lane's Lag, for which it may fetch from the source.
 func (s *Standby) applySourceEnds(ctx context.Context, p *Picture, ends map[kafka.Part]kafka.Offset) {
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sourceLimit(ctx, sourceTimeout))
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(16)

@@ -20,7 +20,7 @@ func (s *Standby) findOpenTransactions(ctx context.Context, ends map[kafka.Part]
 	if len(parts) == 0 || s.Src.IsArchive() || s.Link.Isolation == "read_uncommitted" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sourceLimit(ctx, sourceTimeout))
 	defer cancel()
 	poll := quiet.List(ctx, s.Src, parts)
 	open := make(map[kafka.Part]bool, len(parts))
@@ -50,7 +50,7 @@ func (j *job) checkHangingTransactions(ctx context.Context) []model.Finding {
 	if !j.opts.Planned || j.observed.Source != nil || len(stable) == 0 {
 		return nil
 	}
-	ctx, done := waiting.Optional(ctx, listTimeout)
+	ctx, done := waiting.Optional(ctx, sourceLimit(ctx, listTimeout))
 	defer done()
 	if open := opentxn.Describe(ctx, j.Src, stable); open.Hangs {
 		return []model.Finding{finding.TransactionHangs.New(open.Detail, open.Advice)}

@@ -113,7 +113,7 @@ func (s *Standby) observeReads(ctx context.Context, link config.Link, listed *ch
 	var tracker reads.Tracker
 	groups, clients := s.Inventory.Reads().All(), s.Inventory.Clients()
 	if listed != nil && !s.Src.IsArchive() {
-		describing, done := waiting.Optional(ctx, sourceTimeout)
+		describing, done := waiting.Optional(ctx, sourceLimit(ctx, sourceTimeout))
 		groups = tracker.ReadSource(describing, s.Src, link, groups, *listed, time.Now())
 		done()
 		clients = members.Update(link, clients, *listed, tracker.Assigned, time.Now())

@@ -69,7 +69,7 @@ func (s *Standby) recreatedSources(ctx context.Context, lanes []Lane) (out []*La
 			copies = append(copies, replicator.CopyOf(l.Lane, l.State).Under(s.Rules))
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sourceLimit(ctx, listTimeout))
 	defer cancel()
 	for i, got := range replicator.CompareSources(ctx, s.Src, s.Dst, copies) {
 		if got.Recreated != "" {

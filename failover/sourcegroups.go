@@ -23,7 +23,7 @@ func (s *Standby) observeGroups(ctx context.Context) (sourceGroups, error) {
 	if err != nil {
 		return g, err
 	}
-	search, cancel := context.WithTimeout(ctx, sourceTimeout)
+	search, cancel := context.WithTimeout(ctx, sourceLimit(ctx, sourceTimeout))
 	defer cancel()
 	// An error must not hold up a failover. The plan names the groups that stay excluded.
 	sinks, _ := new(connect.Finder).Find(search, s.Src, s.Link, g.excluded, connect.QuickSearch)

@@ -118,7 +118,7 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 	}
 	bases := j.Bases.All()
 	if run.Step(StepDrain) != nil || run.Step(StepBefore) != nil { // those steps can take minutes, in which topics may be created
-		p, err := j.look(ctx, j.opts, j.observed.scope)
+		p, err := j.look(waitingForSource(ctx, j.opts.Planned), j.opts, j.observed.scope)
 		if err != nil {
 			return Result{}, err
 		}

@@ -112,7 +112,8 @@ func (v *verdict) checkLink() {
 		v.Put(finding.NoTopics.New("the target has no topic that this link selects", model.CmdValidate.With().In("", " shows what the link selects")))
 	}
 	if v.options.Planned && v.Source != nil {
-		v.Put(finding.SourceNeeded.New("a planned failover needs the source: "+v.Source.Error(), v.command(model.CmdFailover).In("", " works without the source")))
+		v.Put(finding.SourceNeeded.New("a planned failover needs the source: "+v.Source.Error(), v.command(model.CmdFailoverPlan).
+			In("repeat this when "+v.Link.Source+" responds. Only if it is down for its applications too: ", " shows what a failover without it would lose")))
 	}
 	switch oldest, _ := v.asOf(); {
 	case v.Source == nil && !v.options.Planned && !v.Running:

@@ -22,15 +22,19 @@ import (
 // responseOverhead is room for the fields of a fetch response around its batch.
 const responseOverhead = 4 << 10
 
-// smallQuotas returns the consumer quotas of a cluster that some merged batch could exceed, if they can be read within sourceTimeout.
-func (s *Standby) smallQuotas(ctx context.Context, c *kafka.Cluster) []readers.Quota {
-	ctx, done := waiting.Optional(ctx, sourceTimeout)
+// smallQuotas returns the consumer quotas of a cluster that some merged batch could exceed, or a note if they are not read in time.
+func (s *Standby) smallQuotas(ctx context.Context, c *kafka.Cluster) (_ []readers.Quota, unchecked []model.Finding) {
+	ctx, done := waiting.Optional(ctx, sourceLimit(ctx, sourceTimeout))
 	defer done()
-	quotas, _ := readers.Quotas(ctx, s.Link, c) // a failover does not depend on them
+	quotas, err := readers.Quotas(ctx, s.Link, c) // a failover does not depend on them
+	if err != nil && ctx.Err() != nil {
+		unchecked = append(unchecked, finding.ConsumerQuota.At(model.LevelNote).For("unchecked").
+			New(fmt.Sprintf("could not check the consumer quotas of cluster %s: %v", c.Name(), context.Cause(ctx)), nil))
+	}
 	merging := s.Link.Merging()
 	return slices.DeleteFunc(quotas, func(q readers.Quota) bool {
 		return !q.Counts(merging) || q.Readable() >= config.MaxMergeBytes+responseOverhead
-	})
+	}), unchecked
 }
 
 // quotaFindings warns of consumer quotas that are too small for the mirrors' merged batches. A broker empties every fetch

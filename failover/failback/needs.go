@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -221,5 +222,16 @@ func (r *restorer) checkNeeds(ctx context.Context, f *checks, rows []checkpoint.
 		if len(missing) > 0 {
 			f.require(ctx, r.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepPermissions})
 		}
+	}
+}
+
+// optional returns the context of a check that only warns. If its time runs out, done says so.
+func (f *checks) optional(ctx context.Context, what string) (_ context.Context, done func()) {
+	ctx, end := waiting.Optional(ctx, noteTimeout)
+	return ctx, func() {
+		if ctx.Err() != nil {
+			f.unchecked(fmt.Errorf("%s: %w", what, context.Cause(ctx)))
+		}
+		end()
 	}
 }

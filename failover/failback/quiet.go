@@ -8,7 +8,6 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
-	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/opentxn"
 	"lockstep/internal/feature/quiet"
@@ -43,7 +42,7 @@ func (j *job) awaitQuiet(ctx context.Context, run *model.FailoverRun) (failover.
 
 // checkOpenTransactions warns of the transactions for which the quiet step would wait.
 func (j *job) checkOpenTransactions(ctx context.Context, f *checks) {
-	ctx, done := waiting.Optional(ctx, noteTimeout)
+	ctx, done := f.optional(ctx, "look for open transactions on cluster "+j.Forth.Src.Name())
 	defer done()
 	if stable := j.pollOldSource(ctx).Open; len(stable) > 0 { // that step reports an error
 		open := opentxn.Describe(ctx, j.Forth.Src, stable)
@@ -56,7 +55,7 @@ func (j *job) checkSplitBrain(ctx context.Context, f *checks) {
 	if j.state.Whole == nil || j.tailOffsets() == 0 {
 		return
 	}
-	ctx, done := waiting.Optional(ctx, noteTimeout)
+	ctx, done := f.optional(ctx, "look for writes to cluster "+j.Forth.Src.Name()+" since the failover")
 	defer done()
 	watch := failover.NewWatch(j.Forth.Src, j.Forth.View, j.Forth.Journal, j.Forth.Link.Name)
 	watch.Ignores = j.state.Excludes

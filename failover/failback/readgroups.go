@@ -19,7 +19,6 @@ import (
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/latecommit"
@@ -137,12 +136,9 @@ func (j *job) checkGroups(ctx context.Context, f *checks) {
 
 // checkLaterCommits warns of the offsets that only the old source has, since the reverse link will overwrite them.
 func (j *job) checkLaterCommits(ctx context.Context, f *checks) {
-	ctx, done := waiting.Optional(ctx, noteTimeout)
+	ctx, done := f.optional(ctx, "look for commits on cluster "+j.Forth.Src.Name()+" since the failover")
 	defer done()
 	rows, _ := latecommit.Find(ctx, j.Forth) // the result is only a warning, so an error is ignored
-	if ctx.Err() != nil {
-		f.unchecked(fmt.Errorf("look for commits on cluster %s since the failover: %w", j.Forth.Src.Name(), context.Cause(ctx)))
-	}
 	for _, late := range latecommit.Findings(j.Forth.Link, rows) {
 		f.Put(finding.LaterCommitsAtFailback.About(late.Detail, model.AdviceOf(late.Remedy, late.Advice).Prefixed("before the failback, "), late.Subjects...))
 	}

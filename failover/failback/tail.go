@@ -9,7 +9,6 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
@@ -53,7 +52,7 @@ func (j *job) strandedLanes() []*lane {
 // It advises no rebuild: the export of a compacted topic can be incomplete if the old source was restored from a backup.
 func (j *job) noteKeptTail(ctx context.Context, f *checks) {
 	if _, topics := j.lanesToForward(); j.choices.Tail == TailKeep && len(topics) > 0 {
-		ctx, done := waiting.Optional(ctx, noteTimeout)
+		ctx, done := f.optional(ctx, "look for compacted topics on cluster "+j.Forth.Dst.Name())
 		defer done()
 		limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, topics) // a topic whose configs cannot be read gets no note
 		f.Count(remark("compacted"), "compacted topic", finding.Topics(xslices.Filter(topics, func(t string) bool { return limits[t].Compacted() })),

@@ -24,7 +24,7 @@ var (
 		Action:  "Follow [its runbook](runbooks/state-topic.md)."})
 	SourceNeeded = Failover.add(Kind{Name: "source_needed", Level: unsafe,
 		Meaning: "You gave `--planned`, which waits until everything is copied, but the source does not respond.",
-		Action:  "Wait for the source, or fail over without `--planned`."})
+		Action:  "Try again when the source responds. Fail over without `--planned` only if the source is down for its applications too."})
 	RunOpen = Failover.add(Kind{Name: "run_open", Level: unsafe, Runbook: "failover#interrupted-runs",
 		Meaning: "An earlier run of this link, such as a failover, was interrupted or is still running. A link has one run at a time.",
 		Action:  "[Resume or abort that run](failover.md#interrupted-runs)."})

@@ -40,6 +40,7 @@ type Relay struct {
 	transactional int
 	fetched       int64
 	delays        map[kmsg.Key]time.Duration
+	lag           time.Duration
 	edit          func(kmsg.Response)
 	refusing      bool
 	silence       chan struct{} // closed when the silence ends
@@ -67,6 +68,30 @@ func (r *Relay) Delay(key kmsg.Key, d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.delays[key] = d
+}
+
+// Lag makes each response on later connections arrive that much later, as a long network path does.
+func (r *Relay) Lag(d time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lag = d
+}
+
+// lagging returns a writer that passes responses to a client. flush delivers those that are under way.
+func (r *Relay) lagging(client net.Conn) (_ io.Writer, flush func()) {
+	r.mu.Lock()
+	lag := r.lag
+	r.mu.Unlock()
+	if lag == 0 {
+		return client, func() {}
+	}
+	from, to := io.Pipe()
+	var carrying sync.WaitGroup
+	carrying.Go(func() { Distance{RoundTrip: 2 * lag}.Carry(r.t.Context(), client, from) })
+	return to, func() {
+		_ = to.Close() // a pipe's never fails
+		carrying.Wait()
+	}
 }
 
 func (r *Relay) holdBack(key kmsg.Key) {
@@ -186,7 +211,9 @@ func (r *Relay) serve(client net.Conn, addr string) {
 			return r.request(frame, &waiting)
 		})
 	})
-	forwardFrames(client, broker, func(frame []byte) []byte {
+	responses, flush := r.lagging(client)
+	defer flush()
+	forwardFrames(responses, broker, func(frame []byte) []byte {
 		r.waitOutSilence()
 		req, ok := waiting.LoadAndDelete(int32(binary.BigEndian.Uint32(frame)))
 		if !ok {

@@ -1,11 +1,12 @@
 package standby
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"lockstep/checkpoint"
 	"lockstep/failover"
@@ -108,16 +109,20 @@ func carry(ctx context.Context, s *failover.Standby, rows []checkpoint.Row, step
 	return err
 }
 
-// openWithin bounds how long an optional check waits for a link's state topic.
-const openWithin = 5 * time.Second
-
 // WarnOfSkips is [failover.Standby.WarnOfSkips] for a link that may never have run.
 func (o *Offline) WarnOfSkips(ctx context.Context, link string, offsets map[string]map[checkpoint.Key]int64) []string {
-	opening, done := waiting.Optional(ctx, openWithin)
-	s, err := o.ForFailover(opening, link)
-	done()
-	if err != nil {
+	if len(offsets) == 0 || !o.LinkConfig(link).Allows().Failover {
 		return nil
+	}
+	opening, done := waiting.Optional(ctx, failover.ForeseeWithin)
+	s, err := o.ForFailover(opening, link)
+	cause := context.Cause(opening)
+	done()
+	if _, neverRan := errors.AsType[noStateError](err); neverRan {
+		return nil
+	}
+	if err != nil {
+		return []string{failover.SkipsUnchecked(link, cmp.Or(cause, err))}
 	}
 	return s.WarnOfSkips(ctx, offsets)
 }
