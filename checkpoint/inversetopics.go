@@ -33,12 +33,7 @@ func NewInverseTopics(view *offsetsync.View, log *statelog.Log) *InverseTopics {
 func ReadInverseTopics(ctx context.Context, log *statelog.Log) (*InverseTopics, error) {
 	view := offsetsync.NewView(log)
 	t := NewInverseTopics(view, log)
-	ctx, stop := context.WithCancel(ctx)
-	followed := view.Start(ctx)
-	err := view.Barrier(ctx)
-	stop()
-	_ = followed() // Barrier has returned the error that ended it early
-	return t, err
+	return t, view.ReadOnce(ctx)
 }
 
 // Lane returns the inverse lane of a source partition, or false if its topic is not stored as a mirror. The lane has no offset

@@ -80,6 +80,16 @@ func (v *View) Start(ctx context.Context) (wait func() error) {
 	}
 }
 
+// ReadOnce runs the view until it has applied every record that is in the state topic now. The view then keeps that state.
+func (v *View) ReadOnce(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	followed := v.Start(ctx)
+	err := v.Barrier(ctx)
+	stop()
+	_ = followed() // Barrier has returned the error that ended it early
+	return err
+}
+
 // Barrier waits until the view has applied every record that was in the state topic at the time of the call.
 func (v *View) Barrier(ctx context.Context) error {
 	if err := v.log.Barrier(ctx); err != nil {

@@ -49,6 +49,7 @@ func (j *job) checkChanges(ctx context.Context, f *checks) {
 			f.Put(finding.NotSynced.Of(string(h.kind)).New(detail, model.Say(j.syncRemedy(h.kind))))
 		}
 	}
+	j.checkNewTopics(ctx, f)
 	j.checkDeletedTopics(f)
 	j.checkNeverMirrored(f)
 	j.checkDeletedRecords(f)

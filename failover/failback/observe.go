@@ -32,6 +32,9 @@ type observedState struct {
 	unexpected []string
 	// unprefixedTopics are topics of the new source that are not copied back, since their names do not fit the link's renaming.
 	unprefixedTopics []string
+	// newSource is the new source's metadata, and newTopics are those of its topics that the reverse link would add to the old source.
+	newSource kafka.Meta
+	newTopics []string
 }
 
 // lane is one partition of the forward link, which exists on at least one of the clusters. hasState says that the link has
@@ -111,6 +114,7 @@ func (j *job) observe(ctx context.Context) (observedState, error) {
 	})
 	p.lanes = xslices.Filter(all, func(l *lane) bool { return j.scope().Has(l.Topic) && (j.state.Whole != nil || !j.staysInUse(l)) })
 	p.unprefixedTopics = j.unprefixedTopics(newMeta)
+	p.newSource, p.newTopics = newMeta, j.newTopics(oldMeta, newMeta, all)
 	if err := j.markRecreated(ctx, p.lanes); err != nil {
 		return p, err
 	}

@@ -32,6 +32,9 @@ var (
 	ReverseSelectsMore = Failback.add(Kind{Name: "reverse_selects_more", Level: warning, Runbook: "failback#excluded-topics",
 		Meaning: "The reverse link selects a topic that the link had stopped copying. Applications may still use that topic on the old source, where it would become a mirror.",
 		Action:  "If they do, add the topic to the reverse link's `topics.exclude` before the failback."})
+	ReverseCopiesOthers = Failback.add(Kind{Name: "reverse_copies_others", Level: warning, Runbook: "failback#excluded-topics",
+		Meaning: "The reverse link selects a topic that a restore or another link has written on the new source. It would create that topic on the old source.",
+		Action:  "If the topic does not belong there, as after a test of a restore, delete it or add it to the reverse link's `topics.exclude` before the failback."})
 	GrantsMissing = Failback.add(Kind{Name: "grants_missing", Level: warning,
 		Meaning: "Lockstep lacks an ACL to export the tail, to commit a group's offsets on the old source, or to delete revoked ACLs there.",
 		Action:  "Grant the ACL, preferably before the failback. `lockstep validate` prints the commands."})

@@ -160,12 +160,7 @@ func readStateTopic(ctx context.Context, src *kafka.Cluster, link string) (*offs
 	log := statelog.New(src, link, statelog.Options{})
 	defer log.Close()
 	view := offsetsync.NewView(log)
-	ctx, cancel := context.WithCancel(ctx)
-	wait := view.Start(ctx)
-	err := view.Barrier(ctx)
-	cancel()
-	_ = wait() // Barrier has returned its error
-	return view, err
+	return view, view.ReadOnce(ctx)
 }
 
 // addRestore stores a restore in the topics that it has written.

@@ -17,6 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/app/cli"
+	"lockstep/internal/app/cli/clitest"
+	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -339,4 +342,25 @@ func TestRestore_GivesUpOnAFailingStoreAndResumes(t *testing.T) {
 	v.must(errors.Join(os.Remove(log), os.Rename(log+".away", log)))
 	v.restore(0)
 	v.wantRecords("users", v.held("users"))
+}
+
+func TestRestore_OnAStandbyIsNamedByTheFailbackPlan(t *testing.T) {
+	t.Parallel()
+	v, src, dst := fakeVault(t)
+	v.topic("orders", 1)
+	v.produce("orders", 5, 1)
+	v.archive()
+	v.restore(0, "--rename", "test.{topic}", "--no-groups")
+	links := servicetest.Configure(t, src, dst, "  - {name: dr, source: a, target: b, topics: {include: ['.*']}}\n"+
+		"  - {name: dr-back, reverse_of: dr, source: b, target: a, topics: {include: ['.*']}}\n")
+	r := clitest.New(t, cli.Run).For(links)
+	r.Line(0, "run --once")
+	r.Line(0, "failover run dr --yes")
+	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "refunds"})
+	r.Line(0, "failback plan dr", "WARNING: link dr-back would create 1 topic on a (test.orders), which a restore (restore-",
+		"link dr-back would create 1 topic on a (refunds), which clients have created on b")
+	clitest.Edit(t, links.File, "target: a, topics: {", `target: a, topics: {exclude: ['test\..*'], `)
+	if out := r.Line(0, "failback plan dr").Text(); strings.Contains(out, "test.orders") {
+		t.Error(out)
+	}
 }
