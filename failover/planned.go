@@ -100,7 +100,7 @@ func (j *job) fence(ctx context.Context, run *model.FailoverRun) (Result, error)
 		}
 	}
 	if j.opts.Fence == FenceACL {
-		return Result{Detail: phrase.Count(len(f.Topics), "topic")}, acl.Fence(ctx, j.Fence, f.Topics)
+		return Result{Detail: phrase.Count(len(f.Topics), "topic")}, acl.Fence(ctx, j.Fence, j.Src, f.Topics)
 	}
 	return Result{Detail: phrase.Count(len(f.Limits), "quota")}, quota.Slow(ctx, j.Fence, f.Limits)
 }

@@ -25,7 +25,7 @@ func (j *job) fence(ctx context.Context, run *model.FailoverRun) (failover.Resul
 	if err != nil {
 		return failover.Result{}, err
 	}
-	if err := acl.Fence(ctx, j.Forth.Fence, topics); err != nil {
+	if err := acl.Fence(ctx, j.Forth.Fence, j.Forth.Src, topics); err != nil {
 		return failover.Result{}, err
 	}
 	blocked, err := j.writeDeniedTopics(ctx)

@@ -144,10 +144,15 @@ func (c *Cluster) DeleteTopic(ctx context.Context, topic string) error {
 // DescribeACLs returns the ACLs that match a resource filter; a nil name matches all. An error code in the response is
 // returned as the error.
 func (c *Cluster) DescribeACLs(ctx context.Context, kind kmsg.ACLResourceType, pattern kmsg.ACLResourcePatternType, name *string) ([]kmsg.DescribeACLsResponseResource, error) {
+	return DescribeACLsOf(ctx, c.admin, kind, pattern, name)
+}
+
+// DescribeACLsOf is [Cluster.DescribeACLs] for a broker of the caller's choice.
+func DescribeACLsOf(ctx context.Context, broker kmsg.Requestor, kind kmsg.ACLResourceType, pattern kmsg.ACLResourcePatternType, name *string) ([]kmsg.DescribeACLsResponseResource, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType, req.ResourceName = kind, pattern, name
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, NameRequest(kmsg.DescribeACLs, err)
 	}

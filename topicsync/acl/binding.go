@@ -7,7 +7,8 @@
 // link is a migration.
 //
 // Lockstep owns the ACLs that it created, or took over at a failback or an adoption, and a sync removes no others. Owned and
-// staged ACLs are recorded in the link's state topic, so a promotion does not need the source.
+// staged ACLs are recorded in the link's state topic, so a promotion does not need the source. No change may lock Lockstep's
+// own user out; see guard.go.
 package acl
 
 import (
@@ -69,6 +70,14 @@ func (r resource) covers(name string) bool {
 // wide reports whether a resource may cover several names.
 func (r resource) wide() bool {
 	return r.Pattern == kmsg.ACLResourcePatternTypePrefixed || r.Name == wildcard
+}
+
+// includes reports whether a resource covers every name that o does.
+func (r resource) includes(o resource) bool {
+	if o.wide() {
+		return r.Type == o.Type && r.wide() && strings.HasPrefix(o.prefix(), r.prefix())
+	}
+	return r.Type == o.Type && r.covers(o.Name)
 }
 
 // overlaps reports whether two wide resources may cover the same name.

@@ -212,7 +212,7 @@ func (p *Part) storeSourceError(ctx context.Context, s drift.Scope, err error) {
 
 // storeUnenforced stores the ACLs that a target without an authorizer would otherwise get.
 func (p *Part) storeUnenforced(ctx context.Context, s drift.Scope) {
-	source, err := Read(ctx, p.o.Source)
+	source, err := readOrdinary(ctx, p.o.Source)
 	if err != nil {
 		p.storeSourceError(ctx, s, err)
 		return

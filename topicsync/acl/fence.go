@@ -22,6 +22,33 @@ func fenceACL(topic string) Binding {
 
 func isFence(b Binding) bool { return b == fenceACL(b.Name) && b.Name != wildcard }
 
+// openingACLs keep a topic open to all users, as allow.everyone.if.no.acl.found did before the fence became its first ACL. The
+// label allows nothing: it tells this ALLOW from an operator's.
+func openingACLs(topic string) (allow, label Binding) {
+	r := fenceACL(topic).resource()
+	return entry{Principal: everyUser, Host: wildcard, Operation: kmsg.ACLOperationAll}.on(r),
+		entry{Principal: "User:lockstep-fence", Host: wildcard, Operation: kmsg.ACLOperationDescribe}.on(r)
+}
+
+// openings returns the opening ACLs among a cluster's ACLs.
+func openings(have []Binding) map[Binding]bool {
+	out := make(map[Binding]bool)
+	for _, b := range have {
+		if allow, label := openingACLs(b.Name); b == label {
+			out[allow] = true
+			out[label] = true
+		}
+	}
+	return out
+}
+
+// readOrdinary is Read without the opening ACLs, which no other cluster must get.
+func readOrdinary(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
+	have, err := Read(ctx, c)
+	opening := openings(have)
+	return slices.DeleteFunc(have, func(b Binding) bool { return opening[b] }), err
+}
+
 // Unfenced returns the topics that do not have Fence's DENY yet. Only these may be unfenced later, so that an existing DENY survives.
 func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
 	have, err := Read(ctx, c)
@@ -35,13 +62,48 @@ func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string,
 }
 
 // Fence denies WRITE on the topics to all users. A DENY overrides every ALLOW, but does not apply to super users.
-func Fence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return explainError(c, errors.Join(Create(ctx, c, xslices.Map(topics, fenceACL))...))
+// If user has access to topics only because they have no ACL, so has everyone, and keeps it for all but writing.
+func Fence(ctx context.Context, admin, user *kafka.Cluster, topics []string) error {
+	have, err := Read(ctx, admin)
+	before := indexOf(have)
+	isBare := func(topic string) bool { return len(before.over(fenceACL(topic).resource())) == 0 }
+	var s standing
+	if err == nil && slices.ContainsFunc(topics, isBare) && mayBeOpen(ctx, admin) {
+		s, err = try(ctx, admin, user, have, nil)
+	}
+	if err != nil {
+		return explainError(admin, err)
+	}
+	return explainError(admin, forEachTopic(ctx, admin, Create, topics, func(topic string) []Binding {
+		if allow, label := openingACLs(topic); s.open && isBare(topic) {
+			return []Binding{allow, label, fenceACL(topic)}
+		}
+		return []Binding{fenceACL(topic)}
+	}))
 }
 
 // Unfence deletes the ACLs that Fence created on the topics.
 func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return explainError(c, errors.Join(Remove(ctx, c, xslices.Map(topics, fenceACL))...))
+	have, err := Read(ctx, c)
+	if err != nil {
+		return explainError(c, err)
+	}
+	opening := openings(have)
+	return explainError(c, forEachTopic(ctx, c, Remove, topics, func(topic string) []Binding {
+		if allow, label := openingACLs(topic); opening[label] {
+			return []Binding{fenceACL(topic), label, allow}
+		}
+		return []Binding{fenceACL(topic)}
+	}))
+}
+
+// forEachTopic creates or removes up to three ACLs for each topic. Those of one topic share a request, so they change together.
+func forEachTopic(ctx context.Context, c *kafka.Cluster, send func(context.Context, *kafka.Cluster, []Binding) []error, topics []string, acls func(string) []Binding) error {
+	var errs []error
+	for some := range slices.Chunk(topics, perRequest/3) {
+		errs = append(errs, send(ctx, c, slices.Concat(xslices.Map(some, acls)...))...)
+	}
+	return errors.Join(errs...)
 }
 
 // explainError adds the cluster and a remedy to the error of an ACL request. It returns nil for nil.

@@ -21,8 +21,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	if !h.Forth.ACLs.Sync && !h.Back.ACLs.Sync {
 		return nil, nil
 	}
-	onOldSource, oldErr := Read(ctx, p.o.Source)
-	onNewSource, liveErr := Read(ctx, p.o.Target)
+	onOldSource, oldErr := readOrdinary(ctx, p.o.Source)
+	onNewSource, liveErr := readOrdinary(ctx, p.o.Target)
 	forth, forthErr := newWorld(drift.Scope{Link: h.Forth}, nil, nil)
 	back, backErr := newWorld(drift.Scope{Link: h.Back, Topics: h.Topics}, nil, nil)
 	if err := errors.Join(oldErr, liveErr, forthErr, backErr); errors.Is(err, kerr.SecurityDisabled) {

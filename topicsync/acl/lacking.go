@@ -42,7 +42,7 @@ func describeIfAllowed(ctx context.Context, c *kafka.Cluster) ([]Binding, error)
 	if !c.MayDescribeCluster(ctx) {
 		return nil, kerr.ClusterAuthorizationFailed
 	}
-	return Read(ctx, c)
+	return readOrdinary(ctx, c)
 }
 
 // impliedBy reports whether t allows or denies at least what the literal ACL b does, whatever their principals.

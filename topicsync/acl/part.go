@@ -29,13 +29,14 @@ type Options struct {
 
 // Part syncs a link's ACLs. It implements drift.Part.
 type Part struct {
-	o   Options
-	log *slog.Logger
+	o     Options
+	log   *slog.Logger
+	guard Guard
 }
 
 // New returns a Part. It does no I/O.
 func New(o Options) *Part {
-	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler))}
+	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), guard: Guard{Cluster: o.Target}}
 }
 
 // Kind implements drift.Part.
@@ -93,7 +94,7 @@ func Check(ctx context.Context, src, dst *kafka.Cluster) error {
 // removes only marked ACLs, so the keep methods protect ACLs by dropping their marks from the input.
 func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	found := p.o.Journal.findings()
-	source, err := Read(ctx, p.o.Source)
+	source, err := readOrdinary(ctx, p.o.Source)
 	if err != nil {
 		p.storeSourceError(ctx, s, err)
 		return unavailableOutcome(p.o.Source, err)
@@ -145,6 +146,7 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 			found.shared[b] = true
 		}
 	}
+	found.own = p.dropOwnAccess(ctx, pl, done)
 	storeErr := p.o.Journal.store(ctx, done, found)
 	return outcome(s, pl, cmp.Or(errors.Join(err, storeErr), groupsErr))
 }
@@ -219,6 +221,7 @@ func requestedItems(items []drift.Item, o *drift.Order) []drift.Item {
 // apply executes a plan, and returns the new marks of the ACLs that it changed. Changes that restrict access are sent before
 // those that widen it. Changes that depend on a failed DENY wait, except in a promotion: applications need their ALLOWs then.
 func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) (map[Binding]mark, error) {
+	pl.rejected = p.keepOwnAccess(ctx, s, pl)
 	newDenies, newAllows := splitDenies(pl.create)
 	oldDenies, oldAllows := splitDenies(pl.remove)
 	done := make(map[Binding]mark)
@@ -251,14 +254,16 @@ func splitDenies(bs []Binding) (denials, rest []Binding) {
 }
 
 func (p *Part) create(ctx context.Context, pl plan, bs []Binding, done map[Binding]mark) error {
-	return p.recordResults(pl, bs, Create(ctx, p.o.Target, bs), done, func(Binding) mark { return created })
+	errs := exceptRejected(bs, pl.rejected, func(bs []Binding) []error { return Create(ctx, p.o.Target, bs) })
+	return p.recordResults(pl, bs, errs, done, func(Binding) mark { return created })
 }
 
 func (p *Part) remove(ctx context.Context, pl plan, bs []Binding, done map[Binding]mark) error {
-	return p.recordResults(pl, bs, Remove(ctx, p.o.Target, bs), done, pl.markAfterRemoval)
+	errs := exceptRejected(bs, pl.rejected, func(bs []Binding) []error { return Remove(ctx, p.o.Target, bs) })
+	return p.recordResults(pl, bs, errs, done, pl.markAfterRemoval)
 }
 
-// recordResults stores each ACL's result in its item, and its new mark in done. It returns the first error.
+// recordResults stores each ACL's result in its item, and its new mark in done. It returns the first error that a retry may end.
 func (p *Part) recordResults(pl plan, bs []Binding, errs []error, done map[Binding]mark, after func(Binding) mark) error {
 	var first error
 	for n, b := range bs {
@@ -275,7 +280,7 @@ func (p *Part) recordResults(pl plan, bs []Binding, errs []error, done map[Bindi
 			i.State = drift.Unavailable
 			i.Remedy, i.Advice = grants.Advice("Alter", "--cluster").Fields()
 		}
-		if first == nil {
+		if first == nil && !errors.Is(errs[n], errLockout) {
 			first = fmt.Errorf("change ACLs on cluster %s: %w", p.o.Target.Name(), errs[n])
 		}
 	}

@@ -26,7 +26,9 @@ type input struct {
 // plan holds the ACLs to create and remove, and an item for each ACL that differs.
 type plan struct {
 	create, remove []Binding
-	newMarks       map[Binding]mark // to be stored before anything is created
+	target         []Binding         // the ACLs before the plan
+	rejected       map[Binding]error // the changes that would lock Lockstep out; set by apply
+	newMarks       map[Binding]mark  // to be stored before anything is created
 	isStaged       map[Binding]bool
 	broad          broadACLs // of the target
 	items          map[Binding]*drift.Item
@@ -39,7 +41,7 @@ const maxUnconfirmedRemovals = 10
 // plan compares the wanted ACLs with the target and the journal. It is pure. Once a plan has been applied, the next one
 // changes nothing.
 func (in input) plan() plan {
-	p := plan{newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
+	p := plan{target: in.target, newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
 	onTarget, wanted := xslices.SetOf(in.target), xslices.SetOf(in.immediate)
 	for _, b := range in.immediate {
 		p.addWanted(in, b, onTarget[b])
@@ -176,13 +178,7 @@ func (p *plan) addRemovals(in input, gone []Binding) {
 
 // includes reports whether b has the same principal, host, operation and permission type as o, and covers every name that o does.
 func (b Binding) includes(o Binding) bool {
-	if b.Type != o.Type || b.entry() != o.entry() {
-		return false
-	}
-	if o.resource().wide() {
-		return b.resource().wide() && (b.resource().prefix() == "" || o.resource().prefix() != "" && b.resource().covers(o.Name))
-	}
-	return b.resource().covers(o.Name)
+	return b.entry() == o.entry() && b.resource().includes(o.resource())
 }
 
 func (in input) item(b Binding) *drift.Item {

@@ -52,7 +52,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 
 // addMissing promotes the source's ACLs that were never synced. One that the target has had was revoked there on purpose.
 func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Outcome {
-	source, err := Read(ctx, p.o.Source)
+	source, err := readOrdinary(ctx, p.o.Source)
 	if err != nil {
 		return unavailableOutcome(p.o.Source, err)
 	}
@@ -297,7 +297,7 @@ func (r reason) item(link string, b Binding) drift.Item {
 		i.Remedy = "create it on the target after the failover if the topic is to be read-only"
 	case noAuthorizer:
 		i.Why, i.Remedy = "the target has no authorizer", "set authorizer.class.name on the target's brokers"
-		i.Effect = "every client has full access to " + b.subject()
+		i.Effect = "every client has full access to " + b.resource().subject()
 	case revoked:
 		i.Source, i.Target = nil, i.Source
 		i.State = drift.Held
@@ -343,29 +343,29 @@ func (r reason) item(link string, b Binding) drift.Item {
 // effectIfMissing is the effect of an ACL that the target does not have.
 func effectIfMissing(b Binding) string {
 	if b.Deny {
-		return fmt.Sprintf("%s is no longer denied %s on %s", b.Principal, b.Operation, b.subject())
+		return fmt.Sprintf("%s is no longer denied %s on %s", b.Principal, b.Operation, b.resource().subject())
 	}
-	return fmt.Sprintf("%s loses %s on %s", b.Principal, b.Operation, b.subject())
+	return fmt.Sprintf("%s loses %s on %s", b.Principal, b.Operation, b.resource().subject())
 }
 
 // effectIfExtra is the effect of an ACL that only the target has.
 func effectIfExtra(b Binding) string {
 	if b.Deny {
-		return fmt.Sprintf("%s is denied %s on %s", b.Principal, b.Operation, b.subject())
+		return fmt.Sprintf("%s is denied %s on %s", b.Principal, b.Operation, b.resource().subject())
 	}
-	return fmt.Sprintf("%s keeps %s on %s", b.Principal, b.Operation, b.subject())
+	return fmt.Sprintf("%s keeps %s on %s", b.Principal, b.Operation, b.resource().subject())
 }
 
-// subject describes an ACL's resource, such as "groups that start with app-".
-func (b Binding) subject() string {
-	kind := strings.ReplaceAll(strings.ToLower(b.Type.String()), "_", " ")
+// subject describes a resource, such as "groups that start with app-".
+func (r resource) subject() string {
+	kind := strings.ReplaceAll(strings.ToLower(r.Type.String()), "_", " ")
 	switch {
-	case b.Type == kmsg.ACLResourceTypeCluster:
+	case r.Type == kmsg.ACLResourceTypeCluster:
 		return "the cluster"
-	case b.Pattern == kmsg.ACLResourcePatternTypePrefixed:
-		return kind + "s that start with " + b.Name
-	case b.Name == wildcard:
+	case r.Pattern == kmsg.ACLResourcePatternTypePrefixed:
+		return kind + "s that start with " + r.Name
+	case r.Name == wildcard:
 		return "all " + kind + "s"
 	}
-	return kind + " " + b.Name
+	return kind + " " + r.Name
 }

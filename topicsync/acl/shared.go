@@ -21,7 +21,7 @@ func (in *input) adopt(mirrors map[string]string) map[Binding]mark {
 	if len(mirrors) == 0 {
 		return adopted
 	}
-	admins := in.admins()
+	admins := adminsOf(in.target)
 	for b := range in.shared() {
 		if in.marks[b] == 0 && !admins[b.Principal] && (b.Type != kmsg.ACLResourceTypeTopic || coversOneOf(b, mirrors)) {
 			adopted[b] = inherited
@@ -31,11 +31,11 @@ func (in *input) adopt(mirrors map[string]string) map[Binding]mark {
 	return adopted
 }
 
-// admins returns the principals that may change the target's ACLs. Lockstep's user is one of them, and needs its ACLs there
+// adminsOf returns the principals that may change a target's ACLs. Lockstep's user is one of them, and needs its ACLs there
 // whatever it may do on the source.
-func (in *input) admins() map[string]bool {
+func adminsOf(target []Binding) map[string]bool {
 	out := make(map[string]bool)
-	for _, b := range in.target {
+	for _, b := range target {
 		if b.Type == kmsg.ACLResourceTypeCluster && !b.Deny && (b.Operation == kmsg.ACLOperationAlter || b.Operation == kmsg.ACLOperationAll) {
 			out[b.Principal] = true
 		}
@@ -60,7 +60,7 @@ func (in *input) stillShared(shared map[Binding]bool, moved ownership.Applicatio
 	out := make(map[Binding]reason)
 	onTarget := xslices.SetOf(in.target)
 	wanted := xslices.SetOf(slices.Concat(in.immediate, in.staged))
-	admins := in.admins()
+	admins := adminsOf(in.target)
 	for b := range shared {
 		switch {
 		case b.owner(moved) == ownership.Target:

@@ -85,7 +85,7 @@ func (w World) topicPrincipals(source []Binding, split map[resource]bool) princi
 // allows only reading and describing. A DENY is immediate, since the ALLOWs would allow too much without it, unless it would
 // deny Lockstep its own transactional id.
 func stage(b Binding, mode string) (now, later []Binding) {
-	if b.Deny && b.Principal == everyUser && b.Type == kmsg.ACLResourceTypeTransactionalId && b.resource().covers("lockstep.") {
+	if b.Deny && b.Principal == everyUser && b.Type == kmsg.ACLResourceTypeTransactionalId && b.resource().covers(ownPrefix) {
 		return nil, []Binding{b}
 	}
 	if mode == "migrate" || b.Deny {

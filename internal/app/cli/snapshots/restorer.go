@@ -9,12 +9,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/checkpoint/reset"
+	"lockstep/config"
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/snapshot"
+	"lockstep/topicsync/acl"
 )
 
 // restorer puts back what a snapshot has, and takes a snapshot of the present state before it does. Positions of groups are its
@@ -75,6 +78,10 @@ func (r *restorer) do(ctx context.Context) ([]model.OrderStep, error) {
 		return nil, fmt.Errorf("nothing was done: %w", err)
 	}
 	snapshot.Recheck(r.changes, r.before)
+	r.changes, err = snapshot.Guard(ctx, r.Cluster, needsOn(r.Cluster.Name(), r.Config.Links), r.before, r.changes)
+	if err != nil {
+		return nil, fmt.Errorf("nothing was done: %w", err)
+	}
 	if r.Targets != nil {
 		if _, err := r.Mover.Do(ctx); err != nil {
 			return nil, err
@@ -91,6 +98,23 @@ func (r *restorer) do(ctx context.Context) ([]model.OrderStep, error) {
 		r.Counts.Verified += snapshot.Write(ctx, r.Cluster, r.changes)
 	}
 	return r.steps(), nil
+}
+
+// needsOn returns the access that links and an undo need on a cluster. It leaves out reverse links, which are usually idle: their
+// target may well have read-only topics.
+func needsOn(cluster string, links []config.Link) acl.Needs {
+	needs := make(acl.Needs)
+	needs.AddGrants([]grants.Grant{{Resource: grants.Cluster, Operation: grants.Alter}})
+	for _, l := range links {
+		switch {
+		case l.ReverseOf != "":
+		case l.Source == cluster:
+			needs.Add(l, grants.Source)
+		case l.Target == cluster:
+			needs.Add(l, grants.Target)
+		}
+	}
+	return needs
 }
 
 // keepInStore adds what is about to be overwritten to the snapshot, and stores it.
