@@ -1,10 +1,8 @@
 package failover
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,19 +19,9 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
-	"lockstep/topicsync/acl"
-	"lockstep/topicsync/quota"
-)
-
-// The ways to fence the source's producers: deny their writes with ACLs, or throttle them with quotas.
-const (
-	FenceACL   = "acl"
-	FenceQuota = "quota"
 )
 
 const (
-	// keptFenced is the name under which a run stores its [fenceChanges].
-	keptFenced = "fenced"
 	// defaultQuiet is the default of [QuietFor].
 	defaultQuiet = 10 * time.Second
 	// drainTimeout bounds waiting for the copy.
@@ -52,7 +40,8 @@ func (j *job) plannedActions() []Action {
 	case FenceACL:
 		out = append(out, Action{Name: StepFence, Does: "denies writes to " + phrase.Count(len(j.sourceTopics()), "topic") + " of " + j.Src.Name(), CanUndo: true, Do: j.fence, Undo: j.unfence})
 	case FenceQuota:
-		out = append(out, Action{Name: StepFence, Does: "throttles all producers of " + j.Src.Name() + "; stop them too", CanUndo: true, Do: j.fence, Undo: j.unfence})
+		out = append(out, Action{Name: StepFence, Does: "throttles all producers of " + j.Src.Name() + "; stop them too. After an abort, " + RestartThrottled,
+			CanUndo: true, Do: j.fence, Undo: j.unfence})
 	}
 	return append(out,
 		Action{Name: StepQuiet, Does: waits, CanUndo: true, Do: j.awaitQuiet},
@@ -70,80 +59,6 @@ func QuietFor(o model.FailoverOptions) time.Duration {
 // sourceTopics are the names of the run's topics on the source.
 func (j *job) sourceTopics() []string {
 	return xslices.SortedKeys(j.observed.Lanes, func(l Lane) string { return l.Topic })
-}
-
-// fenceChanges lists the topics and quotas that a fence changes, so that an undo reverts only those.
-type fenceChanges struct {
-	Topics []string       `json:"topics,omitempty"`
-	Limits []quota.Slowed `json:"limits,omitempty"`
-}
-
-// fence blocks or throttles the source's producers. It stores the changes before it makes them.
-func (j *job) fence(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	f, known := j.Journal.fencedBy(run.ID)
-	if !known {
-		var err error
-		if j.opts.Fence == FenceACL {
-			f.Topics, err = acl.Unfenced(ctx, j.Fence, j.sourceTopics())
-		} else {
-			f.Limits, err = quota.Slowing(ctx, j.Fence)
-		}
-		if err != nil {
-			return Result{}, err
-		}
-		b, err := json.Marshal(f)
-		if err != nil {
-			return Result{}, err
-		}
-		if err := j.hold.Keep(ctx, keptFenced, slices.Collect(slices.Chunk(b, maxRecordBytes))); err != nil {
-			return Result{}, err
-		}
-	}
-	if j.opts.Fence == FenceACL {
-		return Result{Detail: phrase.Count(len(f.Topics), "topic")}, acl.Fence(ctx, j.Fence, j.Src, f.Topics)
-	}
-	return Result{Detail: phrase.Count(len(f.Limits), "quota")}, quota.Slow(ctx, j.Fence, f.Limits)
-}
-
-// Throttled returns the quotas that a failover's fence changed on the source, with their earlier values.
-func (j *Journal) Throttled(run string) []quota.Slowed {
-	if f, known := j.fencedBy(run); known {
-		return f.Limits
-	}
-	return nil
-}
-
-func (j *Journal) fencedBy(run string) (f fenceChanges, known bool) {
-	parts := j.Kept(run, keptFenced)
-	err := json.Unmarshal(bytes.Join(parts, nil), &f)
-	return f, err == nil
-}
-
-func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
-	f, known := j.Journal.fencedBy(run.ID)
-	if !known {
-		return nil // nothing was changed
-	}
-	step := run.Step(StepFence)
-	if j.observed.Source != nil { // the source has gone down, and an unplanned failover must not wait for it
-		step.Detail = "the fence stays, because the source is unreachable: " + j.observed.Source.Error()
-		step.Warning = step.Detail + "; if it returns without a failover, lockstep failover abort " + j.Link.Name + " removes the fence"
-		return nil
-	}
-	step.Detail = "the fence is removed"
-	if len(f.Topics) > 0 {
-		return acl.Unfence(ctx, j.Fence, f.Topics)
-	}
-	return quota.Unslow(ctx, j.Fence, f.Limits)
-}
-
-// unfenceExcluded lifts the fence from the topics that were excluded while the run waited, since their producers stay.
-func (j *job) unfenceExcluded(ctx context.Context, run *model.FailoverRun) error {
-	f, _ := j.Journal.fencedBy(run.ID)
-	if topics := slices.DeleteFunc(f.Topics, j.observed.scope.Has); len(topics) > 0 {
-		return acl.Unfence(ctx, j.Fence, topics)
-	}
-	return nil
 }
 
 // pollSource lists the end offsets of the source's partitions that the run has to wait for: its lanes, and selected topics and
@@ -202,6 +117,9 @@ func (j *job) drain(ctx context.Context, run *model.FailoverRun) (Result, error)
 	}
 	consumers := j.recordConsumers(run, active)
 	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return Result{}, err
+	}
+	if err := j.checkFence(ctx, run); err != nil {
 		return Result{}, err
 	}
 	return Result{Detail: phrase.Clauses(j.drainedText(run), consumers)}, nil

@@ -211,6 +211,9 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 	if moved := j.moveProducerIDs(ctx, run); moved != "" {
 		limits = append(limits, moved)
 	}
+	if lifted := j.warnOfLiftedFence(ctx, run); lifted != "" {
+		limits = append(limits, lifted)
+	}
 	if len(left) > 0 {
 		return j.appendFillers(ctx, run, Result{Left: phrase.List(left)})
 	}

@@ -102,6 +102,10 @@ func (s *Snapshot) state(parts []Part) state {
 func Changes(was, now *Snapshot, parts []Part, topics []reset.Topic) ([]Change, error) {
 	var out []Change
 	from, to := now.state(parts), was.state(parts)
+	fenced := make(map[string]bool)
+	for _, q := range was.Quotas {
+		fenced[q.String()] = q.limit().IsFence()
+	}
 	for _, p := range parts {
 		if p == ACLs && !was.Authorizer && now.Authorizer {
 			return nil, fmt.Errorf("the cluster had no authorizer at %s: the snapshot has no ACLs to restore", when.Text(was.TakenAt))
@@ -123,7 +127,11 @@ func Changes(was, now *Snapshot, parts []Part, topics []reset.Topic) ([]Change, 
 			if p == Configs && !(to.topics[t.Topic] && from.topics[t.Topic]) {
 				continue
 			}
-			if c := (Change{Thing: t, Now: has[name].Value}); t.concerns(topics) && !same(c.Value, c.Now) {
+			c := Change{Thing: t, Now: has[name].Value}
+			if fenced[name] {
+				c.Refused = "a failover's fence hid its value when the snapshot was taken"
+			}
+			if t.concerns(topics) && !same(c.Value, c.Now) {
 				out = append(out, c)
 			}
 		}

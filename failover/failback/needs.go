@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
+	"lockstep/failover"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
@@ -190,6 +191,7 @@ func (j *job) checkMissingTopics(ctx context.Context) error {
 func (j *job) checkFence(ctx context.Context, f *checks) {
 	if len(j.throttledQuotas()) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepTurn})
+		f.Add(finding.Draft{Kind: remark("throttled"), Text: "step " + StepTurn + " restores the quotas of cluster " + j.Forth.Src.Name() + "; then " + failover.RestartThrottled})
 	}
 	blocked, err := j.writeDeniedTopics(ctx)
 	f.failIfKnown("fence", err)

@@ -30,6 +30,9 @@ func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result
 	if err := j.restoreQuotas(ctx); err != nil { // before the first write to the old source
 		return failover.Result{}, err
 	}
+	if len(j.throttledQuotas()) > 0 {
+		run.Warn(failover.RestartThrottled)
+	}
 	if err := j.openReverseState(ctx); err != nil {
 		return failover.Result{}, err
 	}

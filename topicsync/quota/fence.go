@@ -16,7 +16,7 @@ import (
 const (
 	producerRate = "producer_byte_rate"
 	// fenceRate is the quota of fenced producers, in bytes per second. A broker accepts one more request on each connection, and
-	// then mutes it for hours.
+	// then mutes it for a second for each byte. Removing the quota does not end that.
 	fenceRate = 1
 )
 
@@ -68,9 +68,44 @@ func Slowing(ctx context.Context, c *kafka.Cluster) ([]Slowed, error) {
 	return out, nil
 }
 
-// isFenced reports whether Slow is active: both defaults are at fenceRate, which no operator would set.
-func isFenced(have map[limit]float64) bool {
-	return !slices.ContainsFunc(defaultProducerQuotas(), func(l Slowed) bool { return have[l.limit()] != fenceRate })
+// isFence reports whether a value is taken for Slow's. It goes by that value alone, since another client may have removed the
+// rest of the fence.
+func (l limit) isFence(value float64) bool { return l.key == producerRate && value == fenceRate }
+
+// IsFence reports whether a quota is taken for a part of a failover's fence.
+func (l Limit) IsFence() bool { return l.Value != nil && l.limit().isFence(*l.Value) }
+
+// hideFence replaces the source's fenced quotas by their last synced values, so that the target's producers are not throttled.
+// It returns an item for each that differs on the target.
+func (in input) hideFence() (items []drift.Item) {
+	synced := writtenValues(in.written)
+	for _, l := range in.limits() {
+		if !l.isFence(in.source[l]) || l.entity.matchesClient(in.ownClients) {
+			continue
+		}
+		delete(in.source, l)
+		if was, ok := synced[l]; ok {
+			in.source[l] = was
+		}
+		if !l.isFence(in.target[l]) {
+			items = append(items, l.fencedItem())
+		}
+	}
+	return items
+}
+
+func (l limit) fencedItem() drift.Item {
+	return drift.Item{Kind: drift.Quota, Name: l.String(), State: drift.Excluded, Why: "one byte per second is a failover's fence, which hides the source's value"}
+}
+
+// Lifted names the quotas that no longer have the value that Slow gave them.
+func Lifted(ctx context.Context, c *kafka.Cluster, limits []Slowed) ([]string, error) {
+	have, err := describeQuotas(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	lifted := xslices.Filter(limits, func(s Slowed) bool { return have[s.limit()] != fenceRate })
+	return xslices.Map(lifted, func(s Slowed) string { return s.limit().entity.String() }), nil
 }
 
 // defaultProducerQuotas returns the quotas of the default user and the default client id.

@@ -97,11 +97,13 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		if addOnly {
 			return p.addMissing(ctx, s, in)
 		}
-		if isFenced(in.source) {
-			in.source = writtenValues(in.written) // a failover's fence must not throttle the target's producers
-		}
 	}
-	return p.applyAndReport(ctx, s, in.plan())
+	fenced := in.hideFence()
+	o := p.applyAndReport(ctx, s, in.plan())
+	if s.Full {
+		o.Items = append(o.Items, fenced...)
+	}
+	return o
 }
 
 // addMissing sets the source's limits that the target has never had. For some topics, those are the limits of their own users.
@@ -113,8 +115,8 @@ func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Ou
 		_, owned := in.written[l]
 		switch {
 		case set, owned, !s.Order.Covers("") && l.entity.owner(s.Moved) != ownership.Target:
-		case l.key == producerRate && in.source[l] == fenceRate:
-			fenced = append(fenced, drift.Item{Kind: drift.Quota, Name: l.String(), State: drift.Excluded, Why: "a failover's fence hides the source's value"})
+		case l.isFence(in.source[l]):
+			fenced = append(fenced, l.fencedItem())
 		default:
 			missing.source[l] = in.source[l]
 		}

@@ -146,6 +146,23 @@ func TestFence_SlowsTheSourceAlone(t *testing.T) {
 	has(t, src, all)
 }
 
+// An operator such as Strimzi's removes the quotas that it does not know.
+func TestFence_APartOfItIsNotCopied(t *testing.T) {
+	t.Parallel()
+	srcSide, dstSide := kafkatest.FakePair(t)
+	src, dst := linktest.Dial(t, "src", srcSide), linktest.Dial(t, "dst", dstSide)
+	p := New(Options{Source: src, Target: dst, Journal: startNode(t, dst).Journal})
+	set(t, src, map[limit]float64{alice: 1000})
+	p.Pass(t.Context(), scope())
+	limits, err := Slowing(t.Context(), src)
+	if err = errors.Join(err, Slow(t.Context(), src, limits)); err != nil {
+		t.Fatal(err)
+	}
+	set(t, src, map[limit]float64{anybody: -1, both: 50})
+	p.Pass(t.Context(), scope())
+	has(t, dst, map[limit]float64{alice: 1000, both: 50})
+}
+
 // A failback may remove the fence days later.
 func TestUnslow_KeepsWhatAnOperatorSet(t *testing.T) {
 	t.Parallel()

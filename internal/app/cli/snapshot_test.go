@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -8,11 +9,17 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/app/cli/clitest"
+	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/snapshot"
+	"lockstep/topicsync/acl"
+	"lockstep/topicsync/quota"
 )
 
 // snapshot runs a command of snapshot and returns what it printed. It expects the exit code.
@@ -372,6 +379,40 @@ func TestSnapshotRestore_SettingsPermissionsQuotas(t *testing.T) {
 }
 
 //lockstep:race
+func TestSnapshotRestore_SetsNoFenceAndKeepsLockstepsAccess(t *testing.T) {
+	t.Parallel()
+	w := snapshotWorld(t)
+	backup := linktest.Dial(t, "backup", w.dst)
+	denial := []acl.Binding{{Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:*", Host: "*", Operation: kmsg.ACLOperationAlter, Deny: true}}
+	limits, err := quota.Slowing(t.Context(), backup)
+	if err := errors.Join(err, quota.Slow(t.Context(), backup, limits), acl.Create(t.Context(), backup, denial)[0]); err != nil {
+		t.Fatal(err)
+	}
+	was := w.take("backup")
+	if err := errors.Join(quota.Unslow(t.Context(), backup, limits), acl.Remove(t.Context(), backup, denial)[0]); err != nil {
+		t.Fatal(err)
+	}
+	fake := w.dst.(*kafkatest.Fake)
+	fake.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) { // kfake enforces no DENY
+		fake.KeepControl()
+		topics := req.(*kmsg.MetadataRequest).Topics
+		if len(topics) != 1 || topics[0].Topic == nil || !regexp.MustCompile(`^0-lockstep-probe-.*-\d$`).MatchString(*topics[0].Topic) {
+			return nil, nil, false
+		}
+		resp := req.ResponseKind().(*kmsg.MetadataResponse)
+		resp.Topics = []kmsg.MetadataResponseTopic{{Topic: topics[0].Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		return resp, nil, true
+	})
+	out, _ := w.snapshot(ui.ExitRefused, "restore", was, "--cluster", "backup", "--what", "acls,quotas", "--yes")
+	mustContain(t, out, "a failover's fence hid its value", "lockstep would lose its own access to the cluster")
+	acls, aclErr := acl.Read(t.Context(), backup)
+	quotas, quotaErr := quota.Read(t.Context(), backup)
+	if err := errors.Join(aclErr, quotaErr); err != nil || len(acls)+len(quotas) > 0 {
+		t.Errorf("the restore has set %v and %v: %v", acls, quotas, err)
+	}
+}
+
 func TestSnapshot_SaysWhatToDo(t *testing.T) {
 	t.Parallel()
 	w := snapshotWorld(t)

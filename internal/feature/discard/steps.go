@@ -153,7 +153,7 @@ func (j *job) release(ctx context.Context, _ *model.FailoverRun) (failover.Resul
 }
 
 // unfence comes last, since the link does not depend on it.
-func (j *job) unfence(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
+func (j *job) unfence(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	err := j.promoted.Picture.Source
 	for _, a := range j.promoted.Actions(j.hold) {
 		if a.Name == failover.StepFence && err == nil {
@@ -162,6 +162,9 @@ func (j *job) unfence(ctx context.Context, _ *model.FailoverRun) (failover.Resul
 	}
 	if err != nil {
 		return failover.Result{Left: "the producers of " + j.Src.Name() + " are still fenced: " + err.Error()}, ctx.Err()
+	}
+	if j.failover.Plan.Options.Fence == failover.FenceQuota {
+		return failover.Result{Detail: run.Warn(failover.RestartThrottled)}, nil
 	}
 	return failover.Result{}, nil
 }

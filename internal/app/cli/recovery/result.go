@@ -140,6 +140,9 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link, tai
 	ui.WriteResult(w, runSummary(run))
 	switch {
 	case run.State == model.RunAborted:
+		if fence := run.Step(failover.StepFence); p.Options.Fence == failover.FenceQuota && run.Started(failover.StepFence) && fence.Warning == "" {
+			ui.WriteNext(w, failover.RestartThrottled, "")
+		}
 		ui.WriteNext(w, "", a.Line("status"))
 	case p.Kind == model.KindFailover && (run.State == model.RunDone || run.State == model.RunPartly):
 		if !p.Options.Planned {

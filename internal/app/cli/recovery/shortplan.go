@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/api"
+	"lockstep/failover"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
@@ -163,6 +164,9 @@ func (p shortPlan) writeEffects(w io.Writer) {
 			return cmp.Compare(*cmp.Or(b.Records, new(int64)), *cmp.Or(a.Records, new(int64)))
 		})
 		ui.WriteHanging(w, "not copied: ", phrase.List(xslices.Map(lacking, func(r model.TopicRisk) string { return r.Topic + " (" + missingText(r) + ")" })))
+	}
+	if p.Kind == model.KindFailover && p.Options.Fence == failover.FenceQuota {
+		ui.WriteHanging(w, "after an abort, ", failover.RestartThrottled)
 	}
 	writeUncounted(w, p.FailoverPlan)
 	writeTail(w, model.FailoverRun{Plan: p.FailoverPlan})
