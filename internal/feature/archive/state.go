@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"lockstep/config"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -190,6 +192,15 @@ func (s *State) Lacking(topic string) (out []string) {
 		}
 	}
 	return out
+}
+
+// FoundDeleted reports whether the commit is behind in a run only because the topic was gone when its offsets were listed.
+// Commits store only the text of the error.
+func (s *State) FoundDeleted(id RunID) bool {
+	why := s.Behind[id]
+	gone := strings.Contains(why, kerr.UnknownTopicOrPartition.Message) || strings.Contains(why, kerr.UnknownTopicID.Message)
+	fetching := strings.HasPrefix(why, "read ") // so it had listed records that it did not get
+	return gone && !fetching
 }
 
 // GapsOf returns the gaps in the present runs of some topics, which are sorted.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -370,6 +371,48 @@ func TestExport_NamesTheGapOfADeletedTopicWithoutRecords(t *testing.T) {
 	v.must(src.DeleteTopic("orders"))
 	v.archive()
 	v.export(5, t.TempDir()).Says("orders/0: offsets 0 to 2 were deleted before they were archived")
+}
+
+func TestExport_OfATopicThatWasDeletedDuringACommit(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		deletedAt kmsg.Key
+		behind    bool // in the commit before
+		exit      int
+		says      string
+	}{
+		"nothing is lost":                 {kmsg.ListOffsets, false, 0, "wrote 1 record"},
+		"a listed record was not fetched": {kmsg.Fetch, false, 5, "incomplete: orders/0: read orders/0 at 1"},
+		"it was behind already":           {kmsg.ListOffsets, true, 5, "incomplete: orders/0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			v, src, _ := fakeVault(t)
+			v.topic("orders", 1, "retention.ms=-1")
+			v.topic("users", 1)
+			v.write("orders", january(1, 0), "a")
+			v.archive()
+			if c.exit != 0 {
+				v.write("orders", january(1, 0), "b")
+			}
+			if c.behind {
+				denied := src.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
+				v.run(5, "run", "--once", "-c", v.config)
+				denied.Remove()
+			}
+			var deleted atomic.Bool
+			src.ControlKey(c.deletedAt.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				if !deleted.Swap(true) {
+					src.SleepControl(func() { v.must(src.DeleteTopic("orders")) })
+				}
+				return nil, nil, false
+			})
+			v.archive()
+			into := t.TempDir()
+			v.export(c.exit, into).Says(c.says)
+			v.wantExported("a", into)
+		})
+	}
 }
 
 func TestExport_HasWhatATopicGainedWhileItWasBehind(t *testing.T) {

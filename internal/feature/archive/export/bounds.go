@@ -73,7 +73,7 @@ func (e *exporter) place(ctx context.Context, s *archive.State, r *archive.Reade
 	}
 	open, isOpen := s.Open[st.run]
 	openBeforeEnd := isOpen && (e.to.at.IsZero() || open.Since.Before(e.to.at))
-	if why := s.Lacks(st.run); why != "" && st.end == run.Next && !s.Time.Before(e.from.at) && (e.to.at.IsZero() || run.CaughtUp.Before(e.to.at) || openBeforeEnd) {
+	if why := s.Lacks(st.run); why != "" && !e.deletedWhole[st.run] && st.end == run.Next && !s.Time.Before(e.from.at) && (e.to.at.IsZero() || run.CaughtUp.Before(e.to.at) || openBeforeEnd) {
 		e.lackf("%s: %s", st, why)
 	} else if why == "" && st.end == run.Next && openBeforeEnd {
 		e.notef("%s: %s", st, open)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -23,7 +24,7 @@ func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 		}
 		s, err := e.lastState(ctx, topic, i)
 		if err == nil && s != nil {
-			err = e.Archive.History(ctx, s)
+			err = cmp.Or(e.findCleanDeletions(ctx, s, topic), e.Archive.History(ctx, s))
 		}
 		if archive.Unusable(err) {
 			e.lackf("%s: its records from before it was %s are left out: %v", topic, cmp.Or(p.EndedBy.Text(), "deleted, recreated or truncated"), err)
@@ -48,6 +49,25 @@ func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 		if err := e.export(ctx, s, []string{topic}, states[i+1].Topics[topic].Runs); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// findCleanDeletions finds the runs of a topic whose deletion overtook their last commit, and which the commit before has whole.
+// They lack no more than if the topic had been deleted between the two.
+func (e *exporter) findCleanDeletions(ctx context.Context, last *archive.State, topic string) error {
+	runs := xslices.Filter(last.Topics[topic].Runs, last.FoundDeleted)
+	if len(runs) == 0 {
+		return nil
+	}
+	before, err := e.Archive.At(ctx, last.Time.Add(-time.Nanosecond))
+	if model.IsRefused(err) || archive.Unusable(err) { // nothing shows that the runs were whole
+		return nil
+	} else if err != nil {
+		return err
+	}
+	for _, id := range runs {
+		e.deletedWhole[id] = before.Runs[id] != nil && before.Lacks(id) == ""
 	}
 	return nil
 }

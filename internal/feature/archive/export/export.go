@@ -58,7 +58,8 @@ type exporter struct {
 
 	firstOffsets map[archive.RunID]int64 // of the runs that are read
 	repeated     map[archive.RunID]repeat
-	mayRepeat    map[string]bool // by topic
+	mayRepeat    map[string]bool        // by topic
+	deletedWhole map[archive.RunID]bool // see findCleanDeletions
 }
 
 // Run writes the records of the period that the place does not have yet. Its result is also valid with an error.
@@ -66,7 +67,8 @@ func Run(ctx context.Context, o Options, progress *Progress) (Result, error) {
 	o.Memory = cmp.Or(o.Memory, 128<<20)
 	e := &exporter{Options: o, id: fmt.Sprintf("%.4x", sha256.Sum256([]byte(o.State.Archive))), progress: progress,
 		result: Result{Notes: []string{}, Lacks: []string{}}, exported: make(map[archive.RunID]exported), runsInPlace: make(map[partition][]archive.RunID),
-		firstOffsets: make(map[archive.RunID]int64), repeated: make(map[archive.RunID]repeat), mayRepeat: make(map[string]bool)}
+		firstOffsets: make(map[archive.RunID]int64), repeated: make(map[archive.RunID]repeat), mayRepeat: make(map[string]bool),
+		deletedWhole: make(map[archive.RunID]bool)}
 	err := e.run(ctx)
 	e.noteRepeats()
 	return e.result, err
