@@ -79,7 +79,7 @@ type Link struct {
 	Offsets           string       `yaml:"offsets" json:"offsets"`                       // map, preserve
 	Transactions      string       `yaml:"transactions" json:"transactions"`             // TransactionsAll or "", TransactionsWhole
 	Markers           string       `yaml:"markers" json:"markers"`                       // MarkersAllow or "", MarkersNone
-	ReplicationFactor int          `yaml:"replication_factor" json:"replication_factor"` // 0 is the source's, -1 the target's default
+	ReplicationFactor int          `yaml:"replication_factor" json:"replication_factor"` // 0 is the source's but at least the target's default, -1 that default
 	Configs           Configs      `yaml:"configs" json:"configs"`
 	ACLs              ACLs         `yaml:"acls" json:"acls"`
 	Quotas            Quotas       `yaml:"quotas" json:"quotas"`
@@ -97,6 +97,9 @@ type Link struct {
 	Unmasked          []string     `yaml:"unmasked" json:"unmasked"` // patterns of topics that need no rule
 	Rules             []Rule       `yaml:"rules,omitempty" json:"rules,omitempty"`
 	Repartition       []string     `yaml:"repartition,omitempty" json:"repartition,omitempty"` // patterns of source topics
+
+	// ChosenMinISR marks the source topics whose min.insync.replicas the operator of a restore has given.
+	ChosenMinISR map[string]bool `yaml:"-" json:"-"`
 
 	selector     *selector     // compiled patterns; nil on a Link that Load did not make
 	ruleSelector *ruleSelector // the same for Rules and Unmasked

@@ -164,7 +164,7 @@ func linkKeys() []Key {
 			Help:   "Whether the link and its reverse link may write transaction markers: seals, and with offsets: preserve, holes and the reserve.",
 			Advice: "Choose none only if a client library delivers markers as records: without a seal, a batch can be written twice after a crash."},
 		{Path: "links[].replication_factor", Reload: ReloadLive, Type: TypeInt, Default: "0", Unit: "replicas", Min: -1, Max: math.MaxInt16,
-			Help:   "Replicas of new mirrors; 0 uses the source topic's, up to the number of target brokers, and -1 the target's default.",
+			Help:   "Replicas of new mirrors; 0 uses the higher of the source topic's and the target's default, up to the number of target brokers, and -1 the target's default.",
 			Advice: "Set it if the target should keep more or fewer replicas than the source."},
 	}
 }

@@ -39,12 +39,16 @@ func (v *verdict) checkPromotion() {
 	}
 }
 
-// checkReplicas notes a mirror or state topic with fewer replicas than the source's topics.
+// checkReplicas warns of mirrors with fewer replicas than the target's default, and notes topics with fewer than the source's.
 func (v *verdict) checkReplicas(i drift.Item) {
-	e := finding.Draft{Kind: finding.ReplicasMissing, Key: i.Why, Text: "with " + i.Why + " can survive fewer broker failures", Remedy: model.AdviceOf(i.Remedy, i.Advice)}
-	if i.State != drift.Missing {
+	e := finding.Draft{Kind: finding.ReplicasMissing.At(model.LevelNote), Key: i.Why, Text: "with " + i.Why + " can survive fewer broker failures", Remedy: model.AdviceOf(i.Remedy, i.Advice)}
+	switch {
+	case i.State != drift.Missing:
 		e.Kind = finding.ReplicasLimited
 		e.Text = "cannot have as many replicas as on the source: " + i.Why
+	case i.BelowDefault:
+		e.Kind, e.Key = finding.ReplicasMissing, ""
+		e.Text = "with fewer replicas than the target's default can survive fewer broker failures"
 	}
 	if i.Effect != "" {
 		v.Add(e, model.OfTopic(cmp.Or(i.Topic, i.DstTopic)))

@@ -40,8 +40,8 @@ func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wan
 	return results
 }
 
-// countBrokers adds the brokers that are down to Brokers, if a new topic needs more than are up. Replicas that a reassignment
-// is removing from the source topic do not count.
+// countBrokers reads DefaultReplicas, and adds the brokers that are down to Brokers if a new topic needs more than are up.
+// Replicas that a reassignment is removing from the source topic do not count.
 func (in *Input) countBrokers(ctx context.Context, src, dst *kafka.Cluster) (err error) {
 	if in.Link.ReplicationFactor != 0 {
 		return nil
@@ -52,15 +52,17 @@ func (in *Input) countBrokers(ctx context.Context, src, dst *kafka.Cluster) (err
 			sources = append(sources, &in.Wanted[i].Src)
 		}
 	}
+	if len(sources) == 0 {
+		return nil
+	}
 	src.OmitLeavingReplicas(ctx, sources)
-	most, name := 0, ""
+	in.DefaultReplicas = defaultReplicas(ctx, dst)
+	most := in.DefaultReplicas
 	for _, t := range sources {
-		if replicationFactor(*t) > most {
-			most, name = replicationFactor(*t), in.Link.TargetTopic(t.Name)
-		}
+		most = max(most, replicationFactor(*t))
 	}
 	if most > in.Brokers {
-		in.Brokers, err = dst.ReplicationFor(ctx, name, most, in.Brokers)
+		in.Brokers, err = dst.ReplicationFor(ctx, in.Link.TargetTopic(sources[0].Name), most, in.Brokers)
 	}
 	return err
 }

@@ -42,12 +42,14 @@ type Input struct {
 	Wanted []Wanted
 	// Brokers is the number of the target's brokers, those that are down included. It may be lower if no new topic needs as many.
 	Brokers int
+	// DefaultReplicas is the target's default.replication.factor; 0 if it is not known.
+	DefaultReplicas int
 	// Explicit holds the explicit configs of source topics. No mirror is created for a topic without an entry.
 	Explicit map[string]map[string]string
 	// Cleanup holds the cleanup.policy of source topics that are compacted by their brokers' default. It is set at creation,
 	// since some services allow no change later.
 	Cleanup map[string]string
-	// Mirror holds the rules for new topics' configs. Plan sets its Replicas for each topic.
+	// Mirror holds the rules for new topics' configs. Plan sets its Replicas and DropsMinISR for each topic.
 	Mirror configs.Mirror
 	// Refused holds the broker's error message for each config name that the target does not know.
 	Refused map[string]string
@@ -92,9 +94,10 @@ func planCreate(in Input, w Wanted) (Action, bool) {
 		explicit = maps.Clone(explicit)
 		explicit[configs.KeyCleanup] = policy
 	}
-	replication, why := planReplication(in.Link.ReplicationFactor, replicationFactor(w.Src), in.Brokers)
+	replication, why := planReplication(in.Link.ReplicationFactor, replicationFactor(w.Src), in.DefaultReplicas, in.Brokers)
 	mirror := in.Mirror
 	mirror.Replicas = max(0, int(replication))
+	mirror.DropsMinISR = configs.DropsMinISR(in.Link, w.Src.Name, replicationFactor(w.Src))
 	refused := in.Refused
 	if in.Link.Configs.Strict {
 		refused = nil // send unknown configs too, so that their rejection fails the topic
@@ -108,8 +111,9 @@ func planCreate(in Input, w Wanted) (Action, bool) {
 }
 
 // planReplication returns a new topic's replication factor, and a suffix for Action.Reason. A configured factor is used
-// unchanged (-1 is the target's default). Otherwise it is the source's, capped at the target's broker count.
-func planReplication(configured, src, brokers int) (int16, string) {
+// unchanged (-1 is the target's default). Otherwise it is the higher of the source's and the target's default, capped at the target's
+// broker count.
+func planReplication(configured, src, dstDefault, brokers int) (int16, string) {
 	switch {
 	case configured == -1:
 		return -1, "; the replication factor is the target's default"
@@ -119,6 +123,9 @@ func planReplication(configured, src, brokers int) (int16, string) {
 		return -1, "; the replication factor is the target's default, since the source's is not known"
 	case src > brokers:
 		return int16(brokers), fmt.Sprintf("; replication factor %d instead of the source's %d, since the target has %[1]d brokers", brokers, src)
+	case src < min(dstDefault, brokers):
+		n := min(dstDefault, brokers)
+		return int16(n), fmt.Sprintf("; replication factor %d instead of the source's %d, since the target's default is %d", n, src, dstDefault)
 	}
 	return int16(src), ""
 }

@@ -126,7 +126,7 @@ func TestPlanReplication(t *testing.T) {
 		{0, 0, 3, -1, "the target's default"},
 		{0, 3, 0, -1, "the target's default"},
 	} {
-		got, why := planReplication(tc.configured, tc.src, tc.brokers)
+		got, why := planReplication(tc.configured, tc.src, 0, tc.brokers)
 		if got != tc.want || !strings.Contains(why, tc.says) || (tc.says == "") != (why == "") {
 			t.Errorf("%+v: %d, %q", tc, got, why)
 		}

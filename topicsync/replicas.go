@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// replicasTimeout bounds the requests of describeTarget.
+// replicasTimeout bounds the requests of describeTarget, and those of defaultReplicas.
 const replicasTimeout = 5 * time.Second
 
 // Durability returns the highest replication factor and min.insync.replicas that a link's mirrors need, from which the state
@@ -57,8 +58,18 @@ func Durability(ctx context.Context, link config.Link, src *kafka.Cluster) (d st
 	return d, nil
 }
 
-// replicaItems returns the mirrors whose replication factor differs from the source's, and the state topic if it has too few
-// replicas. Those that `lockstep topics repair` can fix are drift.Missing, and their Wanted is the factor to get.
+// defaultReplicas returns a cluster's default.replication.factor, or 0 if it cannot be read.
+func defaultReplicas(ctx context.Context, c *kafka.Cluster) int {
+	ctx, cancel := context.WithTimeout(ctx, replicasTimeout)
+	defer cancel()
+	text, _, _ := c.BrokerConfig(ctx, "default.replication.factor") // a default that cannot be read holds no topic back
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+// replicaItems returns the mirrors whose replication factor differs from the source's or is below the target's default, and the
+// state topic if it has too few replicas. Those that `lockstep topics repair` can fix are drift.Missing, and their Wanted is
+// the factor to get.
 func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.Item) {
 	topics := make([]drift.Topic, len(s.Topics))
 	mirrors := statelog.Durability{Configured: s.Link.ReplicationFactor > 0, Replicas: max(s.Link.ReplicationFactor, 0)}
@@ -71,11 +82,22 @@ func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.I
 		mirrors.Replicas = max(mirrors.Replicas, wantedReplicas(s, t))
 	}
 	stateReplicas, live, brokers := z.describeTarget(ctx, s.Link.Name, max(statelog.MinReplicas, mirrors.Replicas))
+	dstDefault, mayGrow := 0, slices.ContainsFunc(topics, func(t drift.Topic) bool { return t.DstReplicas < brokers })
+	if s.Link.ReplicationFactor == 0 && mayGrow && z.Target.ReassignsReplicas(ctx) {
+		dstDefault = min(defaultReplicas(ctx, z.Target), brokers)
+	}
 	for _, t := range topics {
 		i, differs := replicationOf(t, s.Link.ReplicationFactor)
-		switch want := wantedReplicas(s, t); {
-		case t.DstReplicas > 0 && t.DstReplicas < min(want, brokers):
-			items = append(items, tooFewReplicasItem(i, s.Link.Name, t.DstReplicas, min(want, brokers)))
+		want := wantedReplicas(s, t)
+		switch enough := max(min(want, brokers), dstDefault); {
+		case z.isOriginal(s.Link, t):
+			if differs && s.Full {
+				items = append(items, i)
+			}
+		case t.DstReplicas > 0 && t.DstReplicas < enough:
+			i.BelowDefault = t.DstReplicas < dstDefault
+			i.Warning = t.DstReplicas >= want
+			items = append(items, tooFewReplicasItem(i, s.Link.Name, t.DstReplicas, enough))
 		case differs && t.DstReplicas == brokers && brokers < want && (s.Full || s.Promotes()):
 			i.Why, i.Effect = "the target has only "+phrase.Count(brokers, "broker"), fewerFailures
 			items = append(items, i)
@@ -101,9 +123,19 @@ func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.I
 	return items
 }
 
+// isOriginal reports whether a reverse link's mirror is the topic that production had before the failover. It keeps its replicas,
+// although its own mirror, which is now its source, may have got more.
+func (z Sizes) isOriginal(link config.Link, t drift.Topic) bool {
+	if link.ReverseOf == "" || link.ReplicationFactor != 0 || z.Journal == nil {
+		return false
+	}
+	r, _ := z.Journal.Of(t.Src)
+	return !r.Made
+}
+
 const fewerFailures = "the topic survives fewer broker failures"
 
-// wantedReplicas returns a mirror's replication factor on a target with enough brokers; less than 1 if any will do.
+// wantedReplicas returns the replication factor that the link or the source asks for; less than 1 if any will do.
 func wantedReplicas(s drift.Scope, t drift.Topic) int {
 	return cmp.Or(s.Link.ReplicationFactor, t.Replicas)
 }

@@ -195,3 +195,36 @@ func TestSyncer_SourceIsBeingReassigned(t *testing.T) {
 		t.Errorf("the mirror has %d replicas, and the differences are %+v", scope.Topics[0].DstReplicas, items)
 	}
 }
+
+func TestPreview_ReplicasOfATargetWithADefault(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		brokers, configured int
+		lacks               []kmsg.Key
+		want                int16
+	}{
+		"the default":              {brokers: 3, want: 3},
+		"fewer brokers":            {brokers: 2, want: 2},
+		"one broker":               {brokers: 1, want: 1},
+		"replication_factor":       {brokers: 3, configured: 1, want: 1},
+		"the default is not known": {brokers: 3, lacks: []kmsg.Key{kmsg.DescribeConfigs}, want: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			src := kafkatest.NewFake(t)
+			dst := kafkatest.NewFake(t, kfake.NumBrokers(c.brokers), kfake.ClusterID("fake-target"), kfake.BrokerConfigs(map[string]string{"default.replication.factor": "3"}))
+			kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders"})
+			s, _ := syncer(t, src, kafkatest.NewRelay(t, dst, c.lacks...), nil)
+			meta, err := s.o.Src.Metadata(within(t))
+			if err != nil {
+				t.Fatal(err)
+			}
+			link := s.o.Link
+			link.ReplicationFactor = c.configured
+			wanted, _ := Select(link, meta.Topics, nil, nil)
+			if got := Preview(within(t), link, s.o.Src, s.o.Dst, wanted, c.brokers); len(got) != 1 || got[0].Err != nil || got[0].Replication != c.want {
+				t.Errorf("%+v, want %d replicas", got, c.want)
+			}
+		})
+	}
+}

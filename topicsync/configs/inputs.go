@@ -114,6 +114,7 @@ func (r *pass) newTopicState(ctx context.Context, t drift.Topic, source, target 
 // mirror returns the Mirror of a topic, as a standby or as a promoted topic.
 func (r *pass) mirror(s topicState, promoted bool) Mirror {
 	m := Mirror{Link: r.scope.Link.Name, Exclude: r.exclude, Replicas: s.DstReplicas, MinISR: r.minISR, Promoted: promoted, existing: s.mirror.existing}
+	m.DropsMinISR = DropsMinISR(r.scope.Link, s.Src, m.srcReplicas)
 	if !promoted && !m.syncDisabled && r.ownsRetention(s.record) && r.scope.Link.Configs.Retention == "open" {
 		m.Open = r.canTrim(s.Topic)
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockstep/config"
 	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
@@ -41,7 +42,15 @@ type Mirror struct {
 	MinISR   int                   // the target brokers' default of min.insync.replicas; 0: unknown
 	Open     bool                  // retention is unlimited, and Lockstep trims the mirror
 	Promoted bool                  // the topic gets the source's values in place of a standby's
+
+	DropsMinISR bool // see the function of that name
 	existing
+}
+
+// DropsMinISR reports whether a mirror with more replicas ignores a source topic's min.insync.replicas of 1, so that the target's
+// default applies. A source that reports one replica, as topics on object storage do, can have no other value.
+func DropsMinISR(link config.Link, topic string, srcReplicas int) bool {
+	return srcReplicas == 1 && link.ReplicationFactor == 0 && !link.ChosenMinISR[topic]
 }
 
 // Want is the value that a config of a mirror should have.
@@ -68,6 +77,9 @@ func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map
 			want[key] = Want{Value: value, State: drift.Pending}
 		}
 	}
+	if m.drops(KeyMinISR, want[KeyMinISR].Value) {
+		delete(want, KeyMinISR)
+	}
 	m.inheritMinISR(want)
 	m.capMinISR(want)
 	if !m.Promoted {
@@ -79,6 +91,11 @@ func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map
 		m.protectExistingRecords(want, left)
 	}
 	return want, left
+}
+
+// drops reports whether a config of the source gives way to the target's default; see DropsMinISR.
+func (m Mirror) drops(key, value string) bool {
+	return m.DropsMinISR && m.Replicas > 1 && key == KeyMinISR && value == "1"
 }
 
 // whyNotSynced returns why a config is not synced regardless of configs.exclude, or "" if it is synced.

@@ -48,6 +48,14 @@ func (s topicState) effectiveAfter(p plan) (target values, unknown map[string]bo
 	return target.withoutOldBound(), unknown
 }
 
+// intended marks a difference that needs no remedy.
+func intended(i drift.Item, why string) drift.Item {
+	i.State, i.Why = drift.Excluded, why
+	i.Side, i.Effect = "", ""
+	i.Remedy, i.Advice = "", nil
+	return i
+}
+
 // explain sets the state, reason and remedy of a difference that remains after plan p.
 func (s topicState) explain(i drift.Item, p plan) drift.Item {
 	planned := p.find(i.Name)
@@ -77,6 +85,8 @@ func (s topicState) explain(i drift.Item, p plan) drift.Item {
 		i.State = drift.Excluded
 		i.Why = whyNeverSynced
 		i.Remedy = "to accept it, set configs.exclude: [\"" + i.Name + "\"]"
+	case i.Name == KeyMinISR && s.mirror.Replicas == 1 && s.reverse && !s.record.Made:
+		i = intended(i, "the topic has one replica, as before the failover")
 	case planned.Why == whyISRTooSmall:
 		i.State, i.Why = drift.Excluded, planned.Why
 	case i.Name == KeyMinISR && planned.Wanted != nil && planned.Why != "" && planned.State != drift.Kept:
@@ -92,6 +102,8 @@ func (s topicState) explain(i drift.Item, p plan) drift.Item {
 		i.Remedy = ""
 	case values(s.dstExplicit).has(i.Name):
 		i.State, i.Why = drift.Kept, "only the target sets it"
+	case s.mirror.drops(i.Name, *i.Source):
+		i = intended(i, "the source topic has one replica, so the target's default applies")
 	default:
 		i.State, i.Why = drift.Default, "the brokers' defaults differ"
 	}

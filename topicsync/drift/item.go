@@ -66,6 +66,8 @@ type Item struct {
 	Destroys bool
 	// Warning says that the difference loses nothing and may be intended, so it fails no comparison.
 	Warning bool
+	// BelowDefault says that a mirror has fewer replicas than the target gives a topic by default.
+	BelowDefault bool
 }
 
 // Side is where an operator can resolve a difference.

@@ -57,6 +57,15 @@ func (r *Restore) planConfigs(topics []string) error {
 	return nil
 }
 
+// chosenMinISR returns the topics for which --topic-config gives min.insync.replicas.
+func (r *Restore) chosenMinISR() map[string]bool {
+	chosen := make(map[string]bool)
+	for topic, given := range r.flagConfigs {
+		chosen[topic] = given[configs.KeyMinISR] != ""
+	}
+	return chosen
+}
+
 func (c Config) matching(topics []string) (all []string, _ error) {
 	if len(c.Topics) == 0 {
 		return topics, nil

@@ -187,12 +187,16 @@ func (r *Restore) configure(topics []string) (err error) {
 			}
 		}
 	}
-	if err == nil && o.Rules != nil {
+	if err != nil {
+		return err
+	}
+	if o.Rules != nil {
 		link := r.link().WithRulesOf(*o.Rules)
 		link.Schemas.Include, link.Schemas.Exclude = o.Rules.Schemas.Include, o.Rules.Schemas.Exclude
 		r.cfg.Links[0] = link
 	}
-	return err
+	r.cfg.Links[0].ChosenMinISR = r.chosenMinISR()
+	return nil
 }
 
 func quoteList(list []string) []byte { return quote(append([]string{}, list...)) }

@@ -170,8 +170,8 @@ var (
 	MismatchAcknowledged = Failover.add(Kind{Name: "mismatch_acknowledged", Level: note,
 		Meaning: "Records differ between source and target, and an operator has accepted that.",
 		Action:  "Nothing. The finding says who accepted it, and why."})
-	ReplicasMissing = Failover.add(Kind{Name: "replicas_missing", Level: note, Restore: unsafe,
-		Meaning: "A mirror or the state topic has fewer replicas than the source's topics, so it survives fewer broker failures.",
+	ReplicasMissing = Failover.add(Kind{Name: "replicas_missing", Level: warning, Restore: unsafe,
+		Meaning: "A mirror has fewer replicas than the target's default, so it survives fewer broker failures. As a note, a mirror or the state topic has fewer than the source's topics.",
 		Action:  "`lockstep topics repair` [adds the replicas](topics.md#replicas)."})
 	ReplicasLimited = Failover.add(Kind{Name: "replicas_limited", Level: note, Restore: unsafe, Minor: true,
 		Meaning: "The target cannot give a topic as many replicas as it has on the source, for example because the target has fewer brokers.",

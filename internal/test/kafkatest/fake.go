@@ -29,7 +29,8 @@ type Fake struct {
 func NewFake(t testing.TB, opts ...kfake.Opt) *Fake {
 	t.Helper()
 	listen := func(_, addr string) (net.Listener, error) { return simnet.Listen(t.Context(), addr) }
-	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.ListenFn(listen)}, opts...)...)
+	kafkasDefault := kfake.BrokerConfigs(map[string]string{"default.replication.factor": "1"}) // kfake reports 3
+	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.ListenFn(listen), kafkasDefault}, opts...)...)
 	if err != nil {
 		t.Fatalf("start fake Kafka: %v", err)
 	}

@@ -132,3 +132,24 @@ func mustOffset(t testing.TB, c Target, topic string, partition int32, at int64,
 
 // Broker returns a client's handle of one broker, for raw requests.
 func Broker(c Target, id int32) *kgo.Broker { return c.Admin().Broker(int(id)) }
+
+// Durability returns a topic's replication factor and min.insync.replicas as "3 replicas, min ISR 2", or why they cannot be read.
+func Durability(t testing.TB, c Target, topic string) string {
+	t.Helper()
+	admin := kadm.NewClient(c.Admin())
+	described, err := admin.DescribeTopicConfigs(t.Context(), topic)
+	if err != nil {
+		return err.Error()
+	}
+	topics, err := admin.ListTopics(t.Context(), topic)
+	if err != nil {
+		return err.Error()
+	}
+	minISR := "unknown"
+	for _, config := range described[0].Configs {
+		if config.Key == "min.insync.replicas" {
+			minISR = config.MaybeValue()
+		}
+	}
+	return fmt.Sprintf("%d replicas, min ISR %s", topics[topic].Partitions.NumReplicas(), minISR)
+}

@@ -74,7 +74,7 @@ records or a schema id that is taken; 5 incomplete.`,
 	f.Var(command.Reserve{N: &o.Reserve}, "reserve", "with --offsets preserve, fill `N` offsets beyond each partition's newest archived end; 0 for none (default: by its rate)")
 	f.StringVar(&o.Transactions, "transactions", "", transactionsUsage)
 	f.StringArrayVar(&r.configs, "topic-config", nil, "`[TOPICS:]key=value` that replaces an archived config; may be repeated")
-	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived)")
+	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived, and at least the target's default)")
 	f.BoolVar(&o.NoVerify, "no-verify", false, "do not read the records again to compare them")
 	f.BoolVar(&o.Force, "force", false, "skip damaged and unreadable objects and finish despite problems, with exit code 5")
 	r.consent.AddFlags(cmd)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -199,4 +200,20 @@ func TestWriter_NamesTheRegistryThatHoldsBackExpiry(t *testing.T) {
 		s := w.Status()
 		return strings.Contains(fmt.Sprint(s.Problems), "refused") && strings.Contains(s.ExpiryError, "refused"), fmt.Sprintf("%+v", s)
 	})
+}
+
+func TestRestore_TopicsHaveTheTargetsDefaultReplicas(t *testing.T) {
+	t.Parallel()
+	dst := kafkatest.NewFake(t, kfake.ClusterID("target"), kfake.BrokerConfigs(map[string]string{"default.replication.factor": "3", "min.insync.replicas": "2"}))
+	v := newVault(t, kafkatest.NewFake(t), dst, ".*")
+	v.topic("orders", 1, "min.insync.replicas=1")
+	v.topic("chosen", 1)
+	v.produce("orders", 10, 1)
+	v.archive()
+	v.restore(0, "--topic-config", "chosen:min.insync.replicas=1")
+	for topic, want := range map[string]string{"orders": "3 replicas, min ISR 2", "chosen": "3 replicas, min ISR 1"} {
+		if got := kafkatest.Durability(t, dst, topic); got != want {
+			t.Errorf("%s has %s, want %s", topic, got, want)
+		}
+	}
 }
