@@ -917,7 +917,7 @@ links:
     # Default: allow. Variable: LOCKSTEP_LINKS__<N>__MARKERS.
     # Reload: automatic link restart.
     markers: allow
-    # Replicas of new mirrors; 0 uses the source topic's, up to the number of target brokers, and -1 the target's default.
+    # Replicas of new mirrors; 0 uses the higher of the source topic's and the target's default, up to the number of target brokers, and -1 the target's default.
     # Set it if the target should keep more or fewer replicas than the source.
     # Allowed: a whole number, at least -1, at most 32767.
     # Default: 0 replicas. Variable: LOCKSTEP_LINKS__<N>__REPLICATION_FACTOR.

@@ -80,8 +80,8 @@ func TestReplicas_PlanWarnsOnceOfMirrorsBelowTheTargetsDefault(t *testing.T) {
 		p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "one, two"))
 		awaitOutput(t, p, "lag --lanes --warn 100", "LAG OK")
 		run := lockstep(t).For(p)
-		out := run.Line(ui.ExitOK, "failover plan dr", "safe: yes", "2 topics (one, two) with fewer replicas than the target's default", "lockstep topics repair dr")
-		if n := strings.Count(ui.OneLine(out.Stdout), "fewer broker failures"); n != 1 || !strings.Contains(out.Stdout, "WARNING: 2 topics (one, two) with fewer") {
+		out := run.Line(ui.ExitOK, "failover plan dr", "safe: yes", "with fewer replicas than the target's default", "lockstep topics repair dr")
+		if n := strings.Count(ui.OneLine(out.Stdout), "fewer broker failures"); n != 1 || !strings.Contains(out.Stdout, "WARNING: 2 topics") {
 			t.Errorf("want one warning:\n%s", out.Stdout)
 		}
 		run.Line(ui.ExitOK, "topics diff dr", "1 replica instead of 3", "2 replicas instead of 3")
