@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/grace"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -21,18 +22,20 @@ import (
 )
 
 // commitGroups is the step that commits the groups' translated offsets on the target. It retries for grace.Period after
-// failures that a moving group coordinator could explain.
+// failures that a moving group coordinator could explain, and for plannedSourceTimeout while the source is slow.
 func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	for until := time.Now().Add(grace.Period); ; {
+	for began := time.Now(); ; {
 		rows, unread, err := j.commitGroupsOnce(ctx, run)
 		if err != nil {
 			return Result{}, err
 		}
 		run.Plan.Groups = slices.Concat(withReads(outcomes(rows), j.readsAfter(ctx, rows), j.Link.Name), heldOutcomes(rows), xslices.Filter(run.Plan.Groups, readsOnSource))
-		retry := checkpoint.IsMoving(unread) || slices.ContainsFunc(rows, func(r checkpoint.Row) bool {
+		moving := checkpoint.IsMoving(unread) || slices.ContainsFunc(rows, func(r checkpoint.Row) bool {
 			return r.State == checkpoint.StatePending || r.State == checkpoint.StateTargetUnreadable || r.State == checkpoint.StateUnstable
 		})
-		if !retry || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
+		slowSource := errors.Is(unread, context.DeadlineExceeded)
+		retry := moving && time.Since(began) <= grace.Period || slowSource && time.Since(began) < waiting.AtMost(ctx, plannedSourceTimeout)
+		if !retry || !pause.For(ctx, coordinatorRetry) {
 			j.checkGroupsAtCut(run, rows)
 			res := j.commitLogStarts(ctx, run, rows, j.groupsResult(rows, unread))
 			res.Detail = phrase.Clauses(res.Detail, j.convertGroups(ctx, run, rows))

@@ -113,7 +113,7 @@ func (v *verdict) checkLink() {
 	}
 	if v.options.Planned && v.Source != nil {
 		v.Put(finding.SourceNeeded.New("a planned failover needs the source: "+v.Source.Error(), v.command(model.CmdFailoverPlan).
-			In("repeat this when "+v.Link.Source+" responds. Only if it is down for its applications too: ", " shows what a failover without it would lose")))
+			In("repeat this when "+v.Link.Source+" responds. Only if it is down for its applications too, ", " shows what a failover without it would lose")))
 	}
 	switch oldest, _ := v.asOf(); {
 	case v.Source == nil && !v.options.Planned && !v.Running:

@@ -75,6 +75,7 @@ type Cluster struct {
 	commits, bulk ways
 	addressCheck  atomic.Pointer[addressCheck] // nil before the first one
 	capabilities  atomic.Pointer[Capabilities] // nil until first queried
+	metadataTook  atomic.Int64                 // the duration of the last try that got metadata, at most metadataPatience
 
 	mu      sync.Mutex               // guards the fields below
 	leaders map[partKey]cachedLeader // for the reads of read.go; a stale entry costs one retry

@@ -90,9 +90,13 @@ func (c *Cluster) MetadataWith(ctx context.Context, cl *kgo.Client, topics ...st
 // list none. ctx needs a deadline, because the client retries until then.
 func (c *Cluster) metadata(ctx context.Context, cl *kgo.Client, topics []string) (Meta, error) {
 	var err error
+	// A try that times out closes its connection, also for other requests. A slow cluster must not cause that on every call.
+	patience := max(metadataPatience, slowMetadataFactor*time.Duration(c.metadataTook.Load()))
 	for try := range metadataTries {
 		var m Meta
-		if m, err = c.loadedMetadata(ctx, cl, topics, metadataPatience<<try); err == nil {
+		began := time.Now()
+		if m, err = c.loadedMetadata(ctx, cl, topics, patience<<try); err == nil {
+			c.metadataTook.Store(int64(min(time.Since(began), metadataPatience)))
 			c.roster.list(m.Brokers)
 			c.epochs.note(m)
 			c.connections.worked.Store(true)
@@ -188,6 +192,9 @@ func sameBrokers(a, b Meta) bool {
 // The library gives up at once when the broker that it chose refuses the connection and its next choice is the same
 // one; with one broker down another try finds a living one.
 const (
+	// slowMetadataFactor times the duration of the last response is the least timeout of a first try: it may have to connect too.
+	slowMetadataFactor = 3
+
 	metadataTries    = 5
 	metadataPatience = 2 * time.Second       // timeout of the first try; doubles with each further one
 	metadataPause    = 10 * time.Millisecond // before the second try, and twice as long before each further one

@@ -156,7 +156,7 @@ func TestSwitchover_ChangesNothingIfItCannotFinish(t *testing.T) {
 		g.run(ui.ExitUsage, "switchover --to c --yes", `--to "c": want one of a, b`)
 		g.run(ui.ExitUsage, "switchover --to b --yes --fence wall", "--fence wall: want")
 		g.src.Close()
-		g.run(ui.ExitRefused, "switchover --to b --yes", "a planned failover needs the source", "lockstep failover run dr")
+		g.run(ui.ExitRefused, "switchover --to b --yes", "a planned failover needs the source", "repeat this when a responds", "lockstep failover plan dr")
 		g.run(ui.ExitRefused, "switchover --to a --yes", "a is the active cluster, but does not respond")
 		if runs := clitest.JSON[api.FailoverRuns](lockstep(t), "failover", "list", "dr", "-c", g.file).Runs; len(runs) > 0 {
 			t.Errorf("runs: %+v", runs)
