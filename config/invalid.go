@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,7 +13,7 @@ import (
 // Invalid lists the parts of a configuration that cannot be used, while the others can. A link or an archive is invalid if it has an
 // error, or needs a cluster or a forward link that has one. The zero value lists nothing.
 type Invalid struct {
-	// Links and Archives have only the keys that say what each is. Of several with one name, they have the first, and none without.
+	// Links and Archives have only the keys that say what each is. Of several with one name, they have the first.
 	Links    []Link
 	Archives []Archive
 
@@ -41,6 +42,9 @@ func (p Part) String() string {
 	}
 	return p.list + "[" + p.name + "]"
 }
+
+// Equal reports whether both have the same errors.
+func (v Invalid) Equal(o Invalid) bool { return slices.Equal(v.faults, o.faults) }
 
 // Err returns all errors as an *Errors, or nil if there is none.
 func (v Invalid) Err() error { return errorOf(v.faults) }
@@ -99,7 +103,7 @@ func (c *Config) dropInvalid() bool {
 	inherit := func(p Part, needs ...Part) {
 		for _, needed := range needs {
 			for _, f := range v.of[needed] {
-				if needed.name != "" && !slices.Contains(v.of[p], f) {
+				if !slices.Contains(v.of[p], f) {
 					v.add(p, f)
 				}
 			}
@@ -128,7 +132,7 @@ func (v *Invalid) list() {
 	isNew := func(p Part) bool {
 		first := !listed[p]
 		listed[p] = true
-		return first && p.name != "" && v.of[p] != nil
+		return first && v.of[p] != nil
 	}
 	v.Links, v.Archives = nil, nil
 	for _, l := range v.written.Links {
@@ -150,10 +154,11 @@ func (l *loader) isolate(unread []Fault) *Config {
 		return nil
 	}
 	rest := *l.config
+	rest.nameEntries()
 	v := &rest.Invalid
 	for _, f := range l.faults {
 		at := l.paths[f]
-		parts := l.partsAt(at)
+		parts := l.partsAt(at, &rest)
 		if len(parts) == 0 {
 			return nil
 		}
@@ -173,6 +178,17 @@ func (l *loader) isolate(unread []Fault) *Config {
 	return &rest
 }
 
+// nameEntries gives the links and archives without a valid name one, under which status and alerts can report them.
+func (c *Config) nameEntries() {
+	c.Links, c.Archives = slices.Clone(c.Links), slices.Clone(c.Archives)
+	for i := range c.Links {
+		c.Links[i].Name = cmp.Or(c.Links[i].Name, fmt.Sprintf("unnamed-%d", i))
+	}
+	for i := range c.Archives {
+		c.Archives[i].Name = cmp.Or(c.Archives[i].Name, fmt.Sprintf("unnamed-%d", i))
+	}
+}
+
 // mayBeLocal reports whether an error in a part may come from a file or a variable of this machine.
 func (l *loader) mayBeLocal(at path) bool {
 	if at[0] == "clusters" {
@@ -183,7 +199,7 @@ func (l *loader) mayBeLocal(at path) bool {
 }
 
 // partsAt returns the parts that an error at a path makes invalid, or nil if it concerns the whole configuration.
-func (l *loader) partsAt(at path) []Part {
+func (l *loader) partsAt(at path, named *Config) []Part {
 	if len(at) < 2 {
 		return nil
 	}
@@ -192,9 +208,9 @@ func (l *loader) partsAt(at path) []Part {
 	case at[0] == "clusters" && l.isCluster(at[1]):
 		return []Part{ClusterPart(at[1])}
 	case at[0] == "links" && isEntry && i < len(l.config.Links):
-		return l.entryParts(at[0], i, func(i int) string { return l.config.Links[i].Name })
+		return l.entryParts(at[0], i, func(i int) string { return named.Links[i].Name })
 	case at[0] == "archives" && isEntry && i < len(l.config.Archives):
-		return l.entryParts(at[0], i, func(i int) string { return l.config.Archives[i].Name })
+		return l.entryParts(at[0], i, func(i int) string { return named.Archives[i].Name })
 	}
 	return nil
 }

@@ -564,7 +564,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} rejected its changed configuration"
-          description: The previous one stays active, but a restart would fail, even after this alert has ended. lockstep validate lists the errors with their lines.
+          description: The previous one stays active, but a restart would stop what the errors concern, even after this alert has ended. lockstep validate lists the errors with their lines.
           runbook_url: https://lockstep.example/docs/configuration.md#configuration
       - alert: LockstepVersionsDiffer
         expr: count(count by (version) (lockstep_build_info)) > 1

@@ -37,16 +37,7 @@ func newArchives(n *Node) *archives {
 	return &archives{n: n, cfg: newTaskConfig(n.cfg), keys: archiveKeyHashes(n.cfg), writers: make(map[string]func() model.ArchiveStatus)}
 }
 
-// checkArchives reports the first archive whose writer cannot be created. It sends no request.
-func checkArchives(cfg *config.Config, log *slog.Logger) error {
-	for _, a := range cfg.Archives {
-		if err := checkArchive(cfg, a, log); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
+// checkArchive returns why an archive's writer cannot be created. It sends no request.
 func checkArchive(cfg *config.Config, a config.Archive, log *slog.Logger) error {
 	return withWriter(standby.NewPool(log), cfg, a, log, func(*archive.Writer) error { return nil })
 }

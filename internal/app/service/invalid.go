@@ -3,6 +3,8 @@ package service
 import (
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
@@ -13,31 +15,33 @@ import (
 // errInvalid is the error that status shows for an invalid link or archive. It quotes nothing, since support bundles have it too.
 var errInvalid = errors.New("its configuration has errors, which lockstep validate lists")
 
-// openUsable returns a first configuration without the parts that cannot be constructed, and the rules of its links. It sends no request.
-func openUsable(first *config.Config, log *slog.Logger) (cfg *config.Config, sets ruleSets, err error) {
-	cfg, sets = first, make(ruleSets)
+// openUsable returns a configuration without the parts that cannot be constructed, and the rules of its links. It sends no request.
+func openUsable(loaded *config.Config, log *slog.Logger) (cfg *config.Config, sets ruleSets, err error) {
+	cfg, sets = loaded, make(ruleSets)
 	drop := func(p config.Part, cause error, local bool) {
 		if err == nil && cause != nil && cfg.Invalid.Of(p) == nil {
 			cfg, err = cfg.Without(p, cause, local)
 		}
 	}
-	for _, l := range first.Links {
-		set, cause := schemas.OpenRules(first, l)
+	used := make(map[string]bool)
+	for _, l := range loaded.Links {
+		set, cause := schemas.OpenRules(loaded, l)
 		sets[l.Name] = set
 		drop(config.LinkPart(l.Name), cause, false)
-		for _, name := range []string{l.Source, l.Target} {
-			drop(config.ClusterPart(name), checkCluster(first.Clusters[name]), true)
-		}
+		used[l.Source], used[l.Target] = true, true
 	}
-	for _, a := range first.Archives {
-		drop(config.ArchivePart(a.Name), checkArchive(first, a, log), true)
+	for _, name := range slices.Sorted(maps.Keys(used)) {
+		drop(config.ClusterPart(name), checkCluster(loaded.Clusters[name]), true)
+	}
+	for _, a := range loaded.Archives {
+		drop(config.ArchivePart(a.Name), checkArchive(loaded, a, log), true)
 	}
 	return cfg, sets, err
 }
 
 // checkCluster returns why a cluster's clients cannot be created, as with a damaged certificate.
 func checkCluster(c config.Cluster) error {
-	clients, err := kafka.Dial(c, kafka.Options{Logger: slog.New(slog.DiscardHandler)})
+	clients, err := kafka.Dial(c, kafka.Options{})
 	if err != nil {
 		return err
 	}

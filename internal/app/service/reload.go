@@ -125,10 +125,9 @@ func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 	}
 	r.warn(loaded)
 	r.local(loaded)
-	next := config.InForce(r.inForce, loaded)
-	rules, err := openRules(next)
+	next, rules, err := openUsable(config.InForce(r.inForce, loaded), r.log)
 	if err == nil {
-		err = checkArchives(next, r.log)
+		err = next.Invalid.Err()
 	}
 	if err != nil {
 		r.refuse(seen, err, asked)
