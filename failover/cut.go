@@ -75,7 +75,7 @@ func (s *Standby) judgeCut(f *cutFacts, p *Picture, o model.FailoverOptions) {
 }
 
 func (s *Standby) doubtAbout(c *pending.Cut, p *Picture) string {
-	if p.Way == term.WayNone || slices.ContainsFunc(p.Lacks, kafka.Lack.NoSeal) {
+	if p.Way == term.WayNone || slices.ContainsFunc(p.Lacks, kafka.Lack.NoSeal) || len(s.markerless(p.Lanes)) > 0 {
 		return "the target offers no seal, so a late batch may be written twice"
 	}
 	transactional, waves := s.Seen.TransactionalTopics(), s.waveLosses()

@@ -45,6 +45,8 @@ type Picture struct {
 	Meta     kafka.Meta // the target's metadata for the mirrors
 	// Lacks are the requests that the target does not offer, and those of the source if it is reachable.
 	Lacks []kafka.Lack
+	// markerless are the mirrors that have rejected a seal.
+	markerless []string
 
 	Link      config.Link
 	Inventory Inventory
@@ -210,6 +212,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
 	p.offsets = s.observeOffsets(&p)
+	p.markerless = s.markerless(p.Lanes)
 	p.Groups, p.Unread, err = s.planGroups(ctx, o, scope, p.Lanes, nil, p.cut.offsets(), p.Source == nil)
 	if err != nil {
 		return p, err

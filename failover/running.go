@@ -65,6 +65,7 @@ func (s *Standby) FromNode(k Known) Picture {
 	p.markDropped()
 	p.addExtra(k.Topics)
 	p.offsets = s.observeOffsets(&p)
+	p.markerless = s.markerless(p.Lanes)
 	if p.cut != nil {
 		s.judgeCut(p.cut, &p, model.FailoverOptions{})
 		p.cut.doubt = cmp.Or(p.cut.progress.Unreadable, p.cut.doubt) // a plan reads the topic itself

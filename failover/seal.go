@@ -122,9 +122,13 @@ func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Te
 		wait.Because(fmt.Sprintf("%s: %v", todo[0].Part, last[todo[0].Part].Err))
 	}
 	run.Unsealed = nil
+	why := j.Dst.WhyNoMarkers()
 	for _, s := range lanes {
 		if !last[s.Part].Sealed() {
 			run.Unsealed = append(run.Unsealed, s.Part.String())
+		}
+		if errors.Is(last[s.Part].Err, kafka.ErrMarkersRejected) {
+			why = kafka.ErrMarkersRejected.Error()
 		}
 	}
 	slices.Sort(run.Unsealed)
@@ -133,9 +137,15 @@ func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Te
 	case len(todo) > 0:
 		return Result{Left: fmt.Sprintf("%d of %s are not sealed (%s): %v", len(run.Unsealed), all, phrase.List(run.Unsealed), last[todo[0].Part].Err)}, ctx.Err()
 	case len(run.Unsealed) > 0:
-		return Result{Detail: fmt.Sprintf("%d of %s have no seal, because %s", len(run.Unsealed), all, j.Dst.WhyNoMarkers())}, ctx.Err()
+		return Result{Detail: fmt.Sprintf("%d of %s have no seal, because %s", len(run.Unsealed), all, why)}, ctx.Err()
 	}
 	return Result{Detail: fmt.Sprintf("%s, %s", all, sealer.Way())}, ctx.Err()
+}
+
+// markerless returns the mirrors of the lanes that have rejected a seal, except those of completed waves.
+func (s *Standby) markerless(lanes []Lane) []string {
+	rejects := func(l Lane) bool { return !l.Moved && replicator.RejectsMarkers(s.View, l.Lane) }
+	return xslices.SortedKeys(xslices.Filter(lanes, rejects), func(l Lane) string { return l.Part.Topic })
 }
 
 // denied reports whether a seal failed for lack of an ACL, so that a retry cannot help.
@@ -272,7 +282,7 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 			case i >= 0:
 				todo = append(todo, replicator.Ending{Shutting: s, End: seals[i].Marker + 1})
 				t = seals[i].Term
-			case len(seals) > 0 && (j.observed.Way == term.WayNone || slices.Contains([]string{string(term.WayNone), kafka.SealOff}, seals[len(seals)-1].Way)):
+			case len(seals) > 0 && (j.observed.Way == term.WayNone || slices.Contains([]string{string(term.WayNone), kafka.SealOff, kafka.SealRejected}, seals[len(seals)-1].Way)):
 				todo = append(todo, replicator.Ending{Shutting: s, End: -1}) // no marker, so the high watermark is used
 				t = seals[len(seals)-1].Term
 			default:

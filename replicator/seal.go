@@ -146,14 +146,31 @@ func confirmSeals(ctx context.Context, store *offsetsync.Store, t model.Term, pl
 			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Confirmed: true,
 				Marker: o.Marker, LeaderEpoch: o.LeaderEpoch, Way: string(way), At: at})
 		} else if errors.Is(o.Err, term.ErrNoSeal) {
-			why := term.WayNone
-			if errors.Is(o.Err, kafka.ErrMarkersOff) {
-				why = kafka.SealOff
-			}
-			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Marker: -1, LeaderEpoch: -1, Way: string(why), At: at})
+			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Marker: -1, LeaderEpoch: -1, Way: wayWithoutSeal(o.Err), At: at})
 		}
 	}
 	return store.PutSeal(ctx, seals...)
+}
+
+// wayWithoutSeal returns the stored way for an error that is term.ErrNoSeal.
+func wayWithoutSeal(err error) string {
+	switch {
+	case errors.Is(err, kafka.ErrMarkersOff):
+		return kafka.SealOff
+	case errors.Is(err, kafka.ErrMarkersRejected):
+		return kafka.SealRejected
+	}
+	return string(term.WayNone)
+}
+
+// RejectsMarkers reports whether a lane's mirror has rejected a seal, and has not accepted one since.
+func RejectsMarkers(view *offsetsync.View, id model.Lane) bool {
+	for _, s := range slices.Backward(view.Seals(id)) {
+		if s.Confirmed || s.Way == kafka.SealRejected {
+			return !s.Confirmed
+		}
+	}
+	return false
 }
 
 // sealWay returns how this link writes markers, or the zero value while that is unknown.

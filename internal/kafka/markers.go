@@ -24,6 +24,12 @@ var ErrMarkersOff = errors.New("the link has markers: none")
 // and older releases ignore it.
 const SealOff = "off"
 
+// ErrMarkersRejected says that one mirror takes no markers, although its cluster offers them.
+var ErrMarkersRejected = errors.New("the mirror rejects markers, as a diskless topic does")
+
+// SealRejected is the stored way of a seal that ended with ErrMarkersRejected. It says nothing of the link's other mirrors.
+const SealRejected = "rejected"
+
 // MarkersOff reports whether these are the clients of a link with markers: none.
 func (c *Cluster) MarkersOff() bool { return c.cfg.NoMarkers }
 
@@ -165,7 +171,13 @@ func markerErrors(resp *kmsg.WriteTxnMarkersResponse) map[partKey]error {
 // MarkersRefused reports whether an error says that this client cannot write markers, so that none was written.
 func MarkersRefused(err error) bool {
 	return errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.TransactionCoordinatorFenced) || Unsupported(err) ||
-		errors.Is(err, ErrMarkersOff)
+		errors.Is(err, ErrMarkersOff) || TopicRejectsMarkers(err)
+}
+
+// TopicRejectsMarkers reports whether the error of WriteTxnMarkers or AddPartitionsToTxn says that the topic takes no markers.
+// Inkless responds so for a diskless topic.
+func TopicRejectsMarkers(err error) bool {
+	return errors.Is(err, kerr.UnsupportedForMessageFormat) || errors.Is(err, kerr.InvalidTopicException)
 }
 
 // markerProbeTimeout is short, since a failover's plan waits for the probe.

@@ -35,7 +35,8 @@
 // Such a target is not Apache Kafka. Redpanda fails an assertion when a plain batch with a higher epoch follows a transaction
 // of the same producer id, and it does not reject a lower epoch on plain batches. So no transactional id is used on such a
 // target unless the cluster's seal_by_transaction is set: Take fails with ErrNoTransactions, Next calls TakePlain, and Seal
-// only waits for late batches and reports ErrNoSeal.
+// only waits for late batches and reports ErrNoSeal. It does the same for a single topic that rejects markers, such as a
+// diskless one.
 //
 // The package's goroutines end with the call that started them. It stores nothing, and knows nothing of lanes, plans or the
 // state topic.

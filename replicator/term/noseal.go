@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -22,6 +23,10 @@ const (
 // sealWithoutMarkers handles a target that does not offer WriteTxnMarkers. own are the jobs of t's producer id, which are
 // sealed by transaction if the operator allows it. All others, including the jobs of old ids, get ErrNoSeal.
 func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old []*job, offered kafka.Seals) {
+	why := ErrNoSeal
+	if s.dst.MarkersOff() {
+		why = noSealError{kafka.ErrMarkersOff}
+	}
 	if offered.Transaction {
 		s.retryPrepare(ctx, own)
 		tried := withoutError(own)
@@ -30,7 +35,7 @@ func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old 
 			if slices.ContainsFunc(tried, func(j *job) bool { return j.written }) {
 				s.setWay(WayTransaction)
 			}
-			s.awaitQuiet(ctx, old)
+			s.awaitQuiet(ctx, old, why)
 			return
 		}
 		for _, j := range tried {
@@ -39,17 +44,27 @@ func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old 
 		}
 	}
 	s.setWay(WayNone)
-	s.awaitQuiet(ctx, slices.Concat(own, old))
+	s.awaitQuiet(ctx, slices.Concat(own, old), why)
 }
 
-// markersOffError is ErrNoSeal for a link with markers: none.
-type markersOffError struct{}
+// awaitRejected treats the partitions whose topic has rejected the marker like those of a target without markers. The link keeps
+// its way for the others.
+func (s *Sealer) awaitRejected(ctx context.Context, jobs []*job) {
+	rejected := xslices.Filter(jobs, func(j *job) bool { return kafka.TopicRejectsMarkers(j.err) })
+	for _, j := range rejected {
+		j.way = WayNone
+		j.err = nil
+	}
+	s.awaitQuiet(ctx, rejected, noSealError{kafka.ErrMarkersRejected})
+}
 
-func (markersOffError) Error() string   { return kafka.ErrMarkersOff.Error() }
-func (markersOffError) Unwrap() []error { return []error{kafka.ErrMarkersOff, ErrNoSeal} }
+// noSealError is ErrNoSeal with another cause.
+type noSealError struct{ error }
 
-// awaitQuiet waits until the partitions' end offsets stop moving, and then gives ErrNoSeal to those that have no other error.
-func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
+func (e noSealError) Unwrap() []error { return []error{e.error, ErrNoSeal} }
+
+// awaitQuiet waits until the partitions' end offsets stop moving, and then gives why to those that have no other error.
+func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job, why error) {
 	moving := withoutError(jobs)
 	for round := 0; round < quietRounds && len(moving) > 0; round++ {
 		if !pause.For(ctx, quietTime) {
@@ -64,9 +79,5 @@ func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
 		s.prepare(ctx, moving)
 		moving = slices.DeleteFunc(withoutError(moving), func(j *job) bool { return j.readOffset == before[j] })
 	}
-	if s.dst.MarkersOff() {
-		fail(jobs, markersOffError{})
-		return
-	}
-	fail(jobs, ErrNoSeal)
+	fail(jobs, why)
 }

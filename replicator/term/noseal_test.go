@@ -3,6 +3,7 @@ package term
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -105,5 +106,50 @@ func TestNext_MarkersOffKeepsTheProducerID(t *testing.T) {
 	}
 	if caps, err := off.Capabilities(within(t)); err != nil || caps.Seals().Any() {
 		t.Errorf("seals: %+v, %v", caps.Seals(), err)
+	}
+}
+
+// Inkless rejects a direct marker for a diskless topic with either of two errors, by its version, and keeps such a topic out of
+// transactions.
+func TestSeal_MirrorThatRejectsMarkers(t *testing.T) {
+	t.Parallel()
+	directly := func(code *kerr.Error) func(kmsg.Request) kmsg.Response {
+		return func(req kmsg.Request) kmsg.Response { return markerAnswer(req, code.Code) }
+	}
+	inTransaction := func(req kmsg.Request) kmsg.Response {
+		resp := req.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
+		resp.Topics = []kmsg.AddPartitionsToTxnResponseTopic{{Topic: "diskless",
+			Partitions: []kmsg.AddPartitionsToTxnResponseTopicPartition{{ErrorCode: kerr.InvalidTopicException.Code}}}}
+		return resp
+	}
+	for name, c := range map[string]struct {
+		way    Way
+		key    kmsg.Key
+		reject func(kmsg.Request) kmsg.Response
+	}{
+		"message format": {WayDirect, kmsg.WriteTxnMarkers, directly(kerr.UnsupportedForMessageFormat)},
+		"invalid topic":  {WayDirect, kmsg.WriteTxnMarkers, directly(kerr.InvalidTopicException)},
+		"transaction":    {WayTransaction, kmsg.AddPartitionsToTxn, inTransaction},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				fake := kafkatest.NewFake(t, kfake.SeedTopics(1, "diskless"))
+				fake.ControlKey(c.key.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+					fake.KeepControl()
+					return c.reject(req), nil, true
+				})
+				dst, ts := dial(t, fake), targets("diskless", 1)
+				now := mustNext(t, dst, model.Term{}, c.way)
+				began := time.Now()
+				got, way := NewSealer(dst, "dr", Options{Way: c.way}).Seal(within(t), now, ts)
+				if o := got[ts[0].Part]; way != c.way || o.Sealed() || !errors.Is(o.Err, ErrNoSeal) {
+					t.Errorf("way %q, outcome %+v", way, o)
+				}
+				if waited := time.Since(began); waited < quietTime {
+					t.Errorf("it waited %s for late batches", waited)
+				}
+			})
+		})
 	}
 }

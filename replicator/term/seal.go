@@ -111,7 +111,7 @@ func NewSealer(dst *kafka.Cluster, link string, o Options) *Sealer {
 // read back from its log. A partition that cannot be sealed does not block the others. When ctx ends or the timeout expires,
 // the partitions whose markers have not been read back are reported as not sealed.
 //
-// For a target that does not offer WriteTxnMarkers, see sealWithoutMarkers.
+// For a target that does not offer WriteTxnMarkers, see sealWithoutMarkers. For a topic that rejects markers, see awaitRejected.
 func (s *Sealer) Seal(ctx context.Context, t model.Term, targets []Target) (map[kafka.Part]Outcome, Way) {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
@@ -131,6 +131,7 @@ func (s *Sealer) Seal(ctx context.Context, t model.Term, targets []Target) (map[
 	default:
 		s.sealWithoutMarkers(ctx, t, own, old, offered)
 	}
+	s.awaitRejected(ctx, jobs)
 	s.readBack(ctx, jobs)
 	s.logOutcomes(jobs)
 	return outcomes(jobs), s.Way()

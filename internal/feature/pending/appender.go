@@ -246,6 +246,9 @@ func (a *Appender) send(ctx context.Context, l *appending, b batch.Built) error 
 	for l.fills && m.End < lowest && lowest-m.End <= model.MaxMarkers {
 		m.Wanted = lowest - m.End
 		a.Target.WriteMarkers(ctx, l.leader, []*kafka.Marking{&m})
+		if kafka.TopicRejectsMarkers(m.Err) {
+			break // the records matter more than their offsets
+		}
 		if m.Err != nil || m.End < lowest-m.Wanted+m.Sent {
 			return fmt.Errorf("write markers: %w", cmp.Or(m.Err, errors.New("the log lacks some")))
 		}

@@ -40,8 +40,12 @@ func (w *world) crash() {
 	w.t.Helper()
 	w.appendOne()
 	w.await(w.copied)
+	w.killUncleanly(w.dst.Target.(*kafkatest.Fake))
+}
+
+// killUncleanly keeps the node from storing its lanes' ends on the target, fake, while it exits.
+func (w *world) killUncleanly(fake *kafkatest.Fake) {
 	var exited atomic.Bool
-	fake := w.dst.Target.(*kafkatest.Fake)
 	fake.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		return nil, errors.New("no cursor is stored"), !exited.Load()
