@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -12,13 +13,13 @@ import (
 type heartbeater struct {
 	*topicClient
 	names       Names
-	copied      func() bool // see Options.HeartbeatsCopied; may be nil
+	skips       func() bool // reports whether the topic gets no heartbeat now; may be nil
 	topicExists bool        // cleared by a failed write
 }
 
-// emit writes one heartbeat, and creates the topic if needed. It does nothing while the link itself copies to the topic.
+// emit writes one heartbeat, and creates the topic if needed.
 func (b *heartbeater) emit(ctx context.Context) error {
-	if b.copied != nil && b.copied() {
+	if b.skips != nil && b.skips() {
 		return nil
 	}
 	if !b.topicExists {
@@ -39,6 +40,36 @@ func (b *heartbeater) writeHeartbeat(ctx context.Context, now time.Time) error {
 	}
 	_, err = b.write(ctx, []*kgo.Record{{Key: key, Value: value, Timestamp: time.UnixMilli(h.Milliseconds)}})
 	return err
+}
+
+// askAgainAfter is how long a source that has rejected a heartbeat gets none. It logs each rejection.
+const askAgainAfter = time.Minute
+
+// sourceHeartbeater writes heartbeats to the source if it accepts them. Otherwise it writes them to where the relay would have
+// copied them, so that readers on the target still find the source upstream.
+type sourceHeartbeater struct {
+	onSource   *heartbeater
+	onTarget   *heartbeater // nil if heartbeats are not copied
+	rejectedAt time.Time
+}
+
+func (b *sourceHeartbeater) emit(ctx context.Context) error {
+	if time.Since(b.rejectedAt) >= askAgainAfter {
+		err := b.onSource.emit(ctx)
+		if !readOnly(err) {
+			return err
+		}
+		b.rejectedAt = time.Now()
+	}
+	if b.onTarget == nil {
+		return nil
+	}
+	return b.onTarget.emit(ctx)
+}
+
+// readOnly reports whether a cluster's ACLs or policies keep Lockstep from creating a topic, or from writing to it.
+func readOnly(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.PolicyViolation)
 }
 
 // repeat calls its function immediately and then every Options.Beat, until ctx ends. It records each result as the topic's status.

@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
@@ -80,6 +83,46 @@ func TestRelay_CopiesHeartbeatsOfAChain(t *testing.T) {
 			return diff == "", diff
 		})
 	})
+}
+
+// Readers on the target still find the source upstream, and the source gets its heartbeats once it accepts them.
+func TestWriter_NeedsNoWriteAccessToTheSource(t *testing.T) {
+	t.Parallel()
+	refuseCreation := func(req kmsg.Request) kmsg.Response {
+		resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
+		resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: "heartbeats", ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		return resp
+	}
+	for key, refuse := range map[kmsg.Key]func(kmsg.Request) kmsg.Response{
+		kmsg.CreateTopics: refuseCreation,
+		kmsg.Produce:      func(req kmsg.Request) kmsg.Response { return refuseProduce(req.(*kmsg.ProduceRequest)) },
+	} {
+		t.Run(key.Name(), func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				src, dst := kafkatest.FakePair(t)
+				var allowed atomic.Bool
+				var refused atomic.Int64
+				src.ControlKey(key.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+					src.KeepControl()
+					if allowed.Load() {
+						return nil, nil, false
+					}
+					refused.Add(1)
+					return refuse(req), nil, true
+				})
+				w := startLink(t, src, dst, config.MirrorMaker{Separator: "."})
+				awaitInSync(t, w)
+				awaitHeartbeats(t, dst, "A.heartbeats", slices.Repeat([]string{"B,A"}, 20)...)
+				if n := refused.Load(); n == 0 || n > 3 {
+					t.Errorf("the source has refused %d requests", n)
+				}
+				allowed.Store(true)
+				<-time.After(time.Minute)
+				awaitHeartbeats(t, src, "heartbeats", "B,A", "B,A")
+			})
+		})
+	}
 }
 
 //lockstep:race

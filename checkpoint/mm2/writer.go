@@ -47,7 +47,8 @@ type Status struct {
 // Writer maintains MirrorMaker 2's topics for one link. It implements checkpoint.Listener.
 type Writer struct {
 	opts    Options
-	topics  []*topicClient
+	clients []*topicClient
+	topics  []*topicClient          // the clients with a status
 	jobs    []func(context.Context) // one for each topic
 	inboxes []inbox                 // one for each syncer
 
@@ -80,8 +81,16 @@ func New(o Options) *Writer {
 	return w
 }
 
-func (w *Writer) addTopic(topic string, c *kafka.Cluster) *topicClient {
+// addClient returns a client that gets its producer in Run.
+func (w *Writer) addClient(topic string, c *kafka.Cluster) *topicClient {
 	tc := &topicClient{topic: topic, cluster: c, log: w.opts.Logger.With("topic", topic)}
+	w.clients = append(w.clients, tc)
+	return tc
+}
+
+// addTopic is addClient for a topic with a status.
+func (w *Writer) addTopic(topic string, c *kafka.Cluster) *topicClient {
+	tc := w.addClient(topic, c)
 	w.topics = append(w.topics, tc)
 	return tc
 }
@@ -102,7 +111,7 @@ func (w *Writer) addHeartbeats(o Options) {
 	}
 	if o.Writes(config.SourceHeartbeats) { // MirrorMaker 2 writes these even if the opposite flow is not enabled
 		tc := w.addTopic(o.Names.Heartbeats(), o.Src)
-		add(tc, (&heartbeater{topicClient: tc, names: Names{Source: o.Names.Target, Target: o.Names.Source}}).emit)
+		add(tc, w.newSourceHeartbeater(tc).emit)
 	}
 	if !o.Writes(config.HeartbeatCopies) {
 		return
@@ -111,8 +120,22 @@ func (w *Writer) addHeartbeats(o Options) {
 	if o.Copies != nil {
 		add(tc, (&relay{src: o.Src, dst: tc, copies: o.Copies}).copyAll)
 	} else {
-		add(tc, (&heartbeater{topicClient: tc, names: o.Names, copied: o.HeartbeatsCopied}).emit)
+		add(tc, (&heartbeater{topicClient: tc, names: o.Names, skips: o.HeartbeatsCopied}).emit)
 	}
+}
+
+func (w *Writer) newSourceHeartbeater(onSource *topicClient) *sourceHeartbeater {
+	o := w.opts
+	back := Names{Source: o.Names.Target, Target: o.Names.Source}
+	b := &sourceHeartbeater{onSource: &heartbeater{topicClient: onSource, names: back}}
+	if o.Copies != nil && o.Writes(config.HeartbeatCopies) {
+		notCopied := func() bool {
+			_, ok := o.Copies(onSource.topic)
+			return !ok
+		}
+		b.onTarget = &heartbeater{topicClient: w.addClient(o.Names.RemoteHeartbeats(), o.Dst), names: back, skips: notCopied}
+	}
+	return b
 }
 
 // Passed implements checkpoint.Listener. It never blocks: the pass replaces an older one that is still waiting.
@@ -137,7 +160,7 @@ func (w *Writer) Status() []Status {
 // Run writes the topics until ctx ends, and retries failures. It returns an error only if it cannot create a producer.
 func (w *Writer) Run(ctx context.Context) error {
 	for _, c := range []*kafka.Cluster{w.opts.Dst, w.opts.Src} {
-		if !slices.ContainsFunc(w.topics, func(tc *topicClient) bool { return tc.cluster == c }) {
+		if !slices.ContainsFunc(w.clients, func(tc *topicClient) bool { return tc.cluster == c }) {
 			continue
 		}
 		cl, err := newProducer(c)
@@ -157,7 +180,7 @@ func (w *Writer) Run(ctx context.Context) error {
 
 // setProducer makes cl the producer for all topics on cluster c.
 func (w *Writer) setProducer(cl *kgo.Client, c *kafka.Cluster) {
-	for _, tc := range w.topics {
+	for _, tc := range w.clients {
 		if tc.cluster == c {
 			tc.producer = cl
 		}

@@ -28,6 +28,8 @@ type Own struct {
 	Pending string
 	// Written are topics for readers of MirrorMaker 2 that are only written, Kept those that are read back too.
 	Written, Kept []string
+	// Offered are such topics that are written only if the cluster allows it.
+	Offered []string
 	// Read are heartbeats topics that the link copies.
 	Read []string
 	// Scratch is the prefix of a probe's topics and transactional ids; "" without a probe.
@@ -261,6 +263,9 @@ func firstTopic(grants []Grant) (out []Grant) {
 func (n *list) boards(own Own) {
 	written, kept := literals(own.Written), literals(own.Kept)
 	n.add(Topic, slices.Concat(written, kept), "writing for readers of MirrorMaker 2 (mirrormaker.topics)", Create, Write, Describe)
+	for _, op := range []Operation{Create, Write} {
+		n.option(Topic, literals(own.Offered), "heartbeats on the source, as MirrorMaker 2 writes them", op)
+	}
 	n.add(Topic, literals(own.Read), "copying heartbeats (mirrormaker.policy)", Describe, Read)
 	n.add(Topic, kept, "reading back what was written for readers of MirrorMaker 2", Read)
 	n.option(Topic, slices.Concat(written, kept), "a warning when a topic for readers of MirrorMaker 2 is not compacted", DescribeConfigs)

@@ -70,7 +70,7 @@ func (v *validator) sourceOwn(l config.Link, topics []string) grants.Own {
 		own.Kept = []string{names.OffsetSyncs(true)}
 	}
 	if l.MirrorMaker.Writes(config.SourceHeartbeats) {
-		own.Written = []string{names.Heartbeats()}
+		own.Offered = []string{names.Heartbeats()}
 	}
 	return own
 }
