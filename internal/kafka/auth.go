@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +24,9 @@ type auth struct {
 	cfg   config.Cluster
 	tcp   func(ctx context.Context, network, addr string) (net.Conn, error)
 	login login.Login // nil without SASL; shared by all clients of the cluster
+
+	responded    atomic.Bool // a broker has, so the configuration has the right protocol
+	unresponsive sync.Map    // by address, the time.Time at which it did not respond to the other protocol either
 }
 
 func newAuth(cfg config.Cluster, dialer func(context.Context, string, string) (net.Conn, error), log *slog.Logger) (a *auth, err error) {
@@ -53,18 +56,21 @@ func (a *auth) dial(ctx context.Context, network, addr string) (net.Conn, error)
 		return nil, err
 	}
 	if a.cfg.TLS == nil {
-		return &plainConn{Conn: conn, addr: addr}, nil
+		return &brokerConn{Conn: conn, auth: a, addr: addr}, nil
 	}
-	tc, err := a.handshake(ctx, conn, addr)
-	if err != nil {
-		_ = conn.Close()
-		return nil, &handshakeError{addr, err}
+	tc, err := handshake(ctx, *a.cfg.TLS, conn, addr)
+	if err == nil {
+		return &brokerConn{Conn: tc, auth: a, addr: addr}, nil
 	}
-	return tc, nil
+	_ = conn.Close()
+	if isClosed(err) {
+		return nil, a.closed(ctx, addr, err)
+	}
+	return nil, &handshakeError{addr, err}
 }
 
-func (a *auth) handshake(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) {
-	cfg, err := tlsConfig(*a.cfg.TLS, addr)
+func handshake(ctx context.Context, t config.TLS, conn net.Conn, addr string) (net.Conn, error) {
+	cfg, err := tlsConfig(t, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -74,44 +80,6 @@ func (a *auth) handshake(ctx context.Context, conn net.Conn, addr string) (net.C
 	}
 	return tc, nil
 }
-
-// plainConn is a connection without TLS that reports how a TLS listener rejects it. The client library would take a TLS alert
-// for the size of a response of 352 MB, and wait for the rest.
-type plainConn struct {
-	net.Conn
-	addr      string
-	responded atomic.Bool
-}
-
-// Read implements net.Conn.
-func (c *plainConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if c.responded.Load() {
-		return n, err
-	}
-	const alert, majorVersion = 21, 3 // the first bytes of a TLS record
-	switch {
-	case n >= 2 && p[0] == alert && p[1] == majorVersion:
-		return 0, &rejectedError{addr: c.addr, tlsAlert: true, err: io.EOF}
-	case n == 0 && isClosed(err):
-		return 0, &rejectedError{addr: c.addr, err: err}
-	}
-	c.responded.Store(n > 0)
-	return n, err
-}
-
-// rejectedError says that a broker closed a connection without TLS before its first response.
-type rejectedError struct {
-	addr     string
-	tlsAlert bool
-	err      error
-}
-
-func (e *rejectedError) Error() string {
-	return fmt.Sprintf("%s closed the connection before its first response: %v", e.addr, e.err)
-}
-
-func (e *rejectedError) Unwrap() error { return e.err }
 
 // handshakeError says that the TLS handshake with a broker failed.
 type handshakeError struct {

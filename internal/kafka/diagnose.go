@@ -40,7 +40,10 @@ func (e *ConnectError) Error() string {
 }
 
 // Rejected reports whether the cause is the TLS handshake or the login. A closed connection may also be a proxy whose broker is down.
-func (e *ConnectError) Rejected() bool { return e.Remedy != "" && !isClosed(e.Err) }
+func (e *ConnectError) Rejected() bool {
+	closed, ok := errors.AsType[*closedError](e.Err)
+	return e.Remedy != "" && (!isClosed(e.Err) || ok && closed.wrongProtocol)
+}
 
 // Unwrap returns the client library's error.
 func (e *ConnectError) Unwrap() error { return e.Err }
@@ -116,7 +119,8 @@ func isTimeout(err error) bool {
 }
 
 func isClosed(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+	_, unanswered := errors.AsType[*closedError](err)
+	return unanswered || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
 // explain wraps the error of a request in a *ConnectError if the cause is the connection or the login. A request that timed out
@@ -188,16 +192,16 @@ func (c *Cluster) diagnoseConnection(err error) (cause, remedy string) {
 	// Brokers that shut down close connections too, so that is a sign of a wrong protocol only while nothing has worked.
 	closed := isClosed(err) && !c.connections.worked.Load()
 	if failed, ok := errors.AsType[*handshakeError](err); ok {
-		return diagnoseTLS(failed, key, closed)
+		return diagnoseTLS(failed, key)
 	}
-	if rejected, ok := errors.AsType[*rejectedError](err); ok {
-		switch remedy = "add " + key + ".tls (tls: {} trusts the system's CAs), or use a plaintext port"; {
-		case rejected.tlsAlert:
-			return "broker " + rejected.addr + " requires TLS", remedy
-		case closed:
-			return "broker " + rejected.addr + " closed the connection at once, so it requires TLS or is down behind a proxy", "if it is up, " + remedy
+	if rejected, ok := errors.AsType[*closedError](err); ok {
+		switch {
+		case !rejected.wrongProtocol:
+			return "", ""
+		case c.cfg.TLS == nil:
+			return "broker " + rejected.addr + " requires TLS", "add " + key + ".tls (tls: {} trusts the system's CAs), or use a plaintext port"
 		}
-		return "", ""
+		return plaintextPort(rejected.addr, key)
 	}
 	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" { // TLS 1.3 reports it after the handshake
 		return fmt.Sprintf("the broker rejected the TLS connection (%v)", alert.Err), clientCertRemedy(key)
@@ -216,7 +220,7 @@ func clientCertRemedy(key string) string {
 	return "set " + key + ".tls.cert_file and key_file, or keystore_file, to a client certificate that the broker trusts"
 }
 
-func diagnoseTLS(e *handshakeError, key string, closed bool) (cause, remedy string) {
+func diagnoseTLS(e *handshakeError, key string) (cause, remedy string) {
 	if wrong, ok := errors.AsType[*tls.CertificateVerificationError](e); ok {
 		cause = fmt.Sprintf("the certificate of broker %s is not trusted (%v)", e.addr, wrong.Err)
 		if _, ok := errors.AsType[x509.HostnameError](e); ok {
@@ -230,14 +234,14 @@ func diagnoseTLS(e *handshakeError, key string, closed bool) (cause, remedy stri
 	if alert, ok := errors.AsType[*net.OpError](e); ok && alert.Op == "remote error" {
 		return fmt.Sprintf("broker %s rejected the TLS handshake (%v)", e.addr, alert.Err), clientCertRemedy(key)
 	}
-	remedy = "remove " + key + ".tls, or use a TLS port"
 	if _, notTLS := errors.AsType[tls.RecordHeaderError](e); notTLS {
-		return "broker " + e.addr + " responded without TLS, so this is a plaintext port", remedy
-	}
-	if closed {
-		return "broker " + e.addr + " closed the TLS handshake, so this is a plaintext port or it is down behind a proxy", "if it is up, " + remedy
+		return plaintextPort(e.addr, key)
 	}
 	return "", ""
+}
+
+func plaintextPort(addr, key string) (cause, remedy string) {
+	return "broker " + addr + " responded without TLS, so this is a plaintext port", "remove " + key + ".tls, or use a TLS port"
 }
 
 func (c *Cluster) diagnoseLogin(err error, key string, closed bool) (cause, remedy string) {

@@ -96,14 +96,15 @@ func TestConnectError_NamesTheCauseAndTheKey(t *testing.T) {
 		cfg  config.Cluster
 		says []string
 	}{
-		"TLS port that closes":  {config.Cluster{Brokers: secure}, []string{secure[0], "requires TLS", "add clusters.dc.tls"}},
-		"TLS port that alerts":  {config.Cluster{Brokers: alerting}, []string{alerting[0] + " requires TLS", "add clusters.dc.tls"}},
-		"plaintext port":        {config.Cluster{Brokers: listener(t, "HTTP/1.1 400\r\n"), TLS: trust}, []string{"plaintext port", "remove clusters.dc.tls"}},
-		"unknown CA":            {config.Cluster{Brokers: secure, TLS: &config.TLS{}}, []string{secure[0], "not trusted", "clusters.dc.tls.ca_file"}},
-		"another name":          {config.Cluster{Brokers: brokers(kfake.TLS(ca.server("b", false))), TLS: trust}, []string{"clusters.dc.tls.server_name"}},
-		"no client certificate": {config.Cluster{Brokers: brokers(kfake.TLS(mutual)), TLS: trust}, []string{"clusters.dc.tls.cert_file"}},
-		"no SASL":               {config.Cluster{Brokers: withSASL}, []string{"requires SASL", "add clusters.dc.sasl"}},
-		"closed during login":   {config.Cluster{Brokers: withSASL, SASL: login("$hunter2")}, []string{`user "pat" with PLAIN`, "write env:NAME"}},
+		"TLS port that closes":       {config.Cluster{Brokers: secure}, []string{secure[0], "requires TLS", "add clusters.dc.tls"}},
+		"TLS port that alerts":       {config.Cluster{Brokers: alerting}, []string{alerting[0] + " requires TLS", "add clusters.dc.tls"}},
+		"plaintext port":             {config.Cluster{Brokers: listener(t, "HTTP/1.1 400\r\n"), TLS: trust}, []string{"plaintext port", "remove clusters.dc.tls"}},
+		"plaintext port that closes": {config.Cluster{Brokers: []string{closing(t, nil, respondToPlaintext)}, TLS: trust}, []string{"plaintext port", "remove clusters.dc.tls"}},
+		"unknown CA":                 {config.Cluster{Brokers: secure, TLS: &config.TLS{}}, []string{secure[0], "not trusted", "clusters.dc.tls.ca_file"}},
+		"another name":               {config.Cluster{Brokers: brokers(kfake.TLS(ca.server("b", false))), TLS: trust}, []string{"clusters.dc.tls.server_name"}},
+		"no client certificate":      {config.Cluster{Brokers: brokers(kfake.TLS(mutual)), TLS: trust}, []string{"clusters.dc.tls.cert_file"}},
+		"no SASL":                    {config.Cluster{Brokers: withSASL}, []string{"requires SASL", "add clusters.dc.sasl"}},
+		"closed during login":        {config.Cluster{Brokers: withSASL, SASL: login("$hunter2")}, []string{`user "pat" with PLAIN`, "write env:NAME"}},
 		"wrong password": {config.Cluster{Brokers: failingLogin(t, kerr.SaslAuthenticationFailed), SASL: login("hunter2 ")},
 			[]string{`user "pat" with PLAIN`, "the broker's reason", "clusters.dc.sasl.username, password", "ends with a blank"}},
 		"wrong mechanism":   {config.Cluster{Brokers: failingLogin(t, kerr.UnsupportedSaslMechanism), SASL: login("hunter2")}, []string{"set clusters.dc.sasl.mechanism"}},
@@ -127,6 +128,75 @@ func TestConnectError_NamesTheCauseAndTheKey(t *testing.T) {
 					if !strings.Contains(err.Error(), want) {
 						t.Errorf("no %q in: %v", want, err)
 					}
+				}
+			}
+		})
+	}
+}
+
+// respondToPlaintext returns a response with the request's correlation id, and nothing for a TLS handshake. Kafka takes that for
+// too large a request, while kfake waits for the rest.
+func respondToPlaintext(request []byte) []byte {
+	const handshake = 22
+	if len(request) < 12 || request[0] == handshake {
+		return nil
+	}
+	return append([]byte{0, 0, 0, 4}, request[8:12]...)
+}
+
+// closing is a listener that closes each connection after its reply to the first bytes. It terminates TLS if cfg is set.
+func closing(t *testing.T, cfg *tls.Config, reply func(request []byte) []byte) string {
+	t.Helper()
+	l, err := simnet.Listen(t.Context(), "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if cfg != nil {
+		l = tls.NewListener(l, cfg)
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			conn, err := l.Accept()
+			if err != nil {
+				return
+			}
+			wg.Go(func() {
+				request := make([]byte, 1<<16)
+				n, _ := conn.Read(request)
+				_, _ = conn.Write(reply(request[:n]))
+				_ = conn.Close()
+			})
+		}
+	})
+	t.Cleanup(func() { _ = l.Close(); wg.Wait() })
+	return l.Addr().String()
+}
+
+func TestDeadBrokerBehindAProxy_BlamesNeitherTLSNorSASL(t *testing.T) {
+	t.Parallel()
+	ca := newAuthority(t)
+	trust := &config.TLS{CAFile: write(t, t.TempDir(), "ca.pem", ca.pem())}
+	for name, c := range map[string]struct {
+		client *config.TLS
+		proxy  *tls.Config
+	}{
+		"plaintext":           {},
+		"TLS to the broker":   {trust, nil},
+		"TLS ends at a proxy": {trust, ca.server("b", true)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addr := closing(t, c.proxy, func([]byte) []byte { return nil })
+			cluster := dialConfig(t, config.Cluster{Name: "dc", Brokers: []string{addr}, TLS: c.client}, Options{Timeout: 5 * time.Second})
+			_, explained := cluster.ID(testContext(t))
+			_, bare := offersOf(testContext(t), cluster.probe.SeedBrokers()[0]) // as lanes and syncs get it
+			for _, err := range []error{explained, bare} {
+				if err == nil || !strings.Contains(err.Error(), addr+" closed the connection") || !Transient(err) {
+					t.Fatalf("error %v", err)
+				}
+				if text := strings.ToUpper(err.Error()); strings.Contains(text, "TLS") || strings.Contains(text, "SASL") {
+					t.Errorf("error %v", err)
 				}
 			}
 		})

@@ -77,10 +77,10 @@ func lostConnection(msg string, keyvals []any) bool {
 	})
 }
 
-// guessesCause reports whether the library blames TLS or SASL for a closed connection. A broker that is starting closes connections
+// guessesCause reports whether the library blames SASL for a closed connection. A broker that is starting closes connections
 // too; Cluster.diagnose can tell the two apart.
 func guessesCause(msg string, keyvals []any) bool {
-	return strings.HasSuffix(msg, "(is TLS misconfigured?)") || strings.HasSuffix(msg, "(is SASL missing?)") ||
+	return strings.HasSuffix(msg, "(is SASL missing?)") ||
 		slices.ContainsFunc(keyvals, func(v any) bool {
 			err, _ := v.(error)
 			_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)

@@ -13,8 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"lockstep/internal/base/waiting"
 )
 
@@ -169,7 +167,7 @@ func (c *Cluster) connectionProblem(broker string, err error) string {
 	if isTimeout(err) {
 		return broker + " does not respond"
 	}
-	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok { // the library guesses at TLS, which diagnose has not confirmed
+	if isClosed(err) {
 		return broker + " closes new connections at once"
 	}
 	if call, ok := errors.AsType[*os.SyscallError](err); ok {
