@@ -219,18 +219,19 @@ func requestedItems(items []drift.Item, o *drift.Order) []drift.Item {
 }
 
 // apply executes a plan, and returns the new marks of the ACLs that it changed. Changes that restrict access are sent before
-// those that widen it. Changes that depend on a failed DENY wait, except in a promotion: applications need their ALLOWs then.
+// those that widen it. Changes that depend on a failed DENY wait.
 func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) (map[Binding]mark, error) {
 	pl.rejected = p.keepOwnAccess(ctx, s, pl)
 	newDenies, newAllows := splitDenies(pl.create)
 	oldDenies, oldAllows := splitDenies(pl.remove)
 	done := make(map[Binding]mark)
 	denyErr := p.create(ctx, pl, newDenies, done)
-	if !s.Promotes() {
-		failed := xslices.Filter(newDenies, func(b Binding) bool { return !pl.items[b].Done })
-		newAllows = pl.postpone(newAllows, failed, Binding.overrides)
-		oldDenies = pl.postpone(oldDenies, failed, Binding.replaces)
+	failed := xslices.Filter(newDenies, func(b Binding) bool { return !pl.items[b].Done })
+	if s.Promotes() {
+		pl.refuseLimitedBy(failed)
 	}
+	newAllows = pl.postpone(newAllows, failed, Binding.overrides)
+	oldDenies = pl.postpone(oldDenies, failed, Binding.replaces)
 	err := errors.Join(
 		denyErr,
 		p.remove(ctx, pl, oldAllows, done),

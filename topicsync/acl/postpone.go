@@ -4,6 +4,9 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/xslices"
+	"lockstep/topicsync/drift"
 )
 
 // postpone returns bs without the changes that must wait for a DENY that could not be created, and says so in their items.
@@ -16,6 +19,18 @@ func (p plan) postpone(bs, failed []Binding, waits func(denial, b Binding) bool)
 		}
 		return n >= 0
 	})
+}
+
+// refuseLimitedBy marks the items of the ALLOWs that a promotion leaves out, since it cannot create the DENYs that limit them.
+func (p plan) refuseLimitedBy(failed []Binding) {
+	_, allows := splitDenies(p.create)
+	created := xslices.SetOf(p.postpone(slices.Clone(allows), failed, Binding.overrides))
+	for _, b := range allows {
+		if i := p.items[b]; !created[b] {
+			i.State, i.Side = drift.Refused, drift.Target
+			i.Effect = effectIfMissing(b)
+		}
+	}
 }
 
 // overrides is limits, but also compares hosts and operations. Most ALLOWs imply DESCRIBE, and ALTER_CONFIGS implies DESCRIBE_CONFIGS.

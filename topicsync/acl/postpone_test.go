@@ -35,8 +35,8 @@ func TestPart_FailedDenyPostponesTheAllowsThatItLimits(t *testing.T) {
 	free := []Binding{on(topicType, "orders", literal, "b", read), on(topicType, "payments", literal, "a", read)}
 	for name, order := range map[string]*drift.Order{
 		"until the DENY is created": nil,
-		"until a failover":          {Promote: true},
-		"until a wave":              {Promote: true, Topics: []string{"payments"}},
+		"also in a failover":        {Promote: true},
+		"also in a wave":            {Promote: true, Topics: []string{"payments"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -49,10 +49,10 @@ func TestPart_FailedDenyPostponesTheAllowsThatItLimits(t *testing.T) {
 				}
 				r.has(slices.Clone(free)...)
 			}
-			want := slices.Concat(limited, free)
+			want := slices.Clone(free)
 			if order == nil {
 				stop()
-				want = append(want, denials...)
+				want = slices.Concat(want, limited, denials)
 			} else if len(order.Topics) > 0 {
 				r.scope.Topics = r.scope.Topics[1:]
 				usage := ownership.Usage{Reads: map[string]map[string]bool{"billing": {"orders": true, "payments": true}}}
@@ -62,6 +62,35 @@ func TestPart_FailedDenyPostponesTheAllowsThatItLimits(t *testing.T) {
 			r.has(want...)
 		})
 	}
+}
+
+func TestPart_APromotionNamesTheAllowsThatAFailedDenyLimits(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	limited := on(topicType, "orders", literal, "*", write)
+	r.holds(0, deny(on(topicType, "orders", literal, "a", write)), limited)
+	r.rejectDenies()
+	r.pass(nil)
+	for _, dryRun := range []bool{true, false} {
+		o := r.pass(&drift.Order{Promote: true, DryRun: dryRun})
+		if !slices.ContainsFunc(o.Items, func(i drift.Item) bool {
+			return i.Name == limited.String() && i.State == drift.Refused && i.Effect == "User:* loses WRITE on topic orders"
+		}) {
+			t.Errorf("dry run %t: %+v", dryRun, o.Items)
+		}
+	}
+	r.has()
+}
+
+func TestPart_AWaveCreatesNoWideAllowThatAFailedDenyLimits(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.holds(0, deny(on(topicType, "orders", literal, "a", read)), on(topicType, "*", literal, "a", read))
+	r.rejectDenies()
+	r.pass(nil)
+	r.scope.Topics = r.scope.Topics[1:]
+	r.pass(&drift.Order{Promote: true, Topics: []string{"payments"}})
+	r.has(on(topicType, "payments", literal, "a", read))
 }
 
 func TestPart_FailedDenyKeepsTheDenyThatItIncludes(t *testing.T) {

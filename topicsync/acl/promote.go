@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/grants"
-	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
@@ -22,7 +21,7 @@ import (
 // source that remains afterwards.
 func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	if partial(s) {
-		in.restrictTo(s.Topics, s.Moved)
+		in.restrictTo(s.Topics)
 	}
 	earlier := in.excludePromoted(s.Orphans)
 	in.promote()
@@ -72,7 +71,7 @@ func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Ou
 	}
 	maps.DeleteFunc(in.marks, revoked)
 	if partial(s) {
-		in.restrictTo(s.Topics, s.Moved)
+		in.restrictTo(s.Topics)
 		in.restrictToUsers()
 	}
 	maps.DeleteFunc(in.marks, func(b Binding, m mark) bool {
@@ -141,20 +140,20 @@ func (in *input) excludePromoted(topics []string) map[Binding]bool {
 }
 
 // restrictTo limits a promotion to some topics. A staged ACL on many topics is created for these by name, since the others are
-// still mirrors. An ALLOW that waits for a DENY is also created on the other mirrors that the moved groups read.
-func (in *input) restrictTo(topics []drift.Topic, moved ownership.Applications) {
+// still mirrors. So is an ALLOW that waits for a DENY.
+func (in *input) restrictTo(topics []drift.Topic) {
 	marks := make(map[Binding]mark)
 	failed := xslices.Filter(sortedBindings(in.marks), func(b Binding) bool { return b.Deny && in.marks[b] == pending })
 	for b, m := range in.marks {
 		postponed := m == pending && !b.Deny && slices.ContainsFunc(failed, func(denial Binding) bool { return denial.overrides(b) })
-		if b.Type != kmsg.ACLResourceTypeTopic || postponed && b.owner(moved) != ownership.Source {
+		if b.Type != kmsg.ACLResourceTypeTopic {
 			marks[b] = m
 			continue
 		}
 		for _, t := range topics {
 			if b.resource().covers(t.Dst) {
 				one := b
-				if m == staged {
+				if m == staged || postponed {
 					one.Name, one.Pattern = t.Dst, kmsg.ACLResourcePatternTypeLiteral
 				}
 				marks[one] = cmp.Or(in.marks[one], m)
@@ -168,6 +167,7 @@ func (in *input) restrictTo(topics []drift.Topic, moved ownership.Applications) 
 func (p *Part) remainingDifferences(ctx context.Context, s drift.Scope, in input, pl plan) []drift.Item {
 	found := p.o.Journal.findings()
 	denied := len(pl.create) > 0 && p.mayNotAlter(ctx)
+	pl.refuseLimitedBy(xslices.Filter(pl.create, func(b Binding) bool { return b.Deny && found.differs[b].Cause == rejected }))
 	for b, i := range pl.items {
 		switch r := found.differs[b]; {
 		case r.Cause == movedRevoked: // differences lists it, and topics sync would not recreate it
