@@ -13,11 +13,14 @@ type library struct {
 	clientID *regexp.Regexp
 	delivers bool   // it hands markers to the application
 	fixedIn  string // the first version that does not
+	twin     string // a library that has the same client ids, and skips markers
 }
 
 // libraries is searched in order.
 var libraries = []library{
 	{name: "kafka-python before 2.0.6", clientID: regexp.MustCompile(`^kafka-python-([01]\.\d+\.\d+|2\.0\.[0-5])\b`), delivers: true, fixedIn: "kafka-python 2.0.6"},
+	// The fork's 2.0.3 is covered above. A broker does not show a member's software name, so only the client id can tell.
+	{name: "kafka-python-ng", clientID: regexp.MustCompile(`^kafka-python-2\.(1\.0|2\.[0-3])\b`), delivers: true, fixedIn: "kafka-python 2.2.4", twin: "kafka-python"},
 	{name: "segmentio/kafka-go", clientID: regexp.MustCompile(`\(github\.com/segmentio/kafka-go\)$`), delivers: true},
 	{name: "kafka-python", clientID: regexp.MustCompile(`^kafka-python-\d`)},
 	{name: "Java", clientID: regexp.MustCompile(`^consumer-.*\d$`)},

@@ -64,12 +64,16 @@ func (m Markers) Findings(groups map[string]Group) []model.Finding {
 
 func (m Markers) warning(groups []string, used map[string]bool) model.Finding {
 	var names, remedies []string
+	doubt := ""
 	for _, l := range libraries {
 		if used[l.name] {
 			names = append(names, l.name)
 		}
 		if used[l.name] && l.fixedIn != "" {
 			remedies = append(remedies, "upgrade to "+l.fixedIn+" or newer")
+		}
+		if used[l.name] && l.twin != "" {
+			doubt = "; " + l.twin + " of the same version skips markers, but has the same client id as " + l.name
 		}
 	}
 	remedies = append(remedies, "drop records whose value is six zero bytes in the application")
@@ -88,5 +92,5 @@ func (m Markers) warning(groups []string, used map[string]bool) model.Finding {
 	}
 	text := fmt.Sprintf("%s (%s) with %s can get a marker as a false record %s",
 		phrase.Count(len(groups), "group"), phrase.ListUpTo(finding.NamedItems, groups), strings.Join(names, " or "), when)
-	return finding.MarkersDelivered.About(text, model.Say(strings.Join(remedies, "; or ")), finding.Groups(groups)...)
+	return finding.MarkersDelivered.About(text+doubt, model.Say(strings.Join(remedies, "; or ")), finding.Groups(groups)...)
 }

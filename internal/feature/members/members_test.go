@@ -17,7 +17,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
-const kafkaGo, oldPython = "segmentio/kafka-go", "kafka-python before 2.0.6"
+const kafkaGo, oldPython, pythonNG = "segmentio/kafka-go", "kafka-python before 2.0.6", "kafka-python-ng"
 
 var link = config.Link{Name: "dr", Topics: config.Topics{Include: []string{"orders"}}, Groups: config.Groups{Sync: true, Include: []string{"app"}}}
 
@@ -26,6 +26,8 @@ func TestLibraryOf(t *testing.T) {
 	for id, want := range map[string]string{
 		"shop@pod-7 (github.com/segmentio/kafka-go)": kafkaGo, "kafka-python-1.4.7": oldPython, "kafka-python-2.0.5": oldPython, "kafka-python-2.0.3-dev": oldPython,
 		"kafka-python-2.0.6": "kafka-python", "kafka-python-2.0.10": "kafka-python", "kafka-python-10.0.2": "kafka-python",
+		"kafka-python-2.1.0": pythonNG, "kafka-python-2.2.0": pythonNG, "kafka-python-2.2.3": pythonNG,
+		"kafka-python-2.1.1": "kafka-python", "kafka-python-2.2.4": "kafka-python", "kafka-python-2.2.10": "kafka-python", "kafka-python-2.2.21": "kafka-python",
 		"consumer-app-1": "Java", "consumer-of-orders": "", "my-kafka-python-2.0.2": "", "": "",
 	} {
 		if got := libraryOf(id); got != want {
@@ -121,6 +123,15 @@ func TestMarkers_Findings(t *testing.T) {
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestMarkers_WarningSaysWhenTheClientIDIsAmbiguous(t *testing.T) {
+	t.Parallel()
+	m := Markers{Link: link, Covers: func(string) bool { return true }}
+	found := m.Findings(map[string]Group{"app": {Topics: []string{"orders"}, Libraries: []string{libraryOf("kafka-python-2.2.3")}}})
+	if len(found) != 1 || !strings.Contains(found[0].Detail, "kafka-python of the same version skips markers") || !strings.Contains(found[0].Remedy, "upgrade to kafka-python 2.2.4") {
+		t.Errorf("the findings are %+v", found)
 	}
 }
 

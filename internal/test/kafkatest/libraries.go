@@ -57,6 +57,12 @@ func KafkaPython(t testing.TB, version string) Library {
 	return Library{version, append(pythonWith(t, "kafka-python", version), pythonLiveCommon+kafkaPythonClients)}
 }
 
+// KafkaPythonNG is the fork kafka-python-ng, which has the same module and configs.
+func KafkaPythonNG(t testing.TB, version string) Library {
+	t.Helper()
+	return Library{version, append(pythonWith(t, "kafka-python-ng", version), pythonLiveCommon+kafkaPythonClients)}
+}
+
 // pythonWith returns the command that runs its next argument as a program which can import this package, and no other.
 func pythonWith(t testing.TB, name, version string) []string {
 	t.Helper()
