@@ -34,7 +34,7 @@ func TestPermissions_AFirstACLDoesNotLockLockstepOut(t *testing.T) {
 	}
 
 	p.start()
-	awaitACLs(dst, guarded, 4) // the source's, and Lockstep's own
+	awaitACLs(dst, guarded, 5) // the source's, and Lockstep's own with its label
 	kafkatest.Produce(t, src, guarded, 0, kafkatest.Records(20, 1))
 	p.equal(src, dst, p.topics...)
 

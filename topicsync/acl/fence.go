@@ -42,11 +42,11 @@ func openings(have []Binding) map[Binding]bool {
 	return out
 }
 
-// readOrdinary is Read without the opening ACLs, which no other cluster must get.
+// readOrdinary is Read without the opening ACLs and Lockstep's own ALLOWs, which no other cluster must get.
 func readOrdinary(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
 	have, err := Read(ctx, c)
-	opening := openings(have)
-	return slices.DeleteFunc(have, func(b Binding) bool { return opening[b] }), err
+	opening, own := openings(have), ownACLs(have)
+	return slices.DeleteFunc(have, func(b Binding) bool { return opening[b] || own[b] }), err
 }
 
 // Unfenced returns the topics that do not have Fence's DENY yet. Only these may be unfenced later, so that an existing DENY survives.

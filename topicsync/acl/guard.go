@@ -37,7 +37,7 @@ type Change struct {
 
 // Verdict says how a Change can be made.
 type Verdict struct {
-	// Grants keep the access that Lockstep's user has, and add none. They must be created first.
+	// Grants keep the access that Lockstep's user has, and add none. They include their labels, and must be created first.
 	Grants []Binding
 	// Rejected are the ACLs that must not be created or removed, with the reason.
 	Rejected map[Binding]error
@@ -68,7 +68,9 @@ func (g *Guard) Check(ctx context.Context, c Change, needs Needs) (Verdict, erro
 		g.tried = clients
 		g.triedAt = time.Now()
 	}
-	return g.standing.judge(c, needs), nil
+	v := g.standing.judge(c, needs)
+	v.Grants = withLabels(v.Grants)
+	return v, nil
 }
 
 // namedRemovals returns the removed ALLOWs of single users. One of all users is revoked whatever it costs Lockstep.

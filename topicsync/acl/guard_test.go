@@ -162,7 +162,7 @@ func TestGuard_SyncKeepsLockstepsAccess(t *testing.T) {
 			r.holds(0, c.source...)
 			r.pass(nil)
 			o := r.pass(nil)
-			r.has(slices.Concat(c.before, c.added)...)
+			r.has(slices.Concat(c.before, labelled(c.added...))...)
 			rejected := slices.DeleteFunc(o.Items, func(i drift.Item) bool { return i.State != drift.Refused })
 			if said := len(rejected) == 1 && strings.Contains(rejected[0].Why, c.says); said != (c.says != "") || o.Condition != drift.OK {
 				t.Errorf("the pass is %s and rejects %+v; want %q", o.Condition, rejected, c.says)
@@ -176,6 +176,27 @@ func TestGuard_SyncKeepsLockstepsAccess(t *testing.T) {
 	}
 }
 
+// labelled adds the label of each ALLOW of Lockstep's user.
+func labelled(bs ...Binding) []Binding {
+	for _, b := range bs {
+		if (b.Principal == "User:"+me || b.Principal == "User:mapped") && !b.Deny {
+			b.Host = "192.0.2.0"
+			bs = append(bs, b)
+		}
+	}
+	return bs
+}
+
+func TestGuard_NoLinkCopiesLockstepsOwnAllow(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.scope.Link.ACLs.Mode = "migrate"
+	reads := on(topicType, "orders", literal, "app", read)
+	r.holds(0, labelled(reads, on(topicType, "orders", literal, me, all))...)
+	r.pass(nil)
+	r.has(reads)
+}
+
 func TestGuard_ATopicWithoutACLsOpensAgain(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -185,7 +206,7 @@ func TestGuard_ATopicWithoutACLsOpensAgain(t *testing.T) {
 	r.pass(nil)
 	r.holds(0, stays)
 	r.pass(nil)
-	r.has(stays, on(topicType, "payments", literal, me, all))
+	r.has(labelled(stays, on(topicType, "payments", literal, me, all))...)
 }
 
 func TestGuard_APromotionKeepsLockstepsAccess(t *testing.T) {
@@ -197,7 +218,7 @@ func TestGuard_APromotionKeepsLockstepsAccess(t *testing.T) {
 	r.pass(nil)
 	r.has()
 	r.pass(&drift.Order{Promote: true})
-	r.has(writes, on(topicType, "orders", literal, me, all))
+	r.has(labelled(writes, on(topicType, "orders", literal, me, all))...)
 }
 
 func TestGuard_KeepsTheLastAllowOfLockstep(t *testing.T) {

@@ -33,8 +33,6 @@ type record struct {
 	Promoted []entry `json:"promoted,omitempty"`
 	// Shared are the source's ACLs that the target has from another client.
 	Shared []entry `json:"shared,omitempty"`
-	// Own are the ALLOWs with which Lockstep has kept its own user's access.
-	Own []entry `json:"own,omitempty"`
 
 	// Differs are ACLs on which source and target will disagree after a promotion.
 	Differs []differing `json:"differs,omitempty"`
@@ -117,7 +115,6 @@ type findings struct {
 	differs      map[Binding]reason
 	syncedGroups map[string]bool  // by source name
 	shared       map[Binding]bool // see record.Shared
-	own          map[Binding]bool // see record.Own
 }
 
 // all returns the mark of every tracked ACL.
@@ -146,16 +143,13 @@ func (j *Journal) promoted() map[Binding]mark {
 
 // findings returns the stored findings, in maps that the caller may change.
 func (j *Journal) findings() findings {
-	f := findings{differs: make(map[Binding]reason), syncedGroups: make(map[string]bool), shared: make(map[Binding]bool), own: make(map[Binding]bool)}
+	f := findings{differs: make(map[Binding]reason), syncedGroups: make(map[string]bool), shared: make(map[Binding]bool)}
 	for r, rec := range j.records.All() {
 		for _, d := range rec.Differs {
 			f.differs[d.on(r)] = d.reason
 		}
 		for _, e := range rec.Shared {
 			f.shared[e.on(r)] = true
-		}
-		for _, e := range rec.Own {
-			f.own[e.on(r)] = true
 		}
 		if rec.Synced {
 			f.syncedGroups[r.Name] = true
@@ -215,10 +209,6 @@ func recordsOf(marks map[Binding]mark, f findings) map[resource]*record {
 	for _, b := range sortedBindings(f.shared) {
 		r := of(b.resource())
 		r.Shared = append(r.Shared, b.entry())
-	}
-	for _, b := range sortedBindings(f.own) {
-		r := of(b.resource())
-		r.Own = append(r.Own, b.entry())
 	}
 	for group := range f.syncedGroups {
 		of(resource{kmsg.ACLResourceTypeGroup, group, kmsg.ACLResourcePatternTypeLiteral}).Synced = true

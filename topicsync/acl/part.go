@@ -146,7 +146,7 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 			found.shared[b] = true
 		}
 	}
-	found.own = p.dropOwnAccess(ctx, pl, done)
+	p.dropOwnAccess(ctx, pl, done)
 	storeErr := p.o.Journal.store(ctx, done, found)
 	return outcome(s, pl, cmp.Or(errors.Join(err, storeErr), groupsErr))
 }

@@ -181,7 +181,8 @@ func (f *finding) permissions(user string, r grants.Report, admin func() (grants
 	for _, b := range r.Barred {
 		f.Result = resultFailed
 		parts = append(parts, fmt.Sprintf("%s is granted, but a deny ACL overrides it on %s", b.Grant, phrase.List(b.Topics)))
-		f.Remedy = "kafka-acls.sh --list --topic NAME shows the ACLs of a topic, and --remove --deny-principal removes one"
+		f.Remedy = "kafka-acls.sh --list --topic NAME shows the ACLs of a topic, and --remove --deny-principal removes one. If the topic has no deny ACL, " +
+			"its first ACL has ended allow.everyone.if.no.acl.found: grant the operation on that topic"
 	}
 	if len(parts) == 0 {
 		parts = append(parts, "everything that the "+user+"'s configuration needs")
