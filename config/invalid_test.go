@@ -44,6 +44,12 @@ func TestIsolate_KeepsWhatAnErrorDoesNotConcern(t *testing.T) {
 		"keys that begin a new link":   {"  - {name: dr", "  - {rules: [{topics: [users]}]}\n  - {name: dr", "dr back vault"},
 		"a key that begins an archive": {"[orders]}}\n", "[orders]}}\n  - {key: env:KEY}\n", "staging dr back"},
 
+		"rules in an archive":             {"url: vault", "url: vault, rules: [{topics: [users]}]", "dr back"},
+		"rules in a standby":              {"name: back,", "name: back, rules: [{topics: [users], keep: 'true'}],", "dr vault"},
+		"a mask in a cluster":             {"links:", "  spare: {brokers: [d:1], mask: [{field: value.email}]}\nlinks:", "dr back vault"},
+		"a purpose in an archive":         {"archives:\n  - {", "  - {name: new, source: primary, target: test, topics: {include: [logs]}}\narchives:\n  - {purpose: staging, ", "dr back"},
+		"an error in other staging rules": {"archives:", "  - {name: qa, purpose: staging, source: primary, target: test, topics: {include: [logs]}, rules: [{maks: []}]}\narchives:", "staging dr back vault"},
+
 		"a section indented like a cluster": {"links:", "  tls: {insecure_skip_verify: true}\nlinks:", ""},
 		"keys of a link at the top":         {"archives:", "rules: []\narchives:", ""},
 		"a key of the node":                 {"links:", "log: {level: loud}\nlinks:", ""},
