@@ -24,6 +24,8 @@ type ConfigStatus struct {
 	File     string    `json:"file"` // "" when configured by environment variables only
 	Hash     string    `json:"hash"` // SHA-256 of the file's content
 	LoadedAt time.Time `json:"loaded_at"`
+	// Links has a hash of the active settings of each link, by its name.
+	Links map[string]string `json:"links,omitempty"`
 	// Pending are changes in the file that need a restart.
 	Pending []ConfigChange `json:"pending,omitempty"`
 	// Failed is why the file's current content was not applied.

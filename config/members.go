@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // Members is the cluster section: the Lockstep nodes that share the links. Without peers, the process is a single node.
@@ -237,6 +238,22 @@ func (c *Config) Digest() map[string]string {
 		if shared(change.Key) && change.New != strconv.Quote(Redacted) {
 			out[change.Key] = digest(change.New)
 		}
+	}
+	return out
+}
+
+// LinkFingerprints returns one hash of each link's part of the digest, by its name.
+func (c *Config) LinkFingerprints() map[string]string {
+	byLink := make(map[string]map[string]string)
+	for key, value := range c.Digest() {
+		if rest, ok := strings.CutPrefix(key, "links["); ok {
+			name, _, _ := strings.Cut(rest, "]")
+			xslices.PutIn(byLink, name, key, value)
+		}
+	}
+	out := make(map[string]string, len(c.Links))
+	for _, l := range c.Links {
+		out[l.Name] = Fingerprint(byLink[l.Name])
 	}
 	return out
 }

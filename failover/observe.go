@@ -211,8 +211,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions, scop
 	p.markOpenTransactions(open)
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
-	p.offsets = s.observeOffsets(&p)
-	p.markerless = s.markerless(p.Lanes)
+	p.offsets, p.markerless = s.observeOffsets(&p), s.markerless(p.Lanes)
 	p.Groups, p.Unread, err = s.planGroups(ctx, o, scope, p.Lanes, nil, p.cut.offsets(), p.Source == nil)
 	if err != nil {
 		return p, err

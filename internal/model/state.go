@@ -2,8 +2,12 @@ package model
 
 import (
 	"cmp"
+	"errors"
 	"time"
 )
+
+// ErrInvalidConfig is the error that status shows for an invalid link or archive. It quotes nothing, since support bundles have it too.
+var ErrInvalidConfig = errors.New("its configuration has errors, which lockstep validate lists")
 
 // State says what a lane does now.
 type State string
@@ -57,6 +61,7 @@ const (
 	ReasonHangingTxn        Reason = "hanging_transaction" // an open transaction holds back the source's last stable offset
 	ReasonUnreadable        Reason = "unreadable"          // the topic's rule cannot read a record, and says on_error: stop
 	ReasonRules             Reason = "rules"               // the link's rules do not allow copying the topic
+	ReasonInvalidConfig     Reason = "invalid_config"      // the link's configuration has errors
 	ReasonRegistry          Reason = "schema_registry"     // a schema that a record needs cannot be fetched
 	ReasonPadding           Reason = "padding"             // no fault: the mirror is being padded up to the source's start
 	ReasonInternal          Reason = "internal"            // a broken invariant of lockstep's own; please report it

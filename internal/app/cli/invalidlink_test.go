@@ -48,7 +48,7 @@ func TestInvalidLink_StopsNoOther(t *testing.T) {
 				p.Await("dr:orders/0 copying")
 				r := lockstep(t).For(p)
 				r.Line(ui.ExitOK, "status", "staging", "stopped", c.says)
-				if l := clitest.JSON[api.Status](r, "status", "staging").Links[0]; l.State != api.LinkStateStopped || len(l.Causes) == 0 {
+				if l := clitest.JSON[api.Status](r, "status", "staging").Links[0]; l.State != api.LinkStateStopped || l.Reason != "invalid_config" || len(l.Causes) == 0 {
 					t.Errorf("link staging: %+v", l)
 				}
 				r.Line(ui.ExitUsage, "validate", c.says)
@@ -105,6 +105,24 @@ func TestInvalidLink_AReverseLinkStopsOnlyTheWayBack(t *testing.T) {
 		if out := r.Line(ui.ExitUsage, "failback run dr --yes", "links[1].on_gap").Text(); strings.Contains(out, "reverse_of") {
 			t.Error(out)
 		}
+	})
+}
+
+// The service keeps its configuration while the file has an error, so its reverse link would copy what the plan leaves out.
+func TestInvalidLink_AFailbackNeedsTheServiceToHaveItsLinks(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := withOrders(t, ordersLinks)
+		p.Run(ordersLinks)
+		p.Await("dr:orders/0 copying")
+		r := lockstep(t).For(p)
+		edited := strings.Replace(ordersLinks, "target: a, topics: {", "target: a, topics: {exclude: [tests], ", 1)
+		p.Reload(edited + stagingLink(misspeltRule))
+		r.Line(ui.ExitRefused, "switchover --to b --quiet 1s --yes", "the service has not applied the changes of link dr-back")
+		r.Line(ui.ExitOK, "failover run dr --yes")
+		r.Line(ui.ExitRefused, "failback run dr --quiet 1s --yes", "the service has not applied the changes of link dr-back")
+		p.Reload(ordersLinks + stagingLink(misspeltRule))
+		r.Line(ui.ExitOK, "failback run dr --quiet 1s --yes")
 	})
 }
 

@@ -37,7 +37,8 @@ func newOffsetsWorld(t *testing.T, src, dst kafkatest.Target) *offsetsWorld {
 	t.Helper()
 	w := &offsetsWorld{t: t, src: src, dst: dst, dir: t.TempDir()}
 	w.file = filepath.Join(w.dir, "lockstep.yaml")
-	w.write("lockstep.yaml", fmt.Sprintf("clusters:\n  primary: {brokers: [%q]}\n  backup: {brokers: [%q]}\nlinks:\n  - {name: dr, source: primary, target: backup, topics: {include: [\"orders\"]}}\n",
+	w.write("lockstep.yaml", fmt.Sprintf("api: {listen: '127.0.0.1:0'}\n"+ // no service of this machine must respond
+		"clusters:\n  primary: {brokers: [%q]}\n  backup: {brokers: [%q]}\nlinks:\n  - {name: dr, source: primary, target: backup, topics: {include: [\"orders\"]}}\n",
 		src.Brokers()[0], dst.Brokers()[0]))
 	return w
 }

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -11,9 +10,6 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/schemas"
 )
-
-// errInvalid is the error that status shows for an invalid link or archive. It quotes nothing, since support bundles have it too.
-var errInvalid = errors.New("its configuration has errors, which lockstep validate lists")
 
 // openUsable returns a configuration without the parts that cannot be constructed, and the rules of its links. It sends no request.
 func openUsable(loaded *config.Config, log *slog.Logger) (cfg *config.Config, sets ruleSets, err error) {
@@ -52,12 +48,12 @@ func checkCluster(c config.Cluster) error {
 // invalid returns a stopped link in place of one that the configuration's errors concern.
 func (s *links) invalid(cfg config.Link) *running {
 	r := &running{cfg: cfg, all: s, noted: true, done: make(chan struct{})}
-	r.close(errInvalid)
+	r.close(model.ErrInvalidConfig)
 	return r
 }
 
 func invalidArchive(a config.Archive) model.ArchiveStatus {
 	status := startingArchive(a)
-	status.State, status.Error = model.ArchiveFailing, errInvalid.Error()
+	status.State, status.Error = model.ArchiveFailing, model.ErrInvalidConfig.Error()
 	return status
 }

@@ -183,7 +183,7 @@ func (r *reloader) wait(seen fileContent) {
 // loaded records a successful load in the status and metrics. waits are the changes that need a restart.
 func (r *reloader) loaded(seen fileContent, waits []config.Change) {
 	r.success.Set(float64(r.now().Unix()))
-	s := api.ConfigStatus{File: r.set.source.File, Hash: seen.hash, LoadedAt: r.now().UTC()}
+	s := api.ConfigStatus{File: r.set.source.File, Hash: seen.hash, LoadedAt: r.now().UTC(), Links: r.inForce.LinkFingerprints()}
 	for _, c := range waits {
 		s.Pending = append(s.Pending, api.ConfigChange{Key: c.Key, Old: c.Old, New: c.New})
 	}

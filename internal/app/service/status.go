@@ -217,6 +217,8 @@ func stopReason(err error) model.Reason {
 	var newer *offsetsync.NewerFormatError
 	var configs *statelog.SettingsError
 	switch {
+	case errors.Is(err, model.ErrInvalidConfig):
+		return model.ReasonInvalidConfig
 	case errors.As(err, &owned):
 		return model.ReasonSuperseded
 	case errors.As(err, &newer), errors.As(err, &configs), errors.Is(err, offsetsync.ErrMalformed):

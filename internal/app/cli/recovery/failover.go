@@ -54,6 +54,11 @@ func (a *app) withRunner(cmd *cobra.Command, of standby.RunOptions, do func(api.
 	if err != nil {
 		return err
 	}
+	if of.Kind == model.KindFailback && cmd.Name() != "abort" {
+		if err := a.checkApplied(cmd, command.Link(cmd)); err != nil {
+			return err
+		}
+	}
 	o := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
 	defer o.Close()
 	err = do(&standby.Runner{RunOptions: placeExport(cmd, of, cfg), Offline: o})

@@ -70,6 +70,9 @@ func (s *switchover) run(cmd *cobra.Command) (err error) {
 	if err := s.choosePair(); err != nil {
 		return err
 	}
+	if err := s.checkApplied(cmd, s.forward.Name); err != nil {
+		return err
+	}
 	for {
 		m, err := s.nextMove()
 		if err == nil && m.kind != "" {

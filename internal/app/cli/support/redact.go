@@ -116,7 +116,7 @@ func redactStatus(s api.Status) api.Status {
 	if c == nil {
 		return s
 	}
-	c.Hash = config.Redacted
+	c.Hash, c.Links = config.Redacted, nil
 	for i := range c.Pending {
 		c.Pending[i].Old, c.Pending[i].New = config.Redacted, config.Redacted
 	}

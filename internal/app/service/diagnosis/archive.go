@@ -55,6 +55,9 @@ func ArchiveSelection(a model.ArchiveStatus) (causes []model.Cause) {
 func archiveCommits(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 	c := model.Cause{Since: a.CompleteAt, Cost: "a restore may lack what was written since then",
 		Next: model.CmdValidate.With().In("Lockstep keeps trying; check the store, the key and the source", "").Steps()}
+	if a.Error == model.ErrInvalidConfig.Error() {
+		c.Next = model.CmdValidate.With().In("fix the errors that ", " lists").Steps()
+	}
 	stale := !a.CompleteAt.IsZero() && now.Sub(a.CompleteAt).Abs().Seconds() > 2*a.EverySeconds+60
 	if a.CompleteAt.IsZero() {
 		c.Cost = "no complete commit is known"
