@@ -164,7 +164,12 @@ func (j *job) unsettled() (out []replicator.Shutting) {
 // TakeTerm starts and stores a new term of a link whose state topic is on cluster c. No records are copied in that term. If a
 // node takes a term at the same time, TakeTerm tries again: that node had not read the stop yet, and reads it now.
 func TakeTerm(ctx context.Context, c *kafka.Cluster, link string, view *offsetsync.View, store *offsetsync.Store, owner string) (model.Term, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, termTimeout, errors.New("the cluster returns no producer epoch; check that its transaction coordinators are available"))
+	return TakeTermWithin(ctx, termTimeout, c, link, view, store, owner)
+}
+
+// TakeTermWithin is TakeTerm with another time limit. It takes some twenty round trips.
+func TakeTermWithin(ctx context.Context, limit time.Duration, c *kafka.Cluster, link string, view *offsetsync.View, store *offsetsync.Store, owner string) (model.Term, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("the cluster returns no producer epoch; check that its transaction coordinators are available"))
 	defer cancel()
 	for backoff := (pause.Backoff{First: 10 * time.Millisecond, Max: time.Second, Jitter: 0.5}); ; backoff.Wait(ctx) {
 		var last model.Term

@@ -18,6 +18,9 @@ import (
 	"lockstep/topicsync"
 )
 
+// termTimeout bounds taking the reverse link's term. A failback is no emergency, so it waits for a slow old source.
+const termTimeout = 3 * time.Minute
+
 // turn reverses the lanes: it stores each one's offset map and cursor in the reverse link's state topic, under a new term. It
 // first creates the topics that the old source lacks.
 func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
@@ -44,7 +47,7 @@ func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result
 	if err != nil {
 		return failover.Result{}, err
 	}
-	t, err := failover.TakeTerm(ctx, j.Forth.Src, j.Back.Name, j.reverseState.View, j.reverseState.Store, replicator.FailbackOwner+run.ID)
+	t, err := failover.TakeTermWithin(ctx, termTimeout, j.Forth.Src, j.Back.Name, j.reverseState.View, j.reverseState.Store, replicator.FailbackOwner+run.ID)
 	if err != nil {
 		return failover.Result{}, err
 	}
