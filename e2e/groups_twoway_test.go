@@ -36,7 +36,8 @@ func prepareTwoWay(t *testing.T, a, b *kafkatest.Cluster, change func(aToB, bToA
 		kafkatest.Produce(t, b, w.foo, 0, kafkatest.Records(1, uint64(i)), kafkatest.ProduceOptions{Txn: kafkatest.Commit})
 	}
 	kafkatest.Produce(t, a, w.bar, 0, kafkatest.Records(5, 1))
-	back, forth := groupsBetween(b, a, w.prefix, []string{w.foo}), groupsBetween(a, b, w.prefix, []string{w.bar + "|" + w.foo})
+	back, forth := groupsBetween(b, a, w.prefix, []string{w.foo}), groupsBetween(a, b, w.prefix, []string{w.bar})
+	forth.links[0].include[0] += "|" + w.foo // so that it may commit there
 	back.links[0].rename, forth.links[0].rename = "backup.{topic}", "primary.{topic}"
 	change(&forth, &back)
 	w.bToA = newService(t, back).start()
