@@ -294,7 +294,7 @@ func (r reason) item(link string, b Binding) drift.Item {
 		i.Why = "cluster ACLs are never synced"
 	case likeFence:
 		i.Why = "a denial of WRITE to all users, which a planned failover also sets, would stop the copy"
-		i.Remedy = "create it on the target after the failover if the topic is to be read-only"
+		i.Remedy = "none if it is a fence; if the topic is to be read-only, create it on the target after the failover"
 	case noAuthorizer:
 		i.Why, i.Remedy = "the target has no authorizer", "set authorizer.class.name on the target's brokers"
 		i.Effect = "every client has full access to " + b.resource().subject()
