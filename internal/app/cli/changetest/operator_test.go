@@ -81,8 +81,8 @@ func (s *simulation) readExports() {
 	files, err := filepath.Glob(filepath.Join(s.exports, "*"))
 	ofNode, _ := filepath.Glob(filepath.Join(filepath.Dir(s.node.File), "lockstep-rebuild-*"))
 	files = append(files, ofNode...)
-	for id := range s.runs { // a resumed discard exports to the working directory
-		resumed, _ := filepath.Glob("lockstep-discard-" + id + "*")
+	for id := range s.runs { // a switchover and a resumed discard export to the working directory
+		resumed, _ := filepath.Glob("lockstep-*" + id + "*")
 		files = append(files, resumed...)
 	}
 	s.sites[oracle.A].check(err)
