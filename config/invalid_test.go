@@ -97,3 +97,25 @@ func TestIsolate_DigestHasThePartAsWritten(t *testing.T) {
 		t.Error("a node without the password agrees with one that runs the link")
 	}
 }
+
+// Either link may have the typo, and the wrong one could copy production to the test cluster in clear.
+func TestIsolate_AStartRunsNeitherOfTwoLinksThatDisagree(t *testing.T) {
+	t.Parallel()
+	const unpaired = "  - {name: more, source: primary, target: test, topics: {include: [users]}}\narchives:"
+	for name, c := range map[string]struct{ old, with, atStart, inCommands string }{
+		"a standby that collides with a staging link": {"archives:", unpaired, "dr back", "dr back more"},
+		"a link that its reverse link contradicts":    {"target: backup, topics: {include: [users, ", "target: test, topics: {include: [", "staging", "staging dr"},
+		"a link that its reverse link confirms":       {"target: test", "target: backup", "dr back", "dr back"},
+		"a reverse link with an unknown cluster":      {"source: backup", "source: bakup", "staging dr", "staging dr"},
+	} {
+		for client, want := range map[bool]string{false: c.atStart, true: c.inCommands} {
+			cfg, err := loadEdited(c.old, c.with, Source{Isolate: true, Client: client})
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			if left := strings.Join(xslices.Map(cfg.Links, func(l Link) string { return l.Name }), " "); left != want {
+				t.Errorf("%s, in a command %t: %q are left, want %q", name, client, left, want)
+			}
+		}
+	}
+}

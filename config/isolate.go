@@ -25,7 +25,7 @@ func (l *loader) isolate(unread []Fault) *Config {
 		if len(parts) == 0 {
 			return nil
 		}
-		for _, p := range slices.Concat(parts, l.mayLackMasks(at[:2], &rest)) {
+		for _, p := range slices.Concat(parts, l.mayLackMasks(at[:2], &rest), l.unconfirmed(at)) {
 			v.add(p, f)
 		}
 		key := fmt.Sprintf("%s.%s", parts[0], at[2:])
@@ -94,6 +94,25 @@ func (l *loader) entryParts(list string, i int, nameOf func(int) string) []Part 
 		return parts
 	}
 	return append(parts, l.entryParts(list, i-1, nameOf)...)
+}
+
+// unconfirmed returns the links of an error between links that must not start, since they may lead to the wrong cluster. A pair whose
+// links agree confirms its clusters. A command copies nothing, so it can use any of them.
+func (l *loader) unconfirmed(at path) (parts []Part) {
+	if l.source.Client {
+		return nil
+	}
+	for _, name := range l.disagreeing[at.key()] {
+		link, _ := l.config.Link(name)
+		confirms := func(o Link) bool {
+			paired := o.ReverseOf == link.Name || link.ReverseOf == o.Name
+			return paired && o.Source == link.Target && o.Target == link.Source
+		}
+		if !slices.ContainsFunc(l.config.Links, confirms) {
+			parts = append(parts, LinkPart(name))
+		}
+	}
+	return parts
 }
 
 // maskingKeys are the keys without which a staging link would copy more in clear.

@@ -60,6 +60,9 @@ func (l *loader) checkReverse(i int) {
 		wrong = fmt.Sprintf("link %s is itself a reverse link", back.ReverseOf)
 	case l.config.Links[j].Source != back.Target || l.config.Links[j].Target != back.Source:
 		wrong = fmt.Sprintf("link %s leads from %s to %s", back.ReverseOf, l.config.Links[j].Source, l.config.Links[j].Target)
+		if slices.Contains(l.clusters, back.Source) && slices.Contains(l.clusters, back.Target) {
+			l.disagreeing[at.key()] = []string{back.ReverseOf}
+		}
 	case !l.config.Links[j].Allows().Failover:
 		wrong = fmt.Sprintf("link %s is a staging link, and nothing is copied back from staging", back.ReverseOf)
 	case !back.Allows().Failover:
@@ -120,5 +123,6 @@ func (l *loader) collision(c Collision, reported map[string]bool) {
 		}
 	}
 	at := path{"links", index(last), "topics", "include"}
+	l.disagreeing[at.key()] = append(l.disagreeing[at.key()], names...)
 	l.fault(Fault{Place: l.place(at, l.whole()), What: "for example, " + c.String()}, at)
 }

@@ -24,10 +24,12 @@ type reader struct {
 
 	// paths has the path of each fault that has one.
 	paths map[Fault]path
+	// disagreeing has, by the key of a fault between links, the names of all of them. The mistake may be in any.
+	disagreeing map[string][]string
 }
 
 func newReader() *reader {
-	return &reader{schema: keyTree(), places: map[string]Place{}, bad: map[string]bool{}, paths: map[Fault]path{}}
+	return &reader{schema: keyTree(), places: map[string]Place{}, bad: map[string]bool{}, paths: map[Fault]path{}, disagreeing: map[string][]string{}}
 }
 
 // fault reports what is wrong at a path and marks the path as not usable. The empty path is the whole configuration.
