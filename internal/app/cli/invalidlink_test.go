@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -124,6 +126,52 @@ func TestInvalidLink_AFailbackNeedsTheServiceToHaveItsLinks(t *testing.T) {
 		p.Reload(ordersLinks + stagingLink(misspeltRule))
 		r.Line(ui.ExitOK, "failback run dr --quiet 1s --yes")
 	})
+}
+
+// Only a service that is not there cannot be running with other settings than the file's.
+func TestInvalidLink_FailbackNeedsTheServicesResponse(t *testing.T) {
+	t.Parallel()
+	const unknown, unapplied = "it cannot be queried", "the service has not applied the changes of link dr-back"
+	responds := func(status int, body string) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(status)
+			fmt.Fprint(w, body)
+		}
+	}
+	const older = `{"schema":1,"links":[{"name":"dr"},{"name":"dr-back"}],"config":{%s}}`
+	for name, c := range map[string]struct {
+		service     http.HandlerFunc
+		flags, want string
+	}{
+		"not running":                 {},
+		"rejects the token":           {service: responds(401, `{"schema":1,"error":{"code":"unauthorized"}}`), want: unknown},
+		"silent":                      {service: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, want: unknown},
+		"no token file":               {service: responds(500, ""), flags: " --token-file none", want: unknown},
+		"older, and has the file":     {service: responds(200, fmt.Sprintf(older, ""))},
+		"older, and rejects the file": {service: responds(200, fmt.Sprintf(older, `"failed":{}`)), want: unapplied},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				links := ordersLinks + stagingLink(misspeltRule)
+				p := withOrders(t, links)
+				p.Run(links)
+				p.Await("dr:orders/0 copying")
+				r := lockstep(t).For(p)
+				r.Line(ui.ExitOK, "failover run dr --yes")
+				p.Stop()
+				if c.service != nil {
+					p.Listen = strings.TrimPrefix(kafkatest.ServeHTTP(t, c.service).URL, "http://")
+					p.WriteConfig(links)
+				}
+				if c.want != "" {
+					r.Line(ui.ExitRefused, "failback run dr --quiet 1s --yes"+c.flags, c.want)
+					p.WriteConfig(ordersLinks) // as the refusal advises
+				}
+				r.Line(ui.ExitOK, "failback plan dr")
+			})
+		})
+	}
 }
 
 func TestInvalidArchive_StopsNoLink(t *testing.T) {

@@ -2,8 +2,10 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +19,7 @@ import (
 const appliedWithin = 5 * time.Second
 
 // checkApplied rejects a failback of a link with a file that has errors, if the service would copy back with other settings than the
-// plan assumes. It does not reload such a file. A service that does not respond will start with it.
+// plan assumes. It does not reload such a file. A service that is not running will start with it.
 func (a *app) checkApplied(cmd *cobra.Command, link string) error {
 	if a.Invalid().Err() == nil {
 		return nil
@@ -28,14 +30,17 @@ func (a *app) checkApplied(cmd *cobra.Command, link string) error {
 	}
 	forward, known := cfg.Link(link)
 	reverse, missing := failback.Reverse(cfg.Links, forward)
-	svc, unusable := a.Service(cmd)
-	if !known || missing != nil || unusable != nil {
-		return nil //nolint:nilerr // the run reports the first two, and needs no service
+	if !known || missing != nil {
+		return nil //nolint:nilerr // the run reports both
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), appliedWithin)
-	defer cancel()
-	status, _ := svc.Status(ctx) // without a response it has no Config
-	if status.Config == nil || status.Config.Links == nil {
+	status, err := a.serviceStatus(cmd)
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return nil
+	case err != nil:
+		return ui.Refused(fmt.Errorf("the file has errors, so the service may not have applied its changes, and it cannot be queried: %w\n"+
+			"To continue, fix the errors that lockstep validate lists, or stop the service", err))
+	case status.Config == nil || status.Config.Links == nil && status.Config.Failed == nil: // an older release accepts the file
 		return nil
 	}
 	written := cfg.LinkFingerprints()
@@ -46,4 +51,14 @@ func (a *app) checkApplied(cmd *cobra.Command, link string) error {
 		}
 	}
 	return nil
+}
+
+func (a *app) serviceStatus(cmd *cobra.Command) (api.Status, error) {
+	svc, err := a.Service(cmd)
+	if err != nil {
+		return api.Status{}, err
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), appliedWithin)
+	defer cancel()
+	return svc.Status(ctx)
 }
