@@ -24,7 +24,7 @@ func (r Role) includes(least Role) bool {
 	return needed >= 0 && slices.Index(order, r) >= needed
 }
 
-// Caller is who sent a request. Without tokens, every caller is an admin without a name.
+// Caller is who sent a request. Unless tokens are required, no caller has a name.
 type Caller struct {
 	Name string `json:"name"` // of the token
 	Role Role   `json:"role"`
@@ -44,9 +44,21 @@ type WhoAmI struct {
 	Name   string `json:"name"`
 	Role   Role   `json:"role"`
 	Tokens bool   `json:"tokens"` // whether this node asks for tokens
+	// Without api.tokens: the file with the token for changes, and the user who can read it.
+	TokenFile  string `json:"token_file,omitempty"`
+	TokenOwner string `json:"token_owner,omitempty"`
 }
 
 func (h *handler) whoami(w http.ResponseWriter, r *http.Request) {
-	c := CallerFrom(r.Context())
-	h.answer(w, r, WhoAmI{Schema: Schema, Name: c.Name, Role: c.Role, Tokens: c.Name != ""}, nil)
+	c, t := CallerFrom(r.Context()), Tokens{}
+	if h.tokens != nil {
+		t = h.tokens()
+	}
+	h.answer(w, r, WhoAmI{Schema: Schema, Name: c.Name, Role: c.Role, Tokens: c.Name != "", TokenFile: t.File, TokenOwner: t.Owner}, nil)
+}
+
+// WhoAmI returns what the service lets this client do.
+func (c *Client) WhoAmI(ctx context.Context) (out WhoAmI, _ error) {
+	err := c.get(ctx, &out, nil, "api", "v1", "whoami")
+	return out, err
 }

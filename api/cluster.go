@@ -19,7 +19,7 @@ type Cluster struct {
 	// Unassigned counts the lanes that are assigned to no live node.
 	Unassigned int             `json:"lanes_unassigned"`
 	Members    []ClusterMember `json:"members"`
-	Warnings   []string        `json:"warnings,omitempty"` // about the cluster's configuration
+	Warnings   []string        `json:"warnings,omitempty"` // only a leader of an older release sends them
 }
 
 // The states of a member, the worst first.

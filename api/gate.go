@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,6 @@ const readDeadline = writeTimeout - answerGrace
 // accepts a request does all of that before forwarding it, since the leader may be an older version that knows no roles.
 type gate struct {
 	*handler
-	tokens       func() Tokens
 	peer         bool
 	mux          *http.ServeMux
 	table        map[string]route // by key
@@ -29,7 +29,7 @@ type gate struct {
 
 func newGate(h *handler, o Options) http.Handler {
 	routes := h.routes()
-	g := &gate{handler: h, tokens: o.Tokens, peer: o.Peer, mux: newMux(routes), table: make(map[string]route, len(routes)),
+	g := &gate{handler: h, peer: o.Peer, mux: newMux(routes), table: make(map[string]route, len(routes)),
 		limits: newLimits(), audit: newAudit(h.log)}
 	for _, r := range routes {
 		g.table[r.key()] = r
@@ -95,7 +95,7 @@ func (g *gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w = seen
 	}
 	// A newer leader may know a path that this node does not, and then its role is not known here.
-	if c.route.local || !c.known && c.caller.Name != "" {
+	if c.route.local || !c.known && c.caller != (Caller{Role: RoleAdmin}) {
 		g.own.ServeHTTP(w, r)
 		return
 	}
@@ -120,22 +120,23 @@ func (g *gate) identify(w http.ResponseWriter, r *http.Request, c *call) *Error 
 		c.caller, c.forwarded = forwardedCaller(r)
 		return nil
 	}
-	var tokens Tokens
-	if g.tokens != nil {
-		tokens = g.tokens()
+	if g.tokens == nil {
+		c.caller = Caller{Role: RoleAdmin}
+		return foreignHost(r)
 	}
+	tokens, token := g.tokens(), bearerToken(r)
 	switch {
 	case !tokens.Required:
 		if bad := foreignHost(r); bad != nil {
 			return bad
 		}
-		c.caller = Caller{Role: RoleAdmin}
+		caller, _ := tokens.find(token) // a stale token still reads
+		c.caller = cmp.Or(caller, Caller{Role: RoleViewer})
 		return nil
 	case c.route.role == rolePublic:
 		c.caller = Caller{Role: rolePublic}
 		return nil
 	}
-	token := bearerToken(r)
 	if token != "" {
 		g.limits.delayGuess(hostOnly(r.RemoteAddr))
 	}
@@ -178,6 +179,10 @@ func authorize(r *http.Request, c *call) *Error {
 }
 
 func forbidden(c Caller, least Role) *Error {
+	if c.Name == "" {
+		return &Error{Status: http.StatusForbidden, Code: CodeForbidden, Message: "this request needs the service's token",
+			Hint: "it is the file api.token in node.data_dir; lockstep console prints a link that signs in"}
+	}
 	return &Error{Status: http.StatusForbidden, Code: CodeForbidden,
 		Message: fmt.Sprintf("token %s has the role %s, and this request needs %s", c.Name, c.Role, least),
 		Hint:    "use another token; commands take --token-file"}

@@ -298,3 +298,36 @@ func TestClient_TokenIsNotSentUnencryptedOrRedirected(t *testing.T) {
 		}
 	}
 }
+
+// Without api.tokens, whatever needs more than a viewer needs the service's own token, at the node that accepts the request.
+func TestGate_LoopbackIsAViewerWithoutTheServicesToken(t *testing.T) {
+	t.Parallel()
+	const own = "the-token-of-the-service"
+	tokens := Tokens{Valid: []Token{NewToken(Caller{Role: RoleAdmin}, own)}}
+	for _, c := range []struct {
+		method, path, body string
+		open               bool
+	}{
+		{"GET", "/api/v1/status", "", true},
+		{"POST", ordersPath, `{"kind":"pause","dry_run":true}`, true},
+		{"POST", failoverPath, `{"dry_run":true}`, true},
+		{"POST", ordersPath, `{"kind":"pause"}`, false},
+		{"POST", failoverPath, `{"force":true}`, false},
+		{"GET", "/api/v1/audit", "", false},
+		{"POST", "/api/v1/newer", "{}", false},
+	} {
+		for _, token := range []string{"", "a-token-of-an-earlier-start", own} {
+			forwarded := false
+			leader := forwardTo(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { forwarded = true }))
+			h := NewHandler(newFake(), Options{Tokens: func() Tokens { return tokens }, Forward: leader})
+			w := ask(t, h, c.method, c.path, c.body, bearing(token), func(r *http.Request) { r.Host = "127.0.0.1" })
+			if want := c.open || token == own; forwarded != want || (w.Code == http.StatusOK) != want {
+				t.Errorf("%+v with %q: forwarded %v, status %d: %s", c, token, forwarded, w.Code, w.Body)
+			}
+		}
+	}
+	h := NewHandler(newFake(), Options{Tokens: func() Tokens { return tokens }})
+	if w := ask(t, h, "GET", "/api/v1/status", "", func(r *http.Request) { r.Host = "other.example" }); w.Code != http.StatusForbidden {
+		t.Errorf("another host: status %d", w.Code)
+	}
+}

@@ -21,7 +21,7 @@ type Options struct {
 	Metrics prometheus.Gatherer // nil leaves /metrics out
 	Log     *slog.Logger
 	Console http.Handler // serves GET /, /assets/… and /docs/…, without a token
-	// Tokens is called for each request. While it is nil or requires none, only requests whose Host is this machine are served.
+	// Tokens is called for each request. If it is nil, every request whose Host is this machine is an admin's, which suits only tests.
 	Tokens func() Tokens
 	// Peer makes a handler for requests that other nodes forward. It trusts the caller that they name with ForwardCaller,
 	// so only those nodes may be able to reach it.
@@ -46,7 +46,7 @@ func Handler(b Backend, metrics prometheus.Gatherer, log *slog.Logger, wrap ...f
 
 // NewHandler is Handler with all options.
 func NewHandler(b Backend, o Options) http.Handler {
-	h := &handler{backend: b, ready: b, metrics: o.Metrics, console: o.Console, log: orDiscard(o.Log)}
+	h := &handler{backend: b, ready: b, metrics: o.Metrics, console: o.Console, tokens: o.Tokens, log: orDiscard(o.Log)}
 	h.changes = cmp.Or(o.Changes, new(RecentChanges))
 	return newGate(h, o)
 }
@@ -67,6 +67,7 @@ func newMux(routes []route) *http.ServeMux {
 }
 
 type handler struct {
+	tokens  func() Tokens
 	backend Backend
 	ready   Readiness
 	metrics prometheus.Gatherer

@@ -15,7 +15,8 @@ const (
 		"A link copies a source cluster to a target, and a lane is the replication of one partition."
 	tokenDescription = "A token of `api.tokens`. Each operation names the least role, also as `x-role`: `viewer`, `operator` or `admin`, each " +
 		"including those before it. Some bodies need a higher role, as their operation says. A change is stored and logged with the " +
-		"token's name in place of `by`. Without `api.tokens`, only loopback is served and no token is needed."
+		"token's name in place of `by`. Without `api.tokens`, only loopback is served: as `viewer`, or as `admin` with the token in " +
+		"the file `api.token` of `node.data_dir`."
 )
 
 // routeText is what the table of routes does not know about a route.
@@ -79,7 +80,7 @@ func routeTexts() map[string]routeText {
 
 		"GET" + v1 + "/openapi.json": {id: "getOpenAPI", summary: "Get this document", media: "application/json", description: "It describes the node that is asked."},
 		"GET" + v1 + "/whoami": {id: "whoAmI", summary: "Show the caller's name and role", responses: returns[WhoAmI](),
-			description: "Without `api.tokens`, every caller is an admin without a name."},
+			description: "Without `api.tokens`, no caller has a name."},
 		"GET" + v1 + "/profiles/{name}": {id: "getProfile", summary: "Take a pprof profile", media: "application/octet-stream",
 			description: "Of the node that is asked; it is never forwarded. A second CPU profile at the same time gets 409.",
 			query:       []parameter{query("seconds", &schema{Type: typeList{"integer"}, Minimum: new(1), Maximum: new(30)}, "The length of a CPU profile; 5 by default.")}},

@@ -9,9 +9,12 @@ import (
 
 // Tokens are the bearer tokens that a handler accepts.
 type Tokens struct {
-	// Required makes every route but the public ones need a token, even if Valid is empty.
+	// Required makes every route but the public ones need a token, even if Valid is empty. Without it, only loopback is served,
+	// and a caller without a valid token is a viewer.
 	Required bool
 	Valid    []Token
+	// File has the valid token unless Required is set. Owner is the user who can read it.
+	File, Owner string
 }
 
 // Token is the hash of a bearer token, and the caller that it identifies.
@@ -20,7 +23,7 @@ type Token struct {
 	hash   [sha256.Size]byte
 }
 
-// NewToken returns the token of a caller, which must have a name. It does not keep secret.
+// NewToken returns the token of a caller, which must have a name if tokens are required. It does not keep secret.
 func NewToken(c Caller, secret string) Token { return Token{c, sha256.Sum256([]byte(secret))} }
 
 // find compares secret with every token, in a time that does not depend on any of them.

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"reflect"
 	"strings"
@@ -32,7 +33,17 @@ type APIToken struct {
 // minToken is the least length of a token.
 const minToken = 16
 
-// TokenList returns the tokens; without any, the API asks for none.
+// Address returns the host and port at which a command on the service's machine reaches the API.
+func (a API) Address() string {
+	host, port, _ := net.SplitHostPort(a.Listen)
+	// A listener on every IPv6 address takes IPv4 too. One on localhost takes only IPv4, and another user may listen on ::1.
+	if ip, _ := netip.ParseAddr(host); host == "" || host == "localhost" || ip.IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// TokenList returns the configured tokens.
 func (a API) TokenList() []APIToken {
 	if a.Tokens == nil {
 		return nil
@@ -83,7 +94,7 @@ func apiKeys() []Key {
 			Help:   "Private key of the API's certificate.",
 			Advice: "To renew the certificate, replace both files."},
 		{Path: "api.tokens", Reload: ReloadLive, Type: TypeSeq, Allowed: "a list of name, role and token",
-			Help:   "Bearer tokens that the API accepts; without any, it accepts every request on loopback.",
+			Help:   "Bearer tokens that the API accepts; without any, loopback may read, and a change needs the token that the service creates in node.data_dir.",
 			Advice: "Add one for each person or program, so that the audit log names them."},
 		{Path: "api.tokens[]", Type: TypeSection,
 			Help: "One token, with its name and role."},

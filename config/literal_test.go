@@ -90,7 +90,7 @@ func TestDirectory_OrdinaryNames(t *testing.T) {
 func TestDirectory_MisreadNameStopsNothingThatRuns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	archive := fmt.Sprintf(directoryKeys["archives[0].url"], "env:VAULT_URL")
-	const peers = "cluster: {listen: 'a:1', peers: ['n1=a:1', 'n2=b:1', 'n3=c:1']}\n"
+	const peers = "cluster: {listen: 'localhost:1', peers: ['n1=a:1', 'n2=b:1', 'n3=c:1']}\n"
 	if _, err := Load(Source{Text: []byte(archive + peers)}); err == nil {
 		t.Error("a new node accepts it")
 	}

@@ -81,8 +81,17 @@ func Listen(s Source) (addr string, ok bool) {
 	return a.Listen, ok
 }
 
-// Endpoint is Listen with api.tls.cert_file, if there is one.
-func Endpoint(s Source) (a API, ok bool) {
+// Contact is what a command needs to call the service.
+type Contact struct {
+	API
+	DataDir string
+}
+
+// Contact returns how to call the service that runs with c.
+func (c *Config) Contact() Contact { return Contact{c.API, c.Node.DataDir} }
+
+// Endpoint is Listen with node.data_dir and with api.tls.cert_file, if there is one.
+func Endpoint(s Source) (a Contact, ok bool) {
 	l := &loader{reader: newReader(), source: s, lookup: lookupIn(s.Env)}
 	if _, ok = l.text(); !ok {
 		return a, false
@@ -95,6 +104,8 @@ func Endpoint(s Source) (a API, ok bool) {
 	if a.Listen == "" || a.TLS == nil && !isLoopback(a.Listen) {
 		a.Listen = l.schema.child("api").child("listen").Default
 	}
+	at := path{"node", "data_dir"}
+	a.DataDir = l.locateDirectory(at, cmp.Or(l.given.String(at.key()), l.schema.at(at).Default), "", identityFile)
 	return a, true
 }
 

@@ -24,9 +24,6 @@ type Members struct {
 // Unsecured reports whether there are peers, but neither cluster.secret nor cluster.tls.
 func (m Members) Unsecured() bool { return len(m.Peers) > 0 && m.TLS == nil && !m.Secret.IsSet() }
 
-// UnsecuredWarning is the warning about a cluster that is [Members.Unsecured].
-const UnsecuredWarning = "neither cluster.secret nor cluster.tls is set: any client that reaches cluster.listen controls the cluster"
-
 // minClusterSecret is the least length of a cluster.secret, in bytes.
 const minClusterSecret = 32
 
@@ -78,14 +75,14 @@ func memberKeys() []Key {
 		{Path: "cluster.listen", Type: TypeText, Default: "", check: checkListen, addresses: true,
 			Allowed: "host:port such as 10.0.0.11:7481, or empty without peers",
 			Help:    "Address on which this node listens for the other nodes.",
-			Advice:  "Set it on each node, together with cluster.peers."},
+			Advice:  "Set it on each node, together with cluster.peers; any address but loopback needs cluster.secret or cluster.tls."},
 		{Path: "cluster.peers", Type: TypeList, Default: "", check: checkPeer, addresses: true,
 			Allowed: "a list of id=host:port such as n1=10.0.0.11:7481",
 			Help:    "All nodes, including this one, with the addresses at which they reach each other.",
 			Advice:  "List three to survive the loss of one, and give every node the same list."},
 		{Path: "cluster.secret", Type: TypeSecret, Allowed: clusterSecretAllowed,
 			Help:   "Shared secret that authenticates and encrypts connections between nodes.",
-			Advice: "Set it or cluster.tls whenever there are peers: otherwise anyone who reaches cluster.listen controls the nodes."},
+			Advice: "Set it or cluster.tls whenever there are peers; lockstep keygen creates one."},
 		{Path: "cluster.tls", Type: TypeSection, Optional: true,
 			Help:   "Secures connections between nodes with certificates.",
 			Advice: "Use it in place of cluster.secret if you have a CA for them."},
@@ -145,6 +142,7 @@ func (l *loader) checkMembers() {
 		l.checkTLS(at.add("tls"), TLS{CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile})
 	}
 	l.checkClusterSecret()
+	l.checkPortSecured()
 	l.checkTokensBesidePeers()
 }
 
@@ -160,7 +158,18 @@ func (l *loader) checkClusterSecret() {
 	}
 }
 
-// checkTokensBesidePeers rejects tokens while the port for peers, which serves the API without them, is open to anyone.
+// checkPortSecured rejects a port for peers that any machine could use: it serves the API without tokens. A command that opens no
+// port, such as a failover, still works.
+func (l *loader) checkPortSecured() {
+	c, at := l.config.Members, path{"cluster", "listen"}
+	if l.source.Client || !c.Unsecured() || isLoopback(c.Listen) || !l.ok(at) || !l.ok(path{"cluster", "secret"}) || !l.ok(path{"cluster", "tls"}) {
+		return
+	}
+	l.reject(at, quote(c.Listen)+" can be reached from other machines, so it needs cluster.secret or cluster.tls",
+		"the same cluster.secret on every node, such as the output of: openssl rand -hex 32")
+}
+
+// checkTokensBesidePeers rejects tokens while the port for peers, which serves the API without them, is open to local users.
 func (l *loader) checkTokensBesidePeers() {
 	at := path{"api", "tokens"}
 	switch running := l.source.Running; {

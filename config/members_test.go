@@ -63,7 +63,7 @@ func TestConfig_Digest(t *testing.T) {
 
 func TestMembers_Addresses(t *testing.T) {
 	t.Parallel()
-	c := loadText(t, "cluster: {listen: 'h:7', peers: ['n1=h:7', 'n2=g:8']}\n"+membersBase)
+	c := loadText(t, "cluster: {listen: 'localhost:7', peers: ['n1=h:7', 'n2=g:8']}\n"+membersBase)
 	if got := c.Members.Addresses(); len(got) != 2 || got["n1"] != "h:7" || got["n2"] != "g:8" {
 		t.Errorf("addresses %v", got)
 	}
@@ -71,7 +71,7 @@ func TestMembers_Addresses(t *testing.T) {
 
 const (
 	securedPeers = "cluster: {listen: 'h:7', peers: ['n1=h:7'], secret: 'env:S'}\n"
-	plainPeers   = "cluster: {listen: 'h:7', peers: ['n1=h:7']}\n"
+	plainPeers   = "cluster: {listen: 'localhost:7', peers: ['n1=h:7']}\n"
 	longSecret   = "hunter2-hunter2-hunter2-hunter2-"
 )
 
@@ -143,6 +143,34 @@ func TestMembers_TokensNeedSecuredPeers(t *testing.T) {
 		source.Text = []byte(c.text + membersBase)
 		if _, err = Load(source); (err == nil) != (c.want == "") || err != nil && !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+func TestMembers_PortBeyondLoopbackNeedsASecretOrTLS(t *testing.T) {
+	t.Parallel()
+	const tls = ", tls: {ca_file: members.go, cert_file: members.go, key_file: members.go}"
+	for _, c := range []struct {
+		listen, more     string
+		client, rejected bool
+	}{
+		{listen: "127.0.0.1:7"},
+		{listen: "[::1]:7"},
+		{listen: "localhost:7"},
+		{listen: "0.0.0.0:7", rejected: true},
+		{listen: "[::]:7", rejected: true},
+		{listen: ":7", rejected: true},
+		{listen: "10.0.0.11:7", rejected: true},
+		{listen: "h:7", rejected: true},
+		{listen: "h:7", more: ", secret: ''", rejected: true},
+		{listen: "h:7", more: ", secret: " + longSecret},
+		{listen: "h:7", more: tls},
+		{listen: "0.0.0.0:7", client: true}, // such as a failover
+	} {
+		text := fmt.Sprintf("cluster: {listen: %q, peers: ['n1=h:7']%s}\n", c.listen, c.more)
+		_, err := Load(Source{File: "f.yaml", Text: []byte(text + membersBase), Client: c.client, Isolate: true})
+		if (err != nil) != c.rejected || err != nil && !strings.Contains(err.Error(), "cluster.secret") {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

@@ -44,7 +44,16 @@ func TestDemo_Web(t *testing.T) {
 	}
 	says("Console: http://" + addr + "/")
 	says(fmt.Sprint("kill -USR1 ", p.cmd.Process.Pid))
+	_, link, _ := strings.Cut(p.log(), "Console: http://"+addr+"/#token=")
+	token, _, _ := strings.Cut(link, "\n")
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(tokenFile, []byte(token), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	client, err := api.NewClient("http://"+addr, nil)
+	if err == nil {
+		client, err = client.WithToken(token)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +72,7 @@ func TestDemo_Web(t *testing.T) {
 
 	failBack := func(link, reverse string) {
 		t.Helper()
-		args := []string{"failback", "run", link, "--quiet", "1", "--yes", "--server", "http://" + addr}
+		args := []string{"failback", "run", link, "--quiet", "1", "--yes", "--server", "http://" + addr, "--token-file", tokenFile}
 		lockstep(t, append(args, "--export", "tail.jsonl")...).want(t, 2).says(t, "cannot be combined")
 		lockstep(t, args...).want(t, 0).show(t)
 		kafkatest.Eventually(t, copyPatience, func() (bool, string) {
@@ -74,7 +83,7 @@ func TestDemo_Web(t *testing.T) {
 	p.signal(t, syscall.SIGUSR1)
 	says("The primary is back")
 	failBack("dr", "dr-back")
-	lockstep(t, "failover", "run", "dr-back", "--planned", "--quiet", "1", "--yes", "--server", "http://"+addr).want(t, 0)
+	lockstep(t, "failover", "run", "dr-back", "--planned", "--quiet", "1", "--yes", "--server", "http://"+addr, "--token-file", tokenFile).want(t, 0)
 	says("The primary has taken over")
 	failBack("dr-back", "dr")
 

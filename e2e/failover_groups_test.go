@@ -23,7 +23,7 @@ func TestFailover_GroupActiveOnTheTarget(t *testing.T) {
 	s := newService(t, groupsBetween(src, dst, group, []string{one, two, three})).start()
 	awaitCommitted(t, dst, group, one, 0, 10, groupPatience)
 	awaitCommitted(t, dst, group, two, 0, 10, groupPatience)
-	planned := []string{"failover", "run", s.link(), "--yes", "--planned", "--quiet", "100ms", "--server", "http://" + s.conf.listen}
+	planned := []string{"failover", "run", s.link(), "--yes", "--planned", "--quiet", "100ms", "--server", "http://" + s.conf.listen, "-c", s.file}
 
 	java.Consume(t, dst, kafkatest.JavaConsumer{Group: group, Topics: []string{one}, Records: 50, Commit: true})
 	s.groupIs(group, "moved_on_target")

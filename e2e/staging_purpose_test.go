@@ -55,7 +55,7 @@ func TestStaging_SharesItsMirrorsAndRefusesFailover(t *testing.T) {
 	for _, line := range []string{"failover plan", "failover run --force --yes", "failover resume --yes", "failback plan", "drill run"} {
 		s.command(strings.Fields(line)...).want(t, 3).says(t, "purpose: staging")
 	}
-	lockstep(t, "failover", "run", "--force", "--yes", "--server", "http://"+s.conf.listen).want(t, 3).says(t, "purpose: staging")
+	s.command("failover", "run", "--force", "--yes", "--server", "http://"+s.conf.listen).want(t, 3).says(t, "purpose: staging")
 
 	s.kill()
 	kafkatest.Produce(t, dst, topic, 0, own())

@@ -69,7 +69,7 @@ func TestTrio_SecretByRollingRestart(t *testing.T) {
 	}
 }
 
-// peerPortIsOpen checks whether n1 serves a client that only names a peer, and that status and validate warn if it does.
+// peerPortIsOpen checks whether n1 serves a client that only names a peer.
 func (c *trio) peerPortIsOpen(want bool) {
 	c.t.Helper()
 	s := c.nodes[0]
@@ -84,12 +84,6 @@ func (c *trio) peerPortIsOpen(want bool) {
 		_ = conn.Close()
 		if strings.Contains(string(response), "HTTP/1.1 ") != want || want && !strings.Contains(string(response), "200 OK") {
 			c.t.Errorf("GET %s on the peer port: %v: %.200s", path, err, response)
-		}
-	}
-	for _, line := range []string{"status", "status -o json", "validate", "validate -o json"} {
-		r := s.command(strings.Fields(line)...)
-		if r.code != 0 || strings.Contains(r.stdout, "neither cluster.secret nor cluster.tls") != want {
-			c.t.Errorf("%s: want a warning: %v, and exit code 0: %+v", line, want, r)
 		}
 	}
 }

@@ -54,7 +54,7 @@ api:
     # # Required. Variable: LOCKSTEP_API__TLS__KEY_FILE. Flag: --api.tls.key_file.
     # # Reload: needs a restart.
     # key_file: /etc/lockstep/api.key
-  # # Bearer tokens that the API accepts; without any, it accepts every request on loopback.
+  # # Bearer tokens that the API accepts; without any, loopback may read, and a change needs the token that the service creates in node.data_dir.
   # # Add one for each person or program, so that the audit log names them.
   # tokens:
     # # Name under which the audit log records what this token does.
@@ -118,7 +118,7 @@ limits:
 # The Lockstep nodes that share the links; omit it for a single node.
 cluster:
   # Address on which this node listens for the other nodes.
-  # Set it on each node, together with cluster.peers.
+  # Set it on each node, together with cluster.peers; any address but loopback needs cluster.secret or cluster.tls.
   # Allowed: host:port such as 10.0.0.11:7481, or empty without peers.
   # Default: empty. Variable: LOCKSTEP_CLUSTER__LISTEN. Flag: --cluster.listen.
   # Reload: needs a restart.
@@ -130,7 +130,7 @@ cluster:
   # Reload: needs a restart.
   peers: []
   # Shared secret that authenticates and encrypts connections between nodes.
-  # Set it or cluster.tls whenever there are peers: otherwise anyone who reaches cluster.listen controls the nodes.
+  # Set it or cluster.tls whenever there are peers; lockstep keygen creates one.
   # Allowed: env:NAME, file:PATH or the value: at least 32 random characters, such as the output of: openssl rand -hex 32.
   # Default: empty. Variable: LOCKSTEP_CLUSTER__SECRET.
   # Reload: needs a restart.

@@ -84,7 +84,7 @@ func TestOptionalWork_FailsNoFailoverOfAService(t *testing.T) {
 		node := s.start()
 		awaitService(s.T, node, "failover plan dr", "safe: yes")
 		s.slowProducerIDs()
-		out, errs, code := lockstep(s.T).Run("failover", "run", "dr", "--yes", "--timeout", "10s", "--server", "http://"+node.Listen)
+		out, errs, code := lockstep(s.T).Through(node).Run("failover", "run", "dr", "--yes", "--timeout", "10s")
 		if code != ui.ExitOK || !strings.Contains(out, "restart all idempotent") {
 			s.Errorf("exit code %d\n%s%s", code, errs, out)
 		}

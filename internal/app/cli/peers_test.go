@@ -1,37 +1,25 @@
 package cli
 
 import (
-	"fmt"
-	"strings"
 	"testing"
-	"time"
 
-	"lockstep/config"
 	"lockstep/internal/app/cli/clitest"
-	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 )
 
-//lockstep:race
-func TestUnsecuredCluster_StatusAndValidateWarn(t *testing.T) {
+func TestOpenPeerPort_StopsTheServiceButNoFailover(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	p := servicetest.StartCluster(t, src, dst, servicetest.LinkLine("dr", "orders"), 1)[0]
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-		err := p.Client.Ready(t.Context())
-		return err == nil, fmt.Sprint(err)
-	})
-	for _, line := range []string{"status", "status -o json", "validate", "validate -o json"} {
-		if out := lockstep(t).For(p).Want(ui.ExitOK, strings.Fields(line)...).Text(); !strings.Contains(out, config.UnsecuredWarning) {
-			t.Errorf("%s does not warn:\n%s", line, out)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := withOrders(t, ordersLinks)
+		p.Run(ordersLinks)
+		p.Await("dr:orders/0 copying")
+		p.Stop()
+		clitest.Edit(t, p.File, "api: {", `cluster: {listen: "0.0.0.0:7481", peers: ["n1=127.0.0.1:7481"]}`+"\napi: {")
+		r := lockstep(t).For(p)
+		for _, line := range []string{"validate", "run"} {
+			r.Line(ui.ExitUsage, line, "cluster.listen", "needs cluster.secret or cluster.tls")
 		}
-	}
-	clitest.Edit(t, p.File, "cluster: {", "cluster: {secret: "+strings.Repeat("s", 32)+", ")
-	if out := lockstep(t).For(p).Want(ui.ExitOK, "validate").Text(); strings.Contains(out, config.UnsecuredWarning) {
-		t.Errorf("validate warns about a file with a secret:\n%s", out)
-	}
-	if out := lockstep(t).For(p).Want(ui.ExitOK, "status").Text(); !strings.Contains(out, config.UnsecuredWarning) {
-		t.Errorf("status must warn until the restart:\n%s", out)
-	}
+		r.Line(ui.ExitOK, "failover run dr --yes")
+	})
 }

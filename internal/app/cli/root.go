@@ -44,7 +44,7 @@ func RunContext(ctx context.Context, a *command.Env, args []string) int {
 	if err == nil {
 		return ui.ExitOK
 	}
-	ui.Printf(a.Stderr, "lockstep: %v\n", err)
+	ui.Printf(a.Stderr, "lockstep: %v\n", a.ExplainRefusal(ctx, err))
 	if ui.ExitCode(err) == ui.ExitUsage {
 		(&app{a}).suggest(cmd, err)
 	}
@@ -83,7 +83,7 @@ with only one link, neither is needed.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
-	addGroup(root, "Every day", a.statusCommand(), a.lagCommand(), a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand())
+	addGroup(root, "Every day", a.statusCommand(), a.lagCommand(), a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.consoleCommand())
 	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.SwitchoverCommand(e), recovery.DrillCommand(e), a.runbookCommand())
 	addGroup(root, "Check and diagnose", a.gapsCommand(), verification.Command(e), a.readyCommand(), support.Command(e))
 	addGroup(root, "Committed offsets", offsets.Command(e), offsets.TranslateCommand(e), snapshots.Command(e))
@@ -105,7 +105,7 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	f.StringVarP(&a.ConfigFile, "config", "c", "", "configuration file (default ./lockstep.yaml)")
 	f.StringArrayVar(&a.MM2Files, "mm2", nil, "MirrorMaker 2's configuration `file`, in place of -c; repeatable")
 	f.StringVar(&a.Server, "server", "", "running service, as http[s]://host:port (default: api.listen)")
-	f.StringVar(&a.TokenFile, "token-file", "", "`file` with an API token (default: $LOCKSTEP_TOKEN_FILE)")
+	f.StringVar(&a.TokenFile, "token-file", "", "`file` with an API token (default: $LOCKSTEP_TOKEN_FILE, else the service's own)")
 	f.StringVar(&a.CAFile, "ca-file", "", "PEM `file` with the CA of the service's certificate")
 	f.StringVarP(&a.Output, "output", "o", "table", "table or json; commands that list also print csv")
 	f.Duration(command.TimeoutFlag, command.DefaultTimeout, "how long to wait for a broker or service without progress")

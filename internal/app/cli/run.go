@@ -137,7 +137,11 @@ func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode
 	}
 	show := ui.NewProgress(a.Stderr)
 	log, setLevel := command.NewLeveledLogger(show.LogWriter(), set.First.Log)
-	n, err := service.New(set, service.Options{Version: a.Version, Logger: log, SetLevel: setLevel})
+	o := service.Options{Version: a.Version, Logger: log, SetLevel: setLevel}
+	if a.Screen && !how.Once { // anything but a terminal may be a log
+		o.SignIn = func(link string) { fmt.Fprintln(show.LogWriter(), "Console:", link) }
+	}
+	n, err := service.New(set, o)
 	if err != nil {
 		return err
 	}

@@ -148,7 +148,7 @@ func TestLoss_OfExpiredRecordsIsNeitherExactNorZero(t *testing.T) {
 		p := s.start()
 		awaitService(s.T, p, "status", "WARNING dr: what failover")
 		s.run(ui.ExitOK, "failback plan dr", "WARNING", "one/0", "how many records never reached the target is not known")
-		out := s.run(ui.ExitOK, "failback run dr --yes --server http://"+p.Listen, "not counted or exported")
+		out := s.run(ui.ExitOK, "failback run dr --yes --server http://"+p.Listen+" --token-file "+p.TokenFile(), "not counted or exported")
 		if strings.Contains(out, "3 topics complete") || strings.Contains(out, "all records") {
 			s.Error("the failback denies the loss")
 		}

@@ -136,7 +136,7 @@ func TestLoss_OfARebuiltMirrorIsZero(t *testing.T) {
 		s.deleteMirror()
 		p := s.start()
 		awaitService(s.T, p, "lanes list", "target_lost")
-		s.run(ui.ExitOK, "lanes rebuild dr:one/0 --yes --server http://"+p.Listen)
+		s.run(ui.ExitOK, "lanes rebuild dr:one/0 --yes --server http://"+p.Listen+" --token-file "+p.TokenFile())
 		awaitService(s.T, p, "status", "dr: safe to fail over: yes")
 		if out := s.run(ui.ExitOK, "failover plan dr") + s.run(ui.ExitOK, "failover run dr --yes --planned"); strings.Contains(out, "never copied") {
 			s.Error("the rebuild has copied everything")

@@ -267,7 +267,7 @@ func TestLoss_OutlastsTheReturnToThePrimary(t *testing.T) {
 	simulateLoss(t, func(s *lossScene) {
 		p := s.start()
 		awaitService(s.T, p, "status", "dr: safe to fail over: yes")
-		s.run(ui.ExitOK, "links pause dr --yes --server http://"+p.Listen)
+		s.run(ui.ExitOK, "links pause dr --yes --server http://"+p.Listen+" --token-file "+p.TokenFile())
 		s.transact(3)(kgo.TryCommit)
 		id := regexp.MustCompile(`run ([0-9a-f]{8})`).FindStringSubmatch(s.run(ui.ExitOK, "failover run dr --yes --force"))[1]
 		file := filepath.Join(s.TempDir(), "tail")

@@ -38,13 +38,15 @@ func newCopier(dir, addr, work string, clusters ...*demoCluster) (*copier, error
 	for _, c := range clusters {
 		text += fmt.Sprintf("  %s: {brokers: [%q]}\n", c.name, c.brokers[0])
 	}
-	text += fmt.Sprintf("%snode: {data_dir: %q}\napi: {listen: %q}\n", work, filepath.Join(dir, "data"), addr)
+	text += fmt.Sprintf("%snode: {data_dir: %q}\napi: {listen: %q}\n", work, dataDir(dir), addr)
 	if err := os.WriteFile(filepath.Join(dir, "lockstep.yaml"), []byte(text), 0o600); err != nil {
 		return nil, err
 	}
 	client, err := api.NewClient("http://"+addr, nil)
 	return &copier{dir: dir, client: client}, err
 }
+
+func dataDir(dir string) string { return filepath.Join(dir, "data") }
 
 func (c *copier) logFile() string { return filepath.Join(c.dir, "copier.log") }
 

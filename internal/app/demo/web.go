@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"lockstep/internal/app/apitoken"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
 )
@@ -24,7 +25,7 @@ const (
 // webDemo keeps a demo running while the user works in the console.
 type webDemo struct {
 	*demo
-	addr        string
+	addr, token string
 	load        workload
 	kill        chan os.Signal
 	killCommand string
@@ -74,7 +75,7 @@ func webAddress(listen string) (string, error) {
 	case err != nil || notPort != nil:
 		return "", ui.Usage(fmt.Errorf("--listen %q is not a host and a port, such as %s", listen, loopback(webPort)))
 	case host != "localhost" && !net.ParseIP(host).IsLoopback():
-		return "", ui.Usage(fmt.Errorf("--listen %q is not a loopback address, and the demo has no TLS or tokens", listen))
+		return "", ui.Usage(fmt.Errorf("--listen %q is not a loopback address, and the demo has no TLS", listen))
 	case number == servicePort:
 		return "", ui.Usage(fmt.Errorf("--listen %q: commands would mistake the demo for a real service on port %d; choose another port", listen, servicePort))
 	}
@@ -157,7 +158,11 @@ func (w *webDemo) start(ctx context.Context) (err error) {
 		return err
 	}
 	w.discardInput()
-	text := "Console: http://" + w.addr + "/\n\n"
+	w.token, err = apitoken.Read(apitoken.File(dataDir(w.copier.dir)))
+	if err != nil {
+		return err
+	}
+	text := "Console: " + w.link("") + "\n\n"
 	if w.enter != nil {
 		text += "Press Enter to kill the primary, and again to bring it back.\n"
 	}
@@ -167,6 +172,9 @@ func (w *webDemo) start(ctx context.Context) (err error) {
 	w.show(text + "Ctrl-C stops the demo and deletes its data.")
 	return nil
 }
+
+// link returns the address of a page of the console, which also signs in.
+func (w *webDemo) link(page string) string { return apitoken.Link("http://"+w.addr+"/"+page, w.token) }
 
 // cleanLogs applies retention and compaction, which bound the clusters' memory and files. Until a failover, Lockstep itself
 // deletes the backup's old records.
@@ -209,7 +217,7 @@ func (w *webDemo) killPrimary() error {
 		return nil
 	}
 	w.say("The primary is down, and the shop with it. Fail over in the console:")
-	w.show("http://" + w.addr + "/#/failover?link=" + demoLink)
+	w.show(w.link("#/failover?link=" + demoLink))
 	return nil
 }
 

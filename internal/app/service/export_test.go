@@ -22,3 +22,10 @@ func OverviewOfFirstLink(n *Node) api.LinkOverview {
 
 // RecordTraffic takes the samples that a node takes while no console is open.
 func RecordTraffic(n *Node) { n.overviews.record(n.links.now()) }
+
+// ReadTokenFrom lets a test take the data directory away without revoking the token.
+func (n *Node) ReadTokenFrom(file string) {
+	n.tokens.mu.Lock()
+	defer n.tokens.mu.Unlock()
+	n.tokens.file = file
+}

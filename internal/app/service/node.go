@@ -24,7 +24,6 @@ import (
 	"lockstep/internal/app/console"
 	"lockstep/internal/app/service/member"
 	"lockstep/internal/app/service/standby"
-	"lockstep/internal/base/input"
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
@@ -62,7 +61,8 @@ type Node struct {
 type Options struct {
 	Version  string
 	Logger   *slog.Logger
-	SetLevel func(config.Log) // is called with each reloaded configuration
+	SetLevel func(config.Log)  // is called with each reloaded configuration
+	SignIn   func(link string) // if set, and there are no api.tokens, gets a link that signs the console in; it must not log it
 }
 
 // Mode says how a node runs: the flags of the same names.
@@ -106,7 +106,7 @@ func newNode(set *Settings, o Options, rules ruleSets, home *cluster.Home) *Node
 	n.snaps, n.archives = &snapshots{n: n, cfg: newTaskConfig(cfg)}, newArchives(n)
 	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status), archiveCollector{n.archives})
 	n.reload = newReloader(set, n.apply, n.registry, log)
-	n.tokens = &tokens{log: log, cfg: cfg}
+	n.tokens = newTokens(cfg, log)
 	n.reload.local = n.tokens.apply
 	log.Info("lockstep starts", "version", o.Version, "owner", home.ID, "links", len(cfg.Links))
 	return n
@@ -241,7 +241,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 	serving := n.serve(serveCtx, ls)
 	serving.Go(func() error { limitMemory(serveCtx, n.budget.Limit); return nil })
 	serving.Go(func() error { n.tokens.watch(serveCtx, n.reload.set); return nil })
-	n.log.Info("listening", "api", ls.api.Addr().String(), "console", consoleURL(ls.api.Addr(), n.cfg.API.TLS != nil), "data_dir", input.Absolute(n.cfg.Node.DataDir))
+	n.announce(ls.api.Addr())
 	if n.member == nil {
 		err = n.work(ctx, hard, asked, how)
 	} else {

@@ -77,6 +77,7 @@ func send[T any](ctx context.Context, t *testing.T, p *servicetest.Node, path, b
 	}
 	req, _ := http.NewRequestWithContext(ctx, method, "http://"+p.Listen+"/api/v1"+path, strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Authorization", "Bearer "+p.Token)
 	resp, err := simnet.HTTPClient().Do(req)
 	if err != nil {
 		return out, 0

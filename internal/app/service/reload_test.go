@@ -374,7 +374,7 @@ func equalFates(a, b fate) bool {
 // cluster.secret needs a restart, and until then the port for peers would serve the API without a token.
 func TestReloader_RejectsTokensWhilePeersArePlain(t *testing.T) {
 	t.Parallel()
-	const peers = "cluster: {listen: 'h:7', peers: ['n1=h:7']"
+	const peers = "cluster: {listen: 'localhost:7', peers: ['n1=h:7']"
 	w := newWatched(t, config.Source{}, with(reloadBase, peers+"}"))
 	secured := with(reloadBase, peers+", secret: "+strings.Repeat("s", 32)+"}")
 	w.write(secured)

@@ -41,6 +41,7 @@ func TestFailback_OverHTTP(t *testing.T) {
 		if err := os.Rename(dir, dir+".away"); err != nil {
 			t.Fatal(err)
 		}
+		p.Service.ReadTokenFrom(filepath.Join(dir+".away", "api.token"))
 		fail := func() {
 			t.Helper()
 			if e := expect[failure](t, p, 500, path, `{"options":{"quiet":0.1}}`).Error; !strings.Contains(e.Message, "data directory of node n1") || !strings.Contains(e.Hint, "resume") {
@@ -55,6 +56,7 @@ func TestFailback_OverHTTP(t *testing.T) {
 		if err := os.Rename(dir+".away", dir); err != nil {
 			t.Fatal(err)
 		}
+		p.Service.ReadTokenFrom(p.TokenFile())
 		run, err := p.Client.Failbacks().Failover(t.Context(), "dr", api.FailoverRequest{Resume: true})
 		if err != nil || run.State != model.RunDone {
 			t.Fatalf("run %+v, %v", run, err)

@@ -10,6 +10,8 @@ import (
 
 	"lockstep/api"
 	"lockstep/config"
+	"lockstep/internal/app/apitoken"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 )
@@ -20,6 +22,8 @@ const tokensCached = time.Second
 // tokens are the API's tokens on this node.
 type tokens struct {
 	log *slog.Logger
+	// The token that the service has created, which is valid only while the configuration has none.
+	file, owner string
 
 	mu      sync.Mutex
 	cfg     *config.Config
@@ -28,13 +32,21 @@ type tokens struct {
 	invalid map[string]bool // by name
 }
 
+// newTokens replaces the token in the data directory, which the caller has locked. Copying does not depend on it.
+func newTokens(cfg *config.Config, log *slog.Logger) *tokens {
+	if err := apitoken.Create(cfg.Node.DataDir, cfg.API.Address()); err != nil {
+		log.Warn("without api.tokens, the API accepts no changes until the next start", "error", err)
+	}
+	return &tokens{log: log, cfg: cfg, file: apitoken.File(input.Absolute(cfg.Node.DataDir)), owner: apitoken.Owner()}
+}
+
 // current returns the tokens that are valid now. One that cannot be read, or has the value of another, is not.
 func (t *tokens) current() api.Tokens {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	list := t.cfg.API.TokenList()
 	if len(list) == 0 {
-		return api.Tokens{}
+		return t.own()
 	}
 	if time.Since(t.readAt) < tokensCached {
 		return t.cached
@@ -64,6 +76,15 @@ func (t *tokens) current() api.Tokens {
 	t.invalid = invalid
 	t.readAt = time.Now()
 	return next
+}
+
+// own returns the token of the data directory. It has no name, so a change is stored with the user that the command names.
+func (t *tokens) own() api.Tokens {
+	own := api.Tokens{File: t.file, Owner: t.owner}
+	if secret, err := apitoken.Read(t.file); err == nil { // deleting the file revokes it
+		own.Valid = []api.Token{api.NewToken(api.Caller{Role: api.RoleAdmin}, secret)}
+	}
+	return own
 }
 
 // apply takes the tokens of a configuration that was loaded again.

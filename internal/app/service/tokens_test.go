@@ -122,3 +122,18 @@ func TestTokens_ReloadNeverOpensAPublicListener(t *testing.T) {
 		t.Errorf("pending: %s", pending)
 	}
 }
+
+func TestTokens_OwnTokenIsValidOnlyWithoutConfiguredOnes(t *testing.T) {
+	t.Parallel()
+	w := newWatchedTokens(t, reloadBase)
+	w.tokens.file = filepath.Join(t.TempDir(), "api.token")
+	if err := os.WriteFile(w.tokens.file, []byte(bobToken), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := w.tokens.current(); got.Required || len(got.Valid) != 1 {
+		t.Errorf("without api.tokens: %+v", got)
+	}
+	w.write(withTokens("", annToken))
+	w.polls(2)
+	w.accepts(annToken)
+}

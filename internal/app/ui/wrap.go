@@ -13,7 +13,7 @@ import (
 func Printf(w io.Writer, format string, args ...any) {
 	lines, width := strings.Split(Harmless(fmt.Sprintf(format, args...)), "\n"), Width(w)
 	for i, line := range lines {
-		if width > 0 && length(line) > width && !strings.HasPrefix(line, CommandIndent+"lockstep ") {
+		if width > 0 && length(line) > width && !commandLine.MatchString(line) {
 			lead := leading.FindString(line)
 			lines[i] = strings.Join(hang(lead, line[len(lead):], width), "\n")
 		}
@@ -24,7 +24,10 @@ func Printf(w io.Writer, format string, args ...any) {
 // CommandIndent precedes a command on a line of its own, which Printf does not wrap.
 const CommandIndent = "    "
 
-var leading = regexp.MustCompile(`^ *(- )?`)
+var (
+	commandLine = regexp.MustCompile(`^` + CommandIndent + `(sudo -u \S+ )?lockstep `)
+	leading     = regexp.MustCompile(`^ *(- )?`)
+)
 
 // WriteItem prints a sentence as an item of a list.
 func WriteItem(w io.Writer, text string) { Printf(w, "  - %s\n", text) }

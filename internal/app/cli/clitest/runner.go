@@ -42,10 +42,10 @@ func (r Runner) For(node *servicetest.Node) Runner {
 	return r.With("-c", node.File)
 }
 
-// Through passes a node's address with --server.
+// Through passes a node's address with --server, and its token with --token-file.
 func (r Runner) Through(node *servicetest.Node) Runner {
 	r.node = node
-	return r.With("--server", "http://"+node.Listen)
+	return r.With("--server", "http://"+node.Listen, "--token-file", node.TokenFile())
 }
 
 // WithEnv changes each command's environment. What goes to a replaced writer is missing from the returned output.

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
+	"net/url"
 	"os"
 
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/app/apitls"
+	"lockstep/internal/app/apitoken"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/waiting"
@@ -19,20 +20,27 @@ import (
 // tokenFileVariable stands in for --token-file, so that the commands that Lockstep prints as remedies work as they are.
 const tokenFileVariable = "LOCKSTEP_TOKEN_FILE"
 
-// configuredClient returns a client of the service that runs with these settings.
-func (e *Env) configuredClient(ctx context.Context, a config.API) (*api.Client, error) {
-	if a.TLS == nil {
-		return e.client(ctx, "http://"+a.Listen, apitls.Trust{})
-	}
-	host, port, _ := net.SplitHostPort(a.Listen)
-	if ip, _ := netip.ParseAddr(host); host == "" || ip.IsUnspecified() {
-		host = "127.0.0.1" // a listener on every IPv6 address takes IPv4 too
-	}
-	return e.client(ctx, "https://"+net.JoinHostPort(host, port), apitls.Trust{CertFile: a.TLS.CertFile, Host: host})
+// called is the service that a command has last made a client of.
+type called struct {
+	svc           *api.Client
+	server, token string
 }
 
-// client returns a client of server that uses --ca-file and --token-file.
-func (e *Env) client(ctx context.Context, server string, trust apitls.Trust) (*api.Client, error) {
+// configuredClient returns a client of the service that runs with these settings.
+func (e *Env) configuredClient(ctx context.Context, c config.Contact) (*api.Client, error) {
+	if c.TLS == nil {
+		return e.client(ctx, "http://"+c.Address(), apitls.Trust{}, c)
+	}
+	host, _, _ := net.SplitHostPort(c.Listen)
+	if host != "localhost" {
+		host, _, _ = net.SplitHostPort(c.Address())
+	}
+	return e.client(ctx, "https://"+c.Address(), apitls.Trust{CertFile: c.TLS.CertFile, Host: host}, c)
+}
+
+// client returns a client of server that uses --ca-file and --token-file. Without a token file, it sends the token of the
+// configured service if server is that service.
+func (e *Env) client(ctx context.Context, server string, trust apitls.Trust, configured config.Contact) (*api.Client, error) {
 	trust.CAFile = e.CAFile
 	hc, err := trust.Client()
 	if err != nil {
@@ -48,7 +56,8 @@ func (e *Env) client(ctx context.Context, server string, trust apitls.Trust) (*a
 		file, from = os.Getenv(tokenFileVariable), tokenFileVariable
 	}
 	if file == "" {
-		return svc, nil
+		e.called = withOwnToken(svc, server, configured)
+		return e.called.svc, nil
 	}
 	if e.token == "" {
 		wait := waiting.BeginUnlimited(ctx, "the file of "+from)
@@ -61,7 +70,19 @@ func (e *Env) client(ctx context.Context, server string, trust apitls.Trust) (*a
 	if err != nil {
 		return nil, ui.Usage(fmt.Errorf("%s: %w", from, input.Explain(file, err)))
 	}
+	e.called = called{svc, server, e.token}
 	return svc, nil
+}
+
+// withOwnToken adds the token of the data directory if it can. Reading needs none, and ExplainRefusal helps with the rest.
+func withOwnToken(svc *api.Client, server string, c config.Contact) called {
+	if u, err := url.Parse(server); err == nil && c.DataDir != "" && u.Host == c.Address() && len(c.TokenList()) == 0 {
+		token := apitoken.For(c.DataDir, u.Host)
+		if signed, err := svc.WithToken(token); err == nil {
+			return called{signed, server, token}
+		}
+	}
+	return called{svc: svc, server: server}
 }
 
 func readToken(file string) (string, error) {

@@ -47,6 +47,7 @@ type Env struct {
 	loadedFor *cobra.Command
 	partly    *partlyLoaded
 	token     string // of TokenFile, which may be a pipe too
+	called    called
 }
 
 // DefaultConfigFile is the configuration without -c.

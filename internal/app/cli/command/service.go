@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,7 @@ func (e *Env) Backend(cmd *cobra.Command, link string) (b api.Backend, done func
 	if err != nil {
 		return nil, nil, err
 	}
-	svc, err := e.configuredClient(cmd.Context(), cfg.API)
+	svc, err := e.configuredClient(cmd.Context(), cfg.Contact())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -64,19 +65,36 @@ func serves(links []api.Link, cfg *config.Config, only string) bool {
 // It tolerates faults in the configuration: the service runs with its last valid one, and its status reports them.
 func (e *Env) Service(cmd *cobra.Command) (*api.Client, error) {
 	if e.Server != "" {
-		return e.client(cmd.Context(), e.Server, apitls.Trust{})
+		return e.client(cmd.Context(), e.Server, apitls.Trust{}, e.contact(cmd))
 	}
 	cfg, err := e.Load(cmd)
 	var bad *config.Errors
 	switch {
 	case err == nil:
-		return e.configuredClient(cmd.Context(), cfg.API)
+		return e.configuredClient(cmd.Context(), cfg.Contact())
 	case errors.As(err, &bad):
 		return e.serviceDespite(cmd, bad)
 	case ui.ExitCode(err) == ui.ExitUsage && e.ConfigFlags() == "":
-		return e.client(cmd.Context(), "", apitls.Trust{})
+		return e.client(cmd.Context(), api.DefaultServer, apitls.Trust{}, config.Contact{})
 	}
 	return nil, err
+}
+
+// contact returns what the configuration says about its service, for a command with --server. That needs none, so contact
+// reports no errors, and leaves a pipe unread.
+func (e *Env) contact(cmd *cobra.Command) config.Contact {
+	source, err := e.Source(cmd)
+	if err != nil || slices.ContainsFunc(append([]string{source.File}, source.MoreFiles...), isPipe) {
+		return config.Contact{}
+	}
+	source.Client = true
+	c, _ := config.Endpoint(source)
+	return c
+}
+
+func isPipe(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && !info.Mode().IsRegular()
 }
 
 // serviceDespite is Service with a configuration that has faults.
@@ -85,6 +103,7 @@ func (e *Env) serviceDespite(cmd *cobra.Command, bad *config.Errors) (*api.Clien
 	if err != nil {
 		return nil, err
 	}
+	source.Client = true
 	endpoint, ok := config.Endpoint(source)
 	if !ok {
 		return nil, bad

@@ -171,10 +171,6 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sam
 	}
 	v := &validator{cfg: cfg, clusters: clusters, probes: probes, metas: make(map[string]kafka.Meta), unsupported: make(map[string]bool),
 		found: []finding{{What: "configuration", Result: resultOK, Detail: phrase.GroupedCount(len(cfg.Clusters), "cluster") + ", " + phrase.GroupedCount(len(cfg.Links), "link")}}}
-	if cfg.Members.Unsecured() {
-		v.found = append(v.found, finding{What: "nodes", Result: resultWarning, Detail: config.UnsecuredWarning,
-			Remedy: "give all nodes the same cluster.secret; lockstep keygen creates one"})
-	}
 	for _, name := range command.SortedKeys(clusters) {
 		v.cluster(ctx, name)
 		v.registry(ctx, name)

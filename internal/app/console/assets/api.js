@@ -16,8 +16,14 @@ export const session = {
   signOut: () => sessionStorage.removeItem(TOKEN_KEY),
 };
 
+/** Without api.tokens, this is how a viewer becomes an admin. */
+export const SIGN_IN = 'To make changes, open the link that lockstep console prints';
+
 /** Returns why the caller may not use a control, or '' if they may. @param {Role} role */
-export const denied = (role) => (ROLES.indexOf(session.caller.role) < ROLES.indexOf(role) ? `Needs the ${role} role` : '');
+export function denied(role) {
+  if (ROLES.indexOf(session.caller.role) >= ROLES.indexOf(role)) return '';
+  return session.caller.tokens ? `Needs the ${role} role` : SIGN_IN;
+}
 
 /** The "by" of a change. With tokens the service records the token's name. */
 export const by = () => (session.caller.tokens ? undefined : 'web console');

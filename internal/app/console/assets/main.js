@@ -1,6 +1,6 @@
 // Starts the console: theme, sign-in, navigation and the warning about old data.
 
-import { get, messageOf, session } from './api.js';
+import { get, messageOf, session, SIGN_IN } from './api.js';
 import { byId, h, patch } from './dom.js';
 import { seconds } from './format.js';
 import { isIdle, live, poll } from './live.js';
@@ -117,8 +117,18 @@ function drawOffline(stale) {
 
 /** @param {Caller} [caller] */
 function drawCaller(caller) {
-  patch(byId('caller'), caller?.tokens && [name(caller.name), ` · ${caller.role}`]);
-  byId('sign-out').hidden = !caller?.tokens;
+  const viewer = caller?.role === 'viewer' && h('span', { title: SIGN_IN }, 'Read-only · sign in with ', h('code', {}, 'lockstep console'));
+  patch(byId('caller'), caller?.tokens ? [name(caller.name), ` · ${caller.role}`] : viewer);
+  byId('sign-out').hidden = !caller || !session.token() || (!caller.tokens && caller.role === 'viewer');
+}
+
+/** Signs in if the address ends with a token, and removes that from the address bar. */
+function takeToken() {
+  const found = /[#&]token=([^&]*)$/.exec(location.hash);
+  if (!found) return false;
+  history.replaceState(null, '', location.hash.slice(0, found.index) || '#/');
+  session.signIn(decodeURIComponent(found[1]));
+  return true;
 }
 
 function endSession() {
@@ -203,7 +213,13 @@ byId('skip').addEventListener('click', (event) => {
   event.preventDefault(); // the fragment is the route
   main.focus();
 });
-byId('sign-out').addEventListener('click', () => askForToken(''));
+byId('sign-out').addEventListener('click', () => {
+  if (session.caller.tokens) return askForToken('');
+  session.signOut();
+  start();
+});
+addEventListener('hashchange', () => takeToken() && start()); // a link that is pasted into an open console loads no page
 session.onUnauthorized = () => askForToken(session.token() ? 'This token is not valid. It may have been revoked.' : '');
 startTheme();
+takeToken();
 start();

@@ -24,9 +24,6 @@ func (m *Member) Cluster(context.Context) (api.Cluster, error) {
 	if v.Config != nil {
 		c.Config = config.Fingerprint(v.Config)
 	}
-	if m.unsecured {
-		c.Warnings = []string{config.UnsecuredWarning}
-	}
 	for _, s := range m.node.Status(now) {
 		c.Members = append(c.Members, apiMember(s))
 		if s.Leader {

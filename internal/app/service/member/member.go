@@ -30,7 +30,6 @@ type Member struct {
 	log        *slog.Logger
 	peerMux    atomic.Pointer[http.ServeMux]     // handles other nodes' requests; nil until ServeCalls
 	digest     atomic.Pointer[map[string]string] // hashes of the configuration that this node runs with
-	unsecured  bool                              // see config.Members.Unsecured
 	leaving    atomic.Bool
 	stopped    chan struct{} // closed when node.Run has returned and err is set
 	err        error
@@ -50,7 +49,7 @@ type Options struct {
 // Start opens the peer port and the Raft data, and runs the node in the background until End.
 func Start(ctx context.Context, opts Options) (*Member, error) {
 	c := opts.Config.Members
-	m := &Member{unsecured: c.Unsecured(), leadership: newLeadership(), log: opts.Log, stopped: make(chan struct{})}
+	m := &Member{leadership: newLeadership(), log: opts.Log, stopped: make(chan struct{})}
 	digest := opts.Digest
 	m.digest.Store(&digest)
 	o := cluster.Options{
@@ -68,9 +67,6 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 	m.node, err = cluster.Start(ctx, o)
 	if err != nil {
 		return nil, err
-	}
-	if c.Unsecured() {
-		opts.Log.Warn("the peer port is not secured", "detail", config.UnsecuredWarning, "listen", c.Listen)
 	}
 	opts.Registry.MustRegister(m.node.Collector())
 	m.node.Lead(m.lead)

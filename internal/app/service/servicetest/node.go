@@ -16,6 +16,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/config"
+	"lockstep/internal/app/apitoken"
 	"lockstep/internal/app/service"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/simnet"
@@ -28,6 +29,7 @@ type Node struct {
 	src, dst kafkatest.Target
 	File     string
 	Listen   string
+	Token    string // which the node has created, and Client sends
 	Client   *api.Client
 	Service  *service.Node
 	Mode     service.Mode // of the next Run
@@ -153,6 +155,11 @@ func (p *Node) Run(links string) {
 		t.Fatal(err)
 	}
 	p.Service = n
+	p.Token = apitoken.For(filepath.Dir(p.File), p.Listen)
+	p.Client, err = p.Client.WithToken(p.Token)
+	if err != nil {
+		t.Fatal(err)
+	}
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	hard, kill := context.WithCancel(context.WithoutCancel(ctx)) // t.Context ends before the cleanups, and requests in flight must complete
@@ -168,6 +175,9 @@ func (p *Node) Run(links string) {
 	})
 	t.Cleanup(p.Stop)
 }
+
+// TokenFile returns the file with the token that the node has created.
+func (p *Node) TokenFile() string { return apitoken.File(filepath.Dir(p.File)) }
 
 // WriteConfig replaces the configuration file. Unlike Reload, it does not signal the node.
 func (p *Node) WriteConfig(links string) {
