@@ -59,7 +59,7 @@ type EntryCount struct {
 	Topic      string `json:"topic"`       // the name on the source
 	Entry      string `json:"entry"`       // an entry of allow, or a mask as in MaskCount
 	OtherShape int64  `json:"other_shape"` // a value had another shape, and was removed, or hashed in the key
-	Unread     int64  `json:"unread"`      // the mask has ** or a tag, and a value that it could not search was copied
+	Unread     int64  `json:"unread"`      // the mask has ** or a tag, and a value that it could not search was removed, or hashed in the key
 }
 
 // CountEntries adds up the lanes' counts for each topic and entry that has counted a record.

@@ -22,6 +22,7 @@ const (
 
 // dropMostYAML continues lockstepYAML with a rule that copies one key in a hundred.
 const dropMostYAML = `    purpose: staging
+    unmasked: [".*"]
     rules: [{topics: [".*"], format: text, sample: 0.01}]
 `
 

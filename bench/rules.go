@@ -21,6 +21,8 @@ const rulesYAML = `    purpose: staging
       - topics: [%q]
         format: json
         keep: %q
+        strict: true
+        allow: [key as any, value as any, headers as any]
         mask:
           - {field: %s, with: hash}
           - {field: %s, with: remove}

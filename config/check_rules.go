@@ -24,23 +24,17 @@ func (l *loader) checkRules(i int) {
 	if !link.Allows().Failover && link.Drill.Every > 0 {
 		l.reject(at.add("drill", "every"), "a staging link has no failover to rehearse", "0")
 	}
-	ruled := l.has(at.add("rules")) || !s.absent("unmasked")
-	switch {
-	case !ruled && s.set("mask_key"):
-		l.reject(at.add("mask_key"), "has no effect without rules: every topic would be copied unmasked", "rules, or no mask_key")
-	case !ruled:
-	case !link.Allows().Rules && l.ok(at.add("purpose")):
-		for _, key := range []string{"rules", "unmasked"} {
+	if !link.Allows().Rules && l.ok(at.add("purpose")) {
+		for _, key := range []string{"rules", "unmasked", "mask_key"} {
 			if s.set(key) || key == "rules" && l.has(at.add(key)) {
 				l.reject(at.add(key), "needs purpose: staging, because a standby must be an exact copy", "")
 			}
 		}
-	case l.entries(at.add("rules")) == 0 && s.absent("unmasked"):
-		l.reject(at.add("rules"), "is empty", "at least one rule, or unmasked; omit the key to copy every topic unmasked")
 	}
 	for j, rule := range link.Rules {
 		l.checkRule(*link, at.add("rules", index(j)), rule)
 	}
+	l.rejectOpenRules(*link, at)
 	if link.MaskKey.IsSet() {
 		l.checkMaskKey(at.add("mask_key"), link.MaskKey)
 	}
@@ -89,10 +83,13 @@ func (l *loader) checkRule(link Link, at path, r Rule) {
 			l.reject(at.add(f[0]), fmt.Sprintf("%s needs clusters.%s.schema_registry", f[1], link.Source), "")
 		}
 	}
-	if r.Strict && s.absent("allow") {
-		l.reject(at.add("strict"), "has no effect without allow", "the fields that stay in clear, under allow")
+	if !r.NamesFields() {
+		if r.Strict && s.absent("allow") && l.entries(at.add("mask")) == 0 {
+			l.reject(at.add("strict"), "has no effect without allow or mask", "the fields that stay in clear, under allow")
+		}
+		return
 	}
-	paths := mask.Rule{Strict: r.Strict}
+	var paths mask.Rule
 	paths.Masks, paths.Allow = l.checkPaths(at, r)
 	if _, err := paths.Tree(); err != nil {
 		l.reject(at, err.Error(), "")
@@ -102,10 +99,8 @@ func (l *loader) checkRule(link Link, at path, r Rule) {
 	}
 	if k := slices.IndexFunc(r.Mask, Mask.needsKey); k >= 0 {
 		l.reject(at.add("mask", index(k), "with"), r.Mask[k].With+" needs the link's mask_key", "")
-	} else if r.Strict {
-		l.reject(at.add("strict"), "hashes a key that has another shape, which needs the link's mask_key", "mask_key, or key as any among the allowed fields")
-	} else {
-		l.reject(at.add("allow"), "hashes the record's key, which needs the link's mask_key", "mask_key, or key among the allowed fields")
+	} else if r.Strict && !l.hasFaultBelow(at.add("allow")) {
+		l.reject(at.add("strict"), "hashes a key that allow does not name in its shape, which needs the link's mask_key", "mask_key, or key as any among the allowed fields")
 	}
 }
 
@@ -131,11 +126,7 @@ func (l *loader) checkPaths(at path, r Rule) (masks []mask.Mask, allow []mask.Pa
 		masks = append(masks, mask.Mask{Path: p, Kind: mask.Kind(m.With)})
 	}
 	for _, field := range r.Allow {
-		switch p, err := mask.ParseAllowed(field); {
-		case err != nil, !l.checkHasFields(at.add("allow"), r, p):
-		case p.Shapes() != 0 && !r.Strict && l.ok(at.add("strict")):
-			l.reject(at.add("allow"), quote(field)+" names a shape, which only a strict rule enforces", "strict: true beside it")
-		default:
+		if p, err := mask.ParseAllowed(field); err == nil && l.checkHasFields(at.add("allow"), r, p) {
 			allow = append(allow, p)
 		}
 	}

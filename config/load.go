@@ -39,6 +39,8 @@ type Source struct {
 	Partly bool
 	// Isolate makes Load succeed if the errors concern only some links, archives and clusters. Those are then in Config.Invalid.
 	Isolate bool
+	// OpenRules accepts rules that would copy more in clear than they name. It is for drafting others in their place.
+	OpenRules bool
 	// ReadOnly promises that no entry of a link's lists is changed in place. Otherwise each match compares the whole list first.
 	ReadOnly bool
 }

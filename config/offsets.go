@@ -10,7 +10,7 @@ func (l *loader) checkOffsets(i int) {
 	case !link.PreservesOffsets():
 	case len(link.Repartition) > 0:
 		l.reject(at, "preserve cannot be combined with repartition, which moves records to other partitions", "map, or a link without repartition")
-	case link.HasRules():
-		l.reject(at, "preserve cannot be combined with rules or unmasked, because rules may drop records", "map, or a link without rules and unmasked")
+	case len(link.Rules) > 0:
+		l.reject(at, "preserve cannot be combined with rules, which may drop records", "map, or a link without rules")
 	}
 }

@@ -28,15 +28,14 @@ func TestOffsets_OnlyPreserveChangesTheLink(t *testing.T) {
 func TestOffsets_PreserveExcludesRules(t *testing.T) {
 	t.Parallel()
 	for keys, want := range map[string]string{
-		"unmasked: [a]":                         "preserve cannot be combined with rules or unmasked",
-		"rules: [{topics: [a], start: latest}]": "preserve cannot be combined with rules or unmasked",
-		"unmasked: [a], repartition: [a]":       "preserve cannot be combined with repartition",
+		"unmasked: [a], rules: [{topics: [a], start: latest}]": "preserve cannot be combined with rules",
+		"unmasked: [a], repartition: [a]":                      "preserve cannot be combined with repartition",
 	} {
 		if _, err := loadMerge("purpose: staging, offsets: preserve, " + keys); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", keys, err, want)
 		}
 	}
-	if _, err := loadMerge("purpose: staging, offsets: preserve"); err != nil {
+	if _, err := loadMerge("purpose: staging, offsets: preserve, unmasked: [a]"); err != nil {
 		t.Errorf("staging without rules: %v", err)
 	}
 }

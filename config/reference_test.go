@@ -73,6 +73,8 @@ func TestWriteReference_OptionalSectionsLoad(t *testing.T) {
 	text = bytes.Replace(text, []byte("# archives:"), []byte("archives:"), 1)
 	text = bytes.Replace(text, []byte("file:vault.key"), []byte("AGE-SECRET-KEY-1A"), 1)
 	text = bytes.Replace(text, []byte("purpose: standby"), []byte("purpose: staging"), 1)
+	text = regexp.MustCompile(`(?m)^        strict: false$`).ReplaceAll(text, []byte("        strict: true"))
+	text = bytes.Replace(text, []byte("allow: []"), []byte("allow: [key as any]"), 1)
 	text = regexp.MustCompile(`/etc/lockstep/[a-z0-9]+.(pem|key)`).ReplaceAll(text, []byte("testdata/files/ca.pem")) // files that are there
 	c, err := Load(Source{File: "reference.yaml", Text: text, Env: []string{"KAFKA_PASSWORD=x", "CLIENT_SECRET=x", "ONCALL_TOKEN=0123456789abcdef"}})
 	if err != nil {

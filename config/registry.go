@@ -260,8 +260,7 @@ func (l *loader) checkSchemas(i int) {
 	if len(urls) == 2 && urls[0] != "" && urls[0] == urls[1] {
 		fault("sync", "source and target have the same registry, which needs no copy", "false, or two registries")
 	}
-	_, ruled := link.RuleFor(schemasTopic)
-	if selected, _ := link.Selects(schemasTopic); selected && (ruled || link.Unchanged(schemasTopic)) {
+	if selected, _ := link.Selects(schemasTopic); selected {
 		fault("sync", "the link also copies the topic "+schemasTopic+", in which a registry stores its schemas", "true with "+schemasTopic+" in topics.exclude, or false")
 	}
 }

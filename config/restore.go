@@ -6,7 +6,7 @@ import "slices"
 func (l Link) WithRulesOf(o Link) Link {
 	l.Purpose, l.Rules, l.Unmasked, l.MaskKey = PurposeStaging, slices.Clone(o.Rules), o.Unmasked, o.MaskKey
 	for i, r := range l.Rules {
-		if r.Start+r.StopAt != "" { // a rule with nothing else must still leave its records as they are
+		if r.Start+r.StopAt != "" {
 			l.Rules[i].Start, l.Rules[i].StopAt = "earliest", StopNever
 		}
 	}

@@ -14,19 +14,21 @@ type Rule struct {
 	Keep      string   `yaml:"keep" json:"keep"`             // CEL; "" keeps all records
 	Sample    float64  `yaml:"sample" json:"sample"`         // fraction of the keys that is copied, in (0, 1]
 	OnError   string   `yaml:"on_error" json:"on_error"`     // stop, drop
-	Allow     []string `yaml:"allow" json:"allow"`           // if not empty, every other field is masked
+	Allow     []string `yaml:"allow" json:"allow"`           // the fields that stay in clear
 	Mask      []Mask   `yaml:"mask,omitempty" json:"mask,omitempty"`
 
-	Strict   bool     `yaml:"strict,omitempty" json:"strict,omitempty"`       // Allow and Mask apply only to values of the shapes that they name
+	Strict   bool     `yaml:"strict,omitempty" json:"strict,omitempty"`       // required beside Allow or Mask, which without it meant less up to 0.6.0
 	SampleBy []string `yaml:"sample_by,omitempty" json:"sample_by,omitempty"` // paths, of which the first with a value replaces the key in Sample
 	Start    string   `yaml:"start,omitempty" json:"start,omitempty"`         // as Link.Start; "" is the link's
 	StopAt   string   `yaml:"stop_at,omitempty" json:"stop_at,omitempty"`     // as Link.StopAt, or StopNever; "" is the link's
 }
 
-// onlySlices reports whether the rule sets where its topics start or stop, and leaves their records as they are.
-func (r Rule) onlySlices() bool {
-	return r.Start+r.StopAt != "" && r.Keep == "" && len(r.Allow)+len(r.Mask) == 0 && (r.Sample == 0 || r.Sample == 1)
-}
+// NamesFields reports whether the rule passes only the fields that it names. Any other rule only chooses records, and copies them as
+// they are if the link's Unmasked names their topic.
+func (r Rule) NamesFields() bool { return len(r.Allow)+len(r.Mask) > 0 }
+
+// filters reports whether the rule may leave out records between its topics' start and stop.
+func (r Rule) filters() bool { return r.Keep != "" || r.Sample != 0 && r.Sample != 1 }
 
 // Limits of a link's rules. The number of rules has the limit of every list, maxEntries.
 const (
@@ -42,7 +44,7 @@ func ruleKeys() []Key {
 			Help:   "Secret key of hashes and realistic masks, of at least 16 bytes.",
 			Advice: "Required if a rule has those; another key gives other values, so refresh the link after you change it."},
 		{Path: "links[].unmasked", Reload: ReloadLive, Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
-			Help:   "Topics that a staging link copies unchanged if no rule matches them.",
+			Help:   "Topics that a staging link copies with all fields in clear, unless their rule has allow or mask.",
 			Advice: "List those without personal data: a topic that has no rule and is not listed is not copied."},
 		{Path: "links[].rules", Reload: ReloadLive, Type: TypeSeq, Allowed: "at most 1000",
 			Help:   "Filters and masks of a staging link; the first rule that matches a topic applies.",
@@ -77,22 +79,22 @@ func ruleKeys() []Key {
 		{Path: rule + ".on_error", Type: TypeEnum, Default: "stop", Values: []string{"stop", "drop"},
 			Help:   "What a record that the rule cannot read causes: the lane stops, or the record is counted and dropped.",
 			Advice: "Use drop if the copy may lack such records."},
-		{Path: rule + ".allow", Type: TypeList, Allowed: "at most 1000 paths such as value.id, or with strict such as value.id as number", check: checkAllowed,
+		{Path: rule + ".allow", Type: TypeList, Allowed: "at most 1000 paths, such as value.id or value.id as number", check: checkAllowed,
 			Help:   "Fields that stay in clear; all others without a mask are removed, and the key is hashed unless it is listed.",
-			Advice: "Prefer it to masks alone, since it also covers fields that are added or renamed later."},
+			Advice: "List each field that says nothing about a person; as any allows all that is below a path, also later fields."},
 		{Path: rule + ".strict", Type: TypeBool, Default: "false",
-			Help:   "Let an allowed or masked field hold only a single value of the shape after its as; an object, list or document in its place is removed.",
-			Advice: "Turn it on with allow, so that a field cannot later carry what was never reviewed."},
+			Help:   "States that the rule passes only the fields that it names, each in its shape.",
+			Advice: "Required with allow or mask."},
 		{Path: rule + ".mask", Type: TypeSeq, Allowed: "at most 200",
 			Help:   "Masks, each of which replaces or removes a field.",
 			Advice: "Add one for each field with personal data."},
 	}, maskKeys()...)
 }
 
-// HasRules reports whether the link copies only the topics that have a rule or that Unmasked names.
+// HasRules reports whether the link has Rules or Unmasked. A staging link without them copies nothing.
 func (l Link) HasRules() bool { return len(l.Rules) > 0 || len(l.Unmasked) > 0 }
 
-// RuleFor returns the first rule that matches a source topic. A rule takes precedence over Unmasked.
+// RuleFor returns the first rule that matches a source topic.
 func (l Link) RuleFor(topic string) (Rule, bool) {
 	if i := l.RuleIndex(topic); i >= 0 {
 		return l.Rules[i], true
@@ -108,18 +110,24 @@ func (l Link) RuleIndex(topic string) int {
 	return l.rulePatterns().topics.firstEntry(topic)
 }
 
-// Unchanged reports whether the records of a source topic may be copied as they are: the link has no rules, the topic's
-// rule has only start and stop_at, or Unmasked names the topic and no rule does.
-func (l Link) Unchanged(topic string) bool {
-	if !l.HasRules() {
+// Named reports whether anything of a source topic may be copied: the link is a standby, the topic's rule names fields, or Unmasked
+// names the topic.
+func (l Link) Named(topic string) bool {
+	if l.copiesAll() {
 		return true
 	}
 	s := l.rulePatterns()
-	if r, ok := l.RuleFor(topic); ok {
-		return !s.invalid && r.onlySlices()
-	}
-	return !s.invalid && s.unmasked.Matches(topic)
+	r, _ := l.RuleFor(topic)
+	return !s.invalid && (r.NamesFields() || s.unmasked.Matches(topic))
 }
+
+// Unchanged reports whether all records of a source topic, from its start to its stop, may be copied as they are.
+func (l Link) Unchanged(topic string) bool {
+	r, _ := l.RuleFor(topic)
+	return !r.NamesFields() && !r.filters() && l.Named(topic)
+}
+
+func (l Link) copiesAll() bool { return !l.Staging() && !l.HasRules() }
 
 // ruleSelector holds the compiled patterns of a link's Rules and Unmasked.
 type ruleSelector struct {

@@ -35,10 +35,12 @@ links:
         mask:
           - {field: value.email, with: hash}
           - {field: "value.cards[*].no", with: remove}
+        strict: true
       - topics: ['prod\.u.*']
         keep: |
           value.a == 1 &&
             value.b == 2
+        strict: true
         allow: [value.id]
         mask:
           - {field: value.a, with: constant, value: 0}
@@ -64,9 +66,9 @@ func mustLoadRules(t *testing.T, text string, env ...string) *Config {
 func TestLoad_Rules(t *testing.T) {
 	t.Parallel()
 	want := []Rule{
-		{Topics: []string{`prod\.users`}, Format: "json", Keep: `value.country == "DE"`, Sample: 0.1, OnError: "drop", Allow: []string{}, SampleBy: []string{},
+		{Topics: []string{`prod\.users`}, Format: "json", Keep: `value.country == "DE"`, Sample: 0.1, OnError: "drop", Allow: []string{}, SampleBy: []string{}, Strict: true,
 			Mask: []Mask{{Field: "value.email", With: "hash"}, {Field: "value.cards[*].no", With: "remove"}}},
-		{Topics: []string{`prod\.u.*`}, Format: "json", Keep: "value.a == 1 &&\n  value.b == 2\n", Sample: 1, OnError: "stop", Allow: []string{"value.id"}, SampleBy: []string{},
+		{Topics: []string{`prod\.u.*`}, Format: "json", Keep: "value.a == 1 &&\n  value.b == 2\n", Sample: 1, OnError: "stop", Allow: []string{"value.id"}, SampleBy: []string{}, Strict: true,
 			Mask: []Mask{{Field: "value.a", With: "constant", Value: "0"}, {Field: "value.b", With: "constant", Value: "true"},
 				{Field: "value.c", With: "constant"}, {Field: "value.d", With: "last", N: 4}}},
 	}
@@ -217,8 +219,12 @@ func TestDigest_OfMasksWithoutTagOrOptionalIsAsReleased(t *testing.T) {
 	t.Parallel()
 	const released = "1c5eb2102fca"
 	for keys, same := range map[string]bool{"field: value.email": true, "field: value.email, optional: false": true, "field: value.email, optional: true": false, "tag: PII": false} {
-		got := Fingerprint(mustLoadRules(t, strings.Replace(rulesBase, "field: value.email", keys, 1)).Digest())
-		if (got == released) != same {
+		text := strings.NewReplacer("field: value.email", keys, "        strict: true\n", "").Replace(rulesBase)
+		cfg, err := Load(Source{Text: []byte(text), Env: []string{"MASK_KEY=" + maskKey}, OpenRules: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := Fingerprint(cfg.Digest()); (got == released) != same {
 			t.Errorf("with %s the fingerprint is %s; the released one is %s", keys, got, released)
 		}
 	}

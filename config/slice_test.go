@@ -7,7 +7,7 @@ import (
 
 func TestLoad_RulesWithASliceOfTheirOwn(t *testing.T) {
 	t.Parallel()
-	link := mustLoadRules(t, rulesBase+`      - {topics: ['prod\.customers'], start: earliest, stop_at: never}
+	link := mustLoadRules(t, strings.Replace(rulesBase, "unmasked: [", `unmasked: ['prod\.customers', 'prod\.orders', `, 1)+`      - {topics: ['prod\.customers'], start: earliest, stop_at: never}
       - {topics: ['prod\.orders'], sample: 0.1, sample_by: value.customer_id, start: 2026-01-31}
     start: yesterday Europe/Berlin
     stop_at: yesterday Europe/Berlin

@@ -40,7 +40,7 @@ const (
 	ExcludedNameTooLong
 	// ExcludedBadName is a selected topic that topics.renames gives an empty or an internal name.
 	ExcludedBadName
-	// ExcludedNoRule is a topic that the patterns select on a link with rules, and that neither a rule nor unmasked names.
+	// ExcludedNoRule is a topic that the patterns select on a staging link, and that neither a rule nor unmasked names.
 	ExcludedNoRule
 )
 
@@ -159,7 +159,7 @@ func (l Link) Excludes(topic string) (Exclusion, string) {
 	if by, what := l.builtIn(name); by != NotExcluded && !s.literals[name] {
 		return by, fmt.Sprintf("it is %s; to copy it, name it literally in topics.include", what)
 	}
-	if !l.Unchanged(topic) && l.RuleIndex(topic) < 0 {
+	if !l.Named(topic) {
 		return ExcludedNoRule, "no rule matches it; to copy it, add a rule or name it in unmasked"
 	}
 	target := l.TargetTopic(topic)

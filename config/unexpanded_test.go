@@ -47,7 +47,7 @@ cluster: {listen: 'a:1', peers: ['n1=a:1', 'n2=b:1', 'n3=c:1'], secret: /var/lib
 clusters: {prod: {brokers: ['a:2']}, staging: {brokers: ['b:2']}}
 links:
   - {name: s, purpose: staging, source: prod, target: staging, topics: {include: [users]}, mask_key: /etc/lockstep/mask.key,
-     rules: [{topics: [users], mask: [{field: value.email, with: hash}]}]}`)})
+     rules: [{topics: [users], strict: true, mask: [{field: value.email, with: hash}]}]}`)})
 	wantAll(t, got, "cluster.secret: looks like a path", "links[0].mask_key: looks like a path", "changes the masked values")
 }
 

@@ -107,7 +107,7 @@ func excludeWarnings(patterns, first, copied []string) (out []string) {
 
 // WithoutRule returns those of the source's topics that are not copied only because neither a rule nor unmasked names them.
 func (l Link) WithoutRule(topics []string) []string {
-	if !l.HasRules() {
+	if l.copiesAll() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { by, _ := l.Excludes(t); return by != ExcludedNoRule })

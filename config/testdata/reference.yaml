@@ -989,7 +989,7 @@ links:
     # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MASK_KEY.
     # Reload: immediately.
     mask_key: ""
-    # Topics that a staging link copies unchanged if no rule matches them.
+    # Topics that a staging link copies with all fields in clear, unless their rule has allow or mask.
     # List those without personal data: a topic that has no rule and is not listed is not copied.
     # Allowed: a list of RE2 patterns, each for whole names.
     # Default: empty. Variable: LOCKSTEP_LINKS__<N>__UNMASKED.
@@ -1053,13 +1053,13 @@ links:
         # # Reload: immediately.
         # on_error: stop
         # # Fields that stay in clear; all others without a mask are removed, and the key is hashed unless it is listed.
-        # # Prefer it to masks alone, since it also covers fields that are added or renamed later.
-        # # Allowed: at most 1000 paths such as value.id, or with strict such as value.id as number.
+        # # List each field that says nothing about a person; as any allows all that is below a path, also later fields.
+        # # Allowed: at most 1000 paths, such as value.id or value.id as number.
         # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__ALLOW.
         # # Reload: immediately.
         # allow: []
-        # # Let an allowed or masked field hold only a single value of the shape after its as; an object, list or document in its place is removed.
-        # # Turn it on with allow, so that a field cannot later carry what was never reviewed.
+        # # States that the rule passes only the fields that it names, each in its shape.
+        # # Required with allow or mask.
         # # Allowed: true, false.
         # # Default: false. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__STRICT.
         # # Reload: immediately.

@@ -67,7 +67,7 @@ const MissingFieldRemedy = "if the field was renamed, mask its new name too; giv
 type EntryCount struct {
 	Entry      string // an entry of allow, or a mask as in MaskCount
 	OtherShape int64  // a value had another shape, and was removed, or hashed in the key
-	Unread     int64  // the mask has ** or a tag, and a value that it could not search was copied
+	Unread     int64  // the mask has ** or a tag, and a value that it could not search was removed, or hashed in the key
 }
 
 // EntryCounts has the entries that have counted a record.

@@ -27,6 +27,12 @@ func withMasks(r config.Rule, with string, fields ...string) config.Rule {
 	return r
 }
 
+// allowingEncoded masks email at any depth, and lets value.a pass where it cannot be searched.
+func allowingEncoded(t *testing.T) *Topic {
+	t.Helper()
+	return topicOf(t, withMasks(strictly("value as any", "value.a as encoded"), "hash", "value.**.email"), false)
+}
+
 // wantNotes checks a record's value and notes, which are written as "ENTRY removed" and "ENTRY unread". The list of fields must agree.
 func wantNotes(t *testing.T, topic *Topic, in, want string, notes ...string) {
 	t.Helper()
@@ -40,9 +46,8 @@ func wantNotes(t *testing.T, topic *Topic, in, want string, notes ...string) {
 		t.Fatalf("%q: %v\n got %q, %q\nwant %q, %q", in, err, out.Value, got, want, notes)
 	}
 	listed := must(topic.Trace(t.Context(), record("-", in))).Fields
-	unread := slices.ContainsFunc(listed, func(f Field) bool { return f.Unsearched != nil })
 	stray := slices.ContainsFunc(listed, func(f Field) bool { return f.Stray })
-	if all := strings.Join(notes, " "); unread != strings.Contains(all, "unread") || stray != strings.Contains(all, "removed") {
+	if stray != (len(notes) > 0) {
 		t.Errorf("%q: the notes are %q, and the fields %+v", in, notes, listed)
 	}
 }
@@ -69,8 +74,7 @@ func TestStrict_OnlyTheNamedShapePasses(t *testing.T) {
 		"any":                {strictly("value.a as any"), `{"a":[{"x":1}]}`, `{"a":[{"x":1}]}`, ""},
 		"masked object":      {withMasks(strictly("value.b"), "hash", "value.a"), `{"a":{"ada":1}}`, `{}`, "value.a"},
 		"id or object":       {withMasks(strictly("value.a as string"), "hash", "value.a.email"), `{"a":"cus_1"}`, `{"a":"cus_1"}`, ""},
-		"id":                 {withMasks(config.Rule{Allow: []string{"value.a"}}, "hash", "value.a.email"), `{"a":"cus_1"}`, `{}`, "value.a.email"},
-		"not strict":         {config.Rule{Allow: []string{"value.a", "value.b.c"}}, `{"a":{"x":1},"b":1}`, `{"a":{"x":1},"b":null}`, ""},
+		"id":                 {withMasks(strictly("value as any"), "hash", "value.a.email"), `{"a":"cus_1"}`, `{}`, "value.a.email"},
 		"mask in a list":     {withMasks(strictly("value.a[*].b"), "hash", "value.a.b"), `{"a":[{"b":42}]}`, `{"a":[{"b":` + fortyTwo + `}]}`, ""},
 		"mask of a map":      {withMasks(strictly("value.a.b"), "hash", "value.a[*]"), `{"a":{"b":42,"ada":1}}`, `{"a":{"b":` + fortyTwo + `}}`, ""},
 		"mask in any":        {withMasks(strictly("value.a as any"), "hash", "value.**.email"), `{"a":[` + adaObject + `]}`, `{"a":[` + hashedObject + `]}`, ""},
@@ -132,7 +136,7 @@ func TestStrict_ConnectsSchemaLosesNamesAtAnyDepth(t *testing.T) {
 
 func TestStrict_ChangesTheFingerprint(t *testing.T) {
 	seen := map[uint64]bool{}
-	for _, r := range []config.Rule{{Allow: []string{"value.a"}}, strictly("value.a"), strictly("value.a as number"), strictly("value.a as any")} {
+	for _, r := range []config.Rule{{Sample: 0.5}, strictly("value.a"), strictly("value.a as number"), strictly("value.a as any")} {
 		seen[topicOf(t, r, false).Fingerprint()] = true
 	}
 	if len(seen) != 4 {
@@ -140,12 +144,16 @@ func TestStrict_ChangesTheFingerprint(t *testing.T) {
 	}
 }
 
-func TestApply_AnIDInPlaceOfAMaskedObject(t *testing.T) {
-	rule, r := config.Rule{Mask: masks("hash", "value.a.email")}, record("-", `{"a":"ada@example.com"}`)
-	wantStop(t, topicOf(t, rule, false), r, "a path with ** passes over")
-	rule.Allow, rule.OnError = []string{"value.b"}, "drop"
-	if _, outcome, err := topicOf(t, rule, false).Apply(t.Context(), r); outcome != Dropped || err != nil {
-		t.Errorf("%s, %v; want it dropped, as the mirror's older records were", outcome, err)
+// Removing a part of a key could make two keys equal.
+func TestApply_AnIDInPlaceOfAMaskedObjectInTheKey(t *testing.T) {
+	wantStop(t, topicOf(t, config.Rule{Mask: masks("hash", "key.a.email")}, false), record(`{"a":"ada@example.com"}`, "{}"), "a path with ** passes over")
+}
+
+func TestDocuments_InTheKeyAreHashedOrUnreadable(t *testing.T) {
+	in := record(`{"a":"<a>ada@example.com</a>"}`, "{}")
+	wantStop(t, topicOf(t, config.Rule{Mask: masks("remove", "key.**.email")}, false), in, "allow that as encoded")
+	if key := copyOf(t, topicOf(t, config.Rule{Mask: masks("hash", "key.**.email")}, true), in).Key; !regexp.MustCompile(`^\{"a":"[0-9a-f]{32}"\}$`).Match(key) {
+		t.Errorf("the key is %s", key)
 	}
 }
 
@@ -173,18 +181,21 @@ func TestDocuments_InJSON(t *testing.T) {
 	for _, same := range []string{`{"a":"{\u0022n\u0022:1}"}`, `{"a":"\"quoted\"","b":"f81d4fae-7dec-11d0-a765-00a0c91e6bf6","c":"` + ada + `"}`} {
 		wantNotes(t, deep, same, same)
 	}
-	for _, unread := range []string{nested(mask.MaxDocuments+1, adaObject), nested(1, adaObject[:20]), nested(1, inBase64("\x0a\x0fada@example.com")),
+	wantNotes(t, deep, nested(mask.MaxDocuments+1, adaObject), nested(mask.MaxDocuments, "{}"), "value.**.email unread")
+	for _, unread := range []string{nested(1, adaObject[:20]), nested(1, inBase64("\x0a\x0fada@example.com")),
 		nested(1, inBase64("\x08\x01\x12\x0eada@mail.tests")), nested(1, "eyJhbGciOiJub25lIn0.e30."), nested(1, "data:application/json;base64,e30="), nested(1, `\x7b22656d61696c`),
 		nested(1, "H4sIAAAAAAAAA6tWSs1NzMxRsqoFAA")} {
-		wantNotes(t, deep, unread, unread, "value.**.email unread")
+		wantNotes(t, deep, unread, "{}", "value.**.email unread")
+		wantNotes(t, allowingEncoded(t), unread, unread)
 	}
 	inLists := func(o string) string { return nested(1, strings.Repeat("[", 101)+o+strings.Repeat("]", 101)) }
-	wantNotes(t, deep, inLists(adaObject), inLists(hashedObject), "value.**.email unread")
+	wantNotes(t, deep, inLists(adaObject), "{}", "value.**.email unread")
+	wantNotes(t, allowingEncoded(t), inLists(adaObject), inLists(hashedObject))
 	allowing := topicOf(t, strictly("value.a[json].n as number"), false)
 	wantNotes(t, allowing, nested(1, adaObject), nested(1, `{"n": 1.10}`))
 	wantNotes(t, allowing, nested(1, ""), nested(1, ""))
 	wantNotes(t, allowing, nested(1, inBase64(adaObject)), `{}`, "value.a[json].n as number removed")
-	wantStop(t, topicOf(t, config.Rule{Mask: masks("hash", "value.a[json].email", "value.**.x")}, false), record("-", nested(1, inBase64(adaObject))), "expects a document")
+	wantNotes(t, topicOf(t, config.Rule{Mask: masks("hash", "value.a[json].email", "value.**.x")}, false), nested(1, inBase64(adaObject)), "{}", "value.a[json].email removed")
 	wantValue(t, topicOf(t, config.Rule{Mask: masks("hash", "value.data.email", "value.data_base64[base64].email")}, false),
 		`{"specversion":"1.0","data_base64":"`+inBase64(adaObject)+`"}`, `{"specversion":"1.0","data_base64":"`+inBase64(hashedObject)+`"}`)
 }
@@ -195,8 +206,10 @@ func TestDocuments_InAvro(t *testing.T) {
 	for _, fields := range [][]string{{"value.**.email"}, {"value.a[base64].email", "value.b[json].email"}} {
 		wantNotes(t, under(config.Rule{Mask: masks("hash", fields...)}, schema), value(inBase64(adaObject), adaObject), value(inBase64(hashedObject), hashedObject))
 	}
-	wantNotes(t, under(config.Rule{Mask: masks("hash", "value.**.email")}, schema), value("", "\x01"), value("", "\x01"), "value.**.email unread")
-	wantNotes(t, under(config.Rule{Mask: []config.Mask{{Tag: "PII", With: "hash"}}}, schema), value(adaObject, ""), value(adaObject, ""), "tag PII unread")
+	wantNotes(t, under(config.Rule{Mask: masks("hash", "value.**.email")}, schema), value("", "\x01"), value("", ""), "value.**.email unread")
+	wantNotes(t, under(config.Rule{Mask: []config.Mask{{Tag: "PII", With: "hash"}}}, schema), value(adaObject, ""), framing+avroLong(0)+avroText(""), "tag PII unread")
+	wantNotes(t, under(config.Rule{Mask: []config.Mask{{Tag: "PII", With: "hash"}, {Field: "value.**.x", With: "hash"}}}, schema),
+		value("", adaObject), value("", ""), "tag PII unread", "value.**.x unread")
 	wantStop(t, under(config.Rule{Mask: masks("hash", "value.renamed[json].email")}, schema), record("-", value("", "")), "has no field")
 }
 
@@ -213,10 +226,10 @@ func TestDocuments_InProtobufsAny(t *testing.T) {
 		topic := under(config.Rule{Mask: []config.Mask{m}}, schema)
 		wantNotes(t, topic, in, value("Invited", invited(ada)))
 		if name := topic.Masks()[0]; name.MayMiss {
-			wantNotes(t, topic, unknown, unknown, name.Name+" unread")
-			wantNotes(t, topic, value("Invited", "\xff"), value("Invited", "\xff"), name.Name+" unread")
+			wantNotes(t, topic, unknown, framing+"\x00", name.Name+" unread")
+			wantNotes(t, topic, value("Invited", "\xff"), framing+"\x00", name.Name+" unread")
 		} else {
-			wantStop(t, topic, record("-", unknown), "expects a document")
+			wantNotes(t, topic, unknown, framing+"\x00", name.Name+" removed")
 		}
 	}
 	allowing := under(strictly("value.detail[any].plan"), schema)
@@ -273,7 +286,7 @@ func TestMasks_KeepTheFormsThatConsumersNeed(t *testing.T) {
 func TestFound_RevisedOnlyWhereAnEarlierReleaseDiffers(t *testing.T) {
 	topic := topicOf(t, config.Rule{Mask: masks("hash", "value.**.email")}, false)
 	var found Found
-	for in, want := range map[string]bool{adaObject: false, strconv.Quote(adaObject): true, `{"email":"__debezium_unavailable_value"}`: true} {
+	for in, want := range map[string]bool{adaObject: false, strconv.Quote(adaObject): true, `{"email":"__debezium_unavailable_value"}`: true, `{"a":"{email: x}"}`: true} {
 		if _, _, err := topic.ApplyMatching(t.Context(), record("-", in), &found); err != nil || found.Revised != want {
 			t.Errorf("%s: %t, %v", in, found.Revised, err)
 		}
@@ -283,8 +296,8 @@ func TestFound_RevisedOnlyWhereAnEarlierReleaseDiffers(t *testing.T) {
 // objectWithEmail matches a text with an object that has the name email, or may hide it in escapes or base64.
 var objectWithEmail = regexp.MustCompile(`(?s)\{\s*".*(email|\\|"[eWICD7]).*\}`)
 
-// FuzzDocuments checks that ** reads any string, changes only a document or an object in it, and says so if it may have
-// missed one.
+// FuzzDocuments checks that ** reads any string, changes it only if it may hold an object or is encoded, and
+// passes no object unread.
 func FuzzDocuments(f *testing.F) {
 	for _, seed := range []string{adaObject, inBase64(adaObject), strconv.Quote(adaObject), adaObject[:9], "<a>b</a>", "// c\n" + adaObject, `x {"a": {'b':`, `{"`} {
 		f.Add(seed)
@@ -294,14 +307,15 @@ func FuzzDocuments(f *testing.F) {
 		in := record("-", `{"a":`+string(must(json.Marshal(text)))+`}`)
 		kind, _ := format.Open(strings.ToValidUTF8(text, "\ufffd"))
 		mayHoldOne := kind != 0 || objectWithEmail.MatchString(text)
-		if out := copyOf(t, deep, in); !json.Valid(out.Value) || !mayHoldOne && string(out.Value) != string(in.Value) {
+		mayBeUnread := strings.Contains(text, "{") || format.ShapeOfText([]byte(strings.ToValidUTF8(text, "\ufffd"))) == mask.Encoded
+		out := copyOf(t, deep, in)
+		removed := mayBeUnread && string(out.Value) == "{}"
+		if !json.Valid(out.Value) || !mayHoldOne && !removed && string(out.Value) != string(in.Value) {
 			t.Fatalf("%s gives %s", in.Value, out.Value)
 		}
-		var found Found
 		followed := record("-", `{"a":`+string(must(json.Marshal(text+`{"email":"\u0000ada"}`)))+`}`)
-		out, _, err := deep.ApplyMatching(t.Context(), followed, &found)
-		if err != nil || len(found.Notes) == 0 && strings.HasSuffix(string(out.Value), `u0000ada\"}"}`) {
-			t.Fatalf("%s gives %s without a note: %v", followed.Value, out.Value, err)
+		if out := copyOf(t, deep, followed); strings.HasSuffix(string(out.Value), `u0000ada\"}"}`) {
+			t.Fatalf("%s gives %s", followed.Value, out.Value)
 		}
 		for _, field := range must(allowing.Trace(t.Context(), copyOf(t, allowing, in))).Fields {
 			if field.Value != "" && field.Value != "null" && field.Path != "value.a[json].n" {

@@ -30,32 +30,40 @@ func TestEmbedded_ObjectsInTextAreMasked(t *testing.T) {
 
 func TestEmbedded_OtherTextKeepsItsBytes(t *testing.T) {
 	deep := topicOf(t, config.Rule{Mask: masks("hash", "value.**.email")}, false)
-	for _, text := range []string{"Dear {name}, {} or {{email}}", `the set {"a", "b"}`, "so {'tis} }{", `if (x) { y = "z" }`, `see {"n": 1.10}`, "x {", `{name} said "no": why?`} {
+	for _, text := range []string{"Dear {name}, {} or {{email}}", `the set {"a", "b"}`, "so {'tis} }{", `if (x) { f("z") }`, `see {"n": 1.10}`, "x {", `{name} said "no": why?`} {
 		wantNotes(t, deep, inField(text), inField(text))
 	}
 	wantNotes(t, deep, `{"a":"see \u007b\"n\":1}"}`, `{"a":"see \u007b\"n\":1}"}`)
 
 	text := "// c\n" + adaObject
-	wantStop(t, topicOf(t, config.Rule{Mask: masks("hash", "value.a[json].email")}, false), record("-", inField(text)), "expects a document")
+	wantNotes(t, topicOf(t, config.Rule{Mask: masks("hash", "value.a[json].email")}, false), inField(text), "{}", "value.a[json].email removed")
 	wantNotes(t, topicOf(t, strictly("value.a as string"), false), inField(text), inField(text))
 	// A length may precede the object in bytes.
 	wantNotes(t, under(config.Rule{Mask: masks("hash", "value.**.email")}, avroSchema(`{"name":"a","type":"bytes"}`)),
-		framing+avroText(text), framing+avroText(text), "value.**.email unread")
+		framing+avroText(text), framing+avroText(""), "value.**.email unread")
 }
 
-func TestEmbedded_WhatCannotBeReadIsReported(t *testing.T) {
+func TestEmbedded_WhatCannotBeReadIsRemovedUnlessAllowed(t *testing.T) {
 	deep := topicOf(t, config.Rule{Mask: masks("hash", "value.**.email")}, false)
 	tooDeep := adaObject
 	for range 5 {
 		tooDeep = "see " + inField(tooDeep)
 	}
-	for _, text := range []string{"cut: " + adaObject[:20], "got {'email': 'ada'}", "got " + strconv.Quote(adaObject), "x {\"email\": \"ada\" // c\n}", tooDeep,
+	if out := copyOf(t, deep, record("-", inField(tooDeep))).Value; strings.Contains(string(out), "ada") {
+		t.Errorf("too deep an object arrives: %s", out)
+	}
+	asString := topicOf(t, withMasks(strictly("value.a as string"), "hash", "value.**.email"), false)
+	for _, text := range []string{"{email: ada}", "user { id: 1, email: 'ada' }", "User{id=1, email=ada}", "cut: " + adaObject[:20], "got {'email': 'ada'}", "got " + strconv.Quote(adaObject), "x {\"email\": \"ada\" // c\n}",
 		"```jsonc\n{\n  // the user\n  \"email\": \"ada\"\n}\n```", "{\n // c\n \"email\":\"ada\"}", `x {/* c */"email":"ada"}`, `x {\n  \"email\": \"ada\"\n}`,
 		"> {\n> \"email\":\"ada\"\n> }", `x {..., "email":"ada"}`, "got {'email'\r\n: 'ada'}", `x {/* c */ {"n": 1}, "email" : "ada"}`} {
-		wantNotes(t, deep, inField(text), inField(text), "value.**.email unread")
+		wantNotes(t, deep, inField(text), "{}", "value.**.email unread")
+		wantNotes(t, allowingEncoded(t), inField(text), inField(text))
+		wantValue(t, asString, inField(text), "{}")
 	}
 	for _, text := range []string{"% // the customer", "%\n%\n", `x {"cut": ] %`} {
-		wantNotes(t, deep, inField(strings.ReplaceAll(text, "%", adaObject)), inField(strings.ReplaceAll(text, "%", hashedObject)), "value.**.email unread")
+		in := inField(strings.ReplaceAll(text, "%", adaObject))
+		wantNotes(t, deep, in, "{}", "value.**.email unread")
+		wantNotes(t, allowingEncoded(t), in, inField(strings.ReplaceAll(text, "%", hashedObject)))
 	}
 }
 

@@ -17,21 +17,20 @@ import (
 
 // Field is a single value of a source record, or a field that only its schema has. Value is in clear, and so may be names in Path.
 type Field struct {
-	Path       string // as masks write it; it repeats for the elements of a list
-	Name       string // the last one in Path
-	Type       string // such as string, integer or date
-	Tags       []string
-	Value      string     // "" if it is null or absent
-	Declared   bool       // by a schema; otherwise names in Path come from the record
-	InMap      bool       // a [*] in Path stands for names, which are data, and not for the elements of a list
-	With       mask.Kind  // what the rule does to it; "" if it stays in clear
-	Mask       string     // the name of the mask that does it, if one does
-	Unread     mask.Kind  // the realistic mask that cannot read Value; With is then mask.Hash
-	Shape      mask.Shape // of Value; without one, those that its declared type can have
-	Stray      bool       // With removes or hashes it only because the rule expects another shape
-	Unsearched []string   // the masks with ** or a tag that cannot look into it
-	List       string     // the short JSON list of integers that it is an element of, which may be a date
-	Result     *Field     // in a Trace, what a mask has put in its place; it has a shorter path if it replaces an object or a list
+	Path     string // as masks write it; it repeats for the elements of a list
+	Name     string // the last one in Path
+	Type     string // such as string, integer or date
+	Tags     []string
+	Value    string     // "" if it is null or absent
+	Declared bool       // by a schema; otherwise names in Path come from the record
+	InMap    bool       // a [*] in Path stands for names, which are data, and not for the elements of a list
+	With     mask.Kind  // what the rule does to it; "" if it stays in clear
+	Mask     string     // the name of the mask that does it, if one does
+	Unread   mask.Kind  // the realistic mask that cannot read Value; With is then mask.Hash
+	Shape    mask.Shape // of Value; without one, those that its declared type can have
+	Stray    bool       // With removes or hashes it only because the rule expects another shape, or a mask cannot search it
+	List     string     // the short JSON list of integers that it is an element of, which may be a date
+	Result   *Field     // in a Trace, what a mask has put in its place; it has a shorter path if it replaces an object or a list
 }
 
 // maxAbsent bounds the places that only a record's schema has. Types that contain each other have very many.
@@ -40,12 +39,12 @@ const maxAbsent = 20_000
 // fields lists a record's fields, without Connect's schema and the headers that name schemas.
 func (t *Topic) fields(ctx context.Context, r batch.Record, keyMasked bool, outcome Outcome) ([]Field, error) {
 	l := lister{masker: mask.NewMasker(t.set.key)}
-	l.masker.DeclaredOnly = t.rule.declaredOnly() && l.masker.Touches(t.rule.key)
+	l.declaredOnly = l.masker.Touches(t.rule.key)
 	if err := l.part(ctx, t.keyOf(&r)); err != nil {
 		return nil, err
 	}
 	ofKey := len(l.fields)
-	l.masker.DeclaredOnly = t.rule.declaredOnly()
+	l.declaredOnly = t.rule.NamesFields()
 	if err := l.part(ctx, t.valueOf(&r)); err != nil {
 		return nil, err
 	}
@@ -71,6 +70,8 @@ type lister struct {
 	fields []Field
 	within []*mask.Outline // the schemas of the enclosing values
 	absent int
+
+	declaredOnly bool // the part loses the fields that its schema lacks
 }
 
 // place is where the walk is.
@@ -214,9 +215,9 @@ func (l *lister) walkObject(at place, o *mask.Outline, object map[string]any) {
 		switch {
 		case o.Open || o.Values != nil:
 		case isProtobuf:
-			child.node, child.omitted = nil, l.masker.DeclaredOnly || at.node.Unnamed() != nil
+			child.node, child.omitted = nil, l.declaredOnly
 		default:
-			child.omitted = l.masker.Omits(child.node)
+			child.omitted = l.declaredOnly && child.node.OmitsUndeclared()
 		}
 		l.walk(child, nil, object[name])
 	}

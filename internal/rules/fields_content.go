@@ -1,8 +1,6 @@
 package rules
 
 import (
-	"slices"
-
 	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/mask"
 )
@@ -25,18 +23,12 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 		url, _ := object["type_url"].(string)
 		declared, v = o.Packed[format.PackedType(url)], object["value"]
 	}
-	l.masker.Notes = nil
 	inside := l.masker.Open(at.node, kind)
 	if inside == nil {
 		n := at.node
 		at.node = l.resolve(at, v)
 		if text, ok := v.(string); ok && kind == 0 && at.node == nil {
-			v = l.arriving(text, n)
-		}
-	}
-	for _, n := range l.masker.Notes {
-		if n.Unread {
-			at.Unsearched = append(slices.Clip(at.Unsearched), n.Entry)
+			v, at.node = l.arriving(text, n)
 		}
 	}
 	if kind == 0 || inside == nil && at.node != nil || l.masker.Depth == mask.MaxDocuments {
@@ -49,12 +41,13 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 	l.masker.Depth--
 }
 
-// arriving returns a text that is copied, with the JSON objects in it masked.
-func (l *lister) arriving(text string, n *mask.Node) string {
-	if masked, _ := format.MaskEmbedded([]byte(text), n, l.masker); masked != nil { // with an error, the record is not copied
-		return string(masked)
+// arriving returns a text that is allowed, with the JSON objects in it masked, and the node that masks it as a whole, if any.
+func (l *lister) arriving(text string, n *mask.Node) (string, *mask.Node) {
+	c, _ := format.MaskEmbedded([]byte(text), n, l.masker) // with an error, the record is not copied
+	if c.Masked != nil {
+		return string(c.Masked), nil
 	}
-	return text
+	return text, c.Node
 }
 
 // resolve returns the node that masks a single value as a whole, or nil if it stays.

@@ -164,7 +164,7 @@ func generate(seed uint64) generated {
 		before = framing
 		c.schema = "{" + g.pick("", `"$schema":"https://json-schema.org/draft/2020-12/schema",`) + g.branches(func() string { return g.objectSchema(2) }) + "}"
 	}
-	c.link = config.Link{Name: "staging", MaskKey: config.NewSecret(testKey), Rules: []config.Rule{g.rule(root)}}
+	c.link = config.Link{Name: "staging", MaskKey: config.NewSecret(testKey), Rules: []config.Rule{g.rule(root).Explicit()}, Unmasked: []string{"t"}}
 	for range 30 {
 		c.records = append(c.records, g.record(before, after))
 	}

@@ -84,7 +84,7 @@ func (t *Topic) headerNode(h batch.RecordHeader, keyMasked bool, m *mask.Masker)
 	case schemaHeaders[string(h.Key)] != "" && !t.rule.headers.MasksByName(string(h.Key)):
 		return nil, false
 	}
-	if n.Mask() == nil { // a strict rule allows some shapes; no path leads into a header, so there is no error
+	if n.Mask() == nil { // the rule allows some shapes; no path leads into a header, so there is no error
 		c, _ := format.MaskContent(h.Value, format.ShapeOfData(h.Value), n, m)
 		if n = c.Node; n == nil {
 			return nil, keyMasked && repeatsKey(h)

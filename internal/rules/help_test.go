@@ -37,7 +37,7 @@ func must[T any](v T, err error) T {
 // registered returns a set with one rule for topic t, whose format is that of the first schema.
 func registered(rule config.Rule, schemas ...*format.Schema) *Set {
 	rule.Topics, rule.Format = []string{"t"}, strings.ToLower(schemas[0].Type)
-	return must(New(config.Link{Name: "staging", MaskKey: config.NewSecret(testKey), Rules: []config.Rule{rule}}, Options{Schemas: registry(schemas)}))
+	return must(New(config.Link{Name: "staging", MaskKey: config.NewSecret(testKey), Rules: []config.Rule{rule.Explicit()}, Unmasked: rule.Topics}, Options{Schemas: registry(schemas)}))
 }
 
 func under(rule config.Rule, schemas ...*format.Schema) *Topic {

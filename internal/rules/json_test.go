@@ -96,14 +96,15 @@ func leavesOf(doc []byte) []leaf {
 	return leaves(dec, nil)
 }
 
-// follow returns the steps of a mask's path that are left at a leaf, and whether the leaf lies on or below the path.
-func follow(steps, path []string) ([]string, bool) {
+// follow returns the steps of a path that are left at a leaf, and whether the leaf lies on or below the path. Unlike a mask's, an allowed
+// path enters only lists with [*], and no list without it.
+func follow(steps, path []string, allowed bool) ([]string, bool) {
 	for _, name := range path {
 		switch {
 		case len(steps) == 0:
-		case steps[0] == "[*]", steps[0] == "."+name:
+		case steps[0] == "[*]" && (name == "" || !allowed), steps[0] == "."+name:
 			steps = steps[1:]
-		case name != "":
+		case name != "" || allowed:
 			return nil, false
 		}
 	}
@@ -120,21 +121,21 @@ func TestJSON_MasksExactlyTheSelectedValues(outer *testing.T) {
 		if with == "allow" {
 			rule = config.Rule{Allow: []string{rule.Mask[0].Field}}
 		}
-		want, misfit := []leaf{}, false
+		want := []leaf{}
 		for _, l := range leavesOf([]byte(doc)) {
-			left, on := follow(steps, l.Path)
+			left, on := follow(steps, l.Path, with == "allow")
 			text, ok := l.Value.(string)
 			selected := on && len(left) == 0
-			misfit = misfit || ok && on && !selected && with != "allow"
+			misfit := on && !selected && len(l.Path) > 0
 			if selected && with == "last" {
 				l.Value = strings.Repeat("*", len(text))
 			}
-			if ok && (with == "last" || selected == (with == "allow")) {
+			if ok && !misfit && (with == "last" || selected == (with == "allow")) {
 				want = append(want, l)
 			}
 		}
 		out, _, err := topicOf(outer, rule, false).Apply(outer.Context(), record("k", doc))
-		if misfit != (err != nil) || err == nil && !json.Valid(out.Value) {
+		if err != nil || !json.Valid(out.Value) {
 			t.Fatalf("%s gives %s, %v", doc, out.Value, err)
 		}
 		got := []leaf{}
@@ -143,7 +144,7 @@ func TestJSON_MasksExactlyTheSelectedValues(outer *testing.T) {
 				got = append(got, l)
 			}
 		}
-		if diff := cmp.Diff(want, got); !misfit && diff != "" {
+		if diff := cmp.Diff(want, got); diff != "" {
 			t.Fatalf("%s gives %s\n%s", doc, out.Value, diff)
 		}
 	})
@@ -168,7 +169,7 @@ func FuzzJSON(f *testing.F) {
 			t.Fatalf("%q passed as %q", doc, out.Value)
 		}
 		for _, l := range leavesOf(out.Value) {
-			if left, on := follow([]string{".a"}, l.Path); on && len(left) == 0 && !strings.Contains(string(doc), `""`) {
+			if left, on := follow([]string{".a"}, l.Path, false); on && len(left) == 0 && !strings.Contains(string(doc), `""`) {
 				t.Fatalf("%q still has a", out.Value)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -94,6 +95,7 @@ func drawObject(t *rapid.T, name string, singles []drawnType, depth int) (o draw
 type planted struct {
 	json   string
 	path   string // such as .a.b
+	steps  string // such as .a[*].b
 	tagged bool
 }
 
@@ -108,7 +110,10 @@ func (d drawnType) draw(t *rapid.T, at planted, all *[]planted) (inJSON, inAvro 
 	}
 	var members []string
 	for _, f := range d.fields {
-		below, j, a := planted{path: at.path + "." + f.name, tagged: at.tagged || f.tagged}, "null", avroLong(0)
+		below, j, a := planted{path: at.path + "." + f.name, steps: at.steps + "." + f.name, tagged: at.tagged || f.tagged}, "null", avroLong(0)
+		if f.list {
+			below.steps += "[*]"
+		}
 		if !f.optional || len(*all) == 0 || rapid.Bool().Draw(t, "set") {
 			if j, a = f.draw(t, below, all); f.optional {
 				a = avroLong(1) + a
@@ -130,7 +135,11 @@ func drawRule(t *rapid.T, root string, values []planted) (rule config.Rule, stay
 		return p[:2*rapid.IntRange(1, len(p)/2).Draw(t, "steps")]
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "allowed") {
-		rule.Allow = append(rule.Allow, root+path())
+		steps := strings.Split(rapid.SampledFrom(values).Draw(t, "field").steps, ".")
+		rule.Allow = append(rule.Allow, root+strings.Join(steps[:rapid.IntRange(2, len(steps)).Draw(t, "steps")], "."))
+	}
+	if rule.Allow == nil {
+		rule.Allow = []string{"value"}
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "masks") {
 		m := rapid.SampledFrom([]config.Mask{{Field: root + path()}, {Field: "value.**" + path()}, {Tag: "PII"}}).Draw(t, "mask")
@@ -143,7 +152,7 @@ func drawRule(t *rapid.T, root string, values []planted) (rule config.Rule, stay
 			return ok && strings.Contains(v.path, deep) || field != "" && strings.HasPrefix(root+v.path, field)
 		}
 		hasTags := root == "value"
-		return (rule.Allow == nil || slices.ContainsFunc(rule.Allow, selects)) &&
+		return slices.ContainsFunc(rule.Allow, func(field string) bool { return strings.HasPrefix(root+v.steps, field) }) &&
 			!slices.ContainsFunc(rule.Mask, func(m config.Mask) bool { return selects(m.Field) || m.Tag != "" && v.tagged && hasTags })
 	}
 }
@@ -154,6 +163,47 @@ type drawnRecord struct {
 	root   string
 	value  string
 	toJSON func([]byte) []byte
+}
+
+// connectType is a schema in Connect's envelope.
+type connectType struct {
+	Field    string
+	Optional bool
+	Fields   []connectType
+	Items    *connectType
+}
+
+// check fails if a value lacks a field that the type requires.
+func (c connectType) check(value json.RawMessage) (err error) {
+	var object map[string]json.RawMessage
+	var list []json.RawMessage
+	switch {
+	case value == nil || string(value) == "null":
+		if !c.Optional {
+			return fmt.Errorf("%s is missing", c.Field)
+		}
+	case c.Items != nil:
+		err = json.Unmarshal(value, &list)
+		for _, element := range list {
+			err = errors.Join(err, c.Items.check(element))
+		}
+	case len(c.Fields) > 0:
+		err = json.Unmarshal(value, &object)
+		for _, f := range c.Fields {
+			err = errors.Join(err, f.check(object[f.Field]))
+		}
+	}
+	return err
+}
+
+// payloadOf returns what Connect's envelope holds. The envelope's own schema says which fields are required, since rules prune it.
+func payloadOf(envelope []byte) []byte {
+	var parsed struct {
+		Schema  connectType
+		Payload json.RawMessage
+	}
+	must(&parsed, json.Unmarshal(envelope, &parsed))
+	return must(parsed.Payload, parsed.Schema.check(parsed.Payload))
 }
 
 func (d drawnType) encode(name, inJSON, inAvro string) drawnRecord {
@@ -173,7 +223,7 @@ func (d drawnType) encode(name, inJSON, inAvro string) drawnRecord {
 			func(b []byte) []byte { return must(protojson.Marshal(must(m, proto.Unmarshal(b[len(framing)+1:], m)))) }}
 	case "connect":
 		prefix := `{"schema":{` + d.connect + `},"payload":`
-		return drawnRecord{jsonSchema("{}"), "value.payload", prefix + inJSON + "}", func(b []byte) []byte { return bytes.TrimPrefix(b[:len(b)-1], []byte(prefix)) }}
+		return drawnRecord{jsonSchema("{}"), "value.payload", prefix + inJSON + "}", payloadOf}
 	}
 	return drawnRecord{jsonSchema("{" + d.jsonSchema + "}"), "value", framing + inJSON, func(b []byte) []byte { return b[len(framing):] }}
 }
@@ -189,6 +239,9 @@ func TestApply_AnyRuleGivesAValidRecordWithoutMaskedValues(t *testing.T) {
 			rule, stays := drawRule(t, in.root, values)
 			trace := must(under(rule, in.schema).Trace(t.Context(), record("-", in.value)))
 			out := in.toJSON(trace.Record.Value)
+			if name == "connect" {
+				object.jsonSchema = regexp.MustCompile(`"required":\[.*?\],`).ReplaceAllString(object.jsonSchema, "")
+			}
 			c := jsonschema.NewCompiler()
 			c.AssertFormat()
 			must(c, c.AddResource("drawn", must(jsonschema.UnmarshalJSON(strings.NewReader("{"+object.jsonSchema+"}")))))

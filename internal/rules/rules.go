@@ -44,7 +44,7 @@ type rule struct {
 	// sampleBy is empty if the key decides. Otherwise sampleVaries says that one key's records may be both in the sample and not.
 	sampleBy     []sampleField
 	sampleVaries bool
-	// The nodes of a record's parts.
+	// The nodes of a record's parts; nil if the rule only chooses records.
 	key, value, headers    *mask.Node
 	valueFormat, keyFormat format.Format // keyFormat is nil if it is detected
 	masksKey               bool          // by a path
@@ -116,11 +116,13 @@ func (s *Set) compile(r *rule) (err error) {
 		}
 		r.paths.Allow = append(r.paths.Allow, p)
 	}
-	closed := r.Strict && !slices.ContainsFunc(r.paths.Allow, func(p mask.Path) bool { return p.Shapes()&mask.Encoded != 0 })
+	closed := !slices.ContainsFunc(r.paths.Allow, func(p mask.Path) bool { return p.Shapes()&mask.Encoded != 0 })
 	for i, m := range r.paths.Masks {
 		r.infos[i].Harmless = closed && m.Optional
 	}
-	r.paths.Strict, r.paths.Drops = r.Strict, r.OnError == "drop"
+	if !r.NamesFields() {
+		return nil
+	}
 	if s.key == nil && r.paths.NeedsKey() {
 		return errors.New("it hashes, and the link has no mask_key")
 	}
@@ -128,9 +130,6 @@ func (s *Set) compile(r *rule) (err error) {
 	r.key, r.value, r.headers = tree.Field(mask.RootKey), tree.Field(mask.RootValue), tree.Field(mask.RootHeaders)
 	return err
 }
-
-// declaredOnly reports whether the rule removes the fields that a record's schema lacks.
-func (r *rule) declaredOnly() bool { return len(r.paths.Masks) > 0 || r.Strict }
 
 // KeyFingerprint tells mask keys apart, and may be shown. It is empty without a key.
 func (s *Set) KeyFingerprint() string {
@@ -148,11 +147,10 @@ func (s *Set) For(topic string, compacted bool) (*Topic, error) {
 	if s.link.Unchanged(topic) {
 		return s.withIDs(nil, topic), nil
 	}
-	i := s.link.RuleIndex(topic)
-	if i < 0 {
+	if !s.link.Named(topic) {
 		return nil, fmt.Errorf("topic %s has no rule, and unmasked does not name it", topic)
 	}
-	r := s.rules[i]
+	r := s.rules[s.link.RuleIndex(topic)]
 	if !compacted {
 		return s.withIDs(r.plain.named(topic), topic), nil
 	}
@@ -183,13 +181,13 @@ func (s *Set) newTopic(r *rule, compacted bool) *Topic {
 		fields = append(fields, fmt.Sprintf("allow %q", p.Entry()))
 	}
 	slices.Sort(fields)
-	if r.Strict {
+	if r.NamesFields() {
 		fields = append(fields, "strict")
 	}
 	if len(r.sampleBy) > 0 {
 		fields = append(fields, fmt.Sprintf("sample_by %q", r.SampleBy))
 	}
-	if r.paths.NeedsKey() {
+	if r.NamesFields() && r.paths.NeedsKey() {
 		parts = append(parts, s.KeyFingerprint())
 	}
 	t.fingerprint = fingerprint(append(parts, fields...)...)

@@ -18,6 +18,7 @@ const testKey = "0123456789abcdef"
 func setOf(t testing.TB, key string, rules ...config.Rule) *Set {
 	t.Helper()
 	for i := range rules {
+		rules[i] = rules[i].Explicit()
 		if rules[i].Topics == nil {
 			rules[i].Topics = []string{"t"}
 		}
@@ -112,10 +113,9 @@ func TestApply_UnreadableNamesTheCauseAndNoContent(t *testing.T) {
 	}{
 		"the value: it is not valid JSON":           {config.Rule{Mask: masks("hash", "value.a")}, record("k", `{"b":Secret}`)},
 		"the value: it has more after the end":      {config.Rule{Mask: masks("hash", "value.a")}, record("k", `{"a":1}{"a":"Secret"}`)},
-		"the value: mask value.a.b expects":         {config.Rule{Mask: masks("hash", "value.a.b")}, record("k", `{"a":"{\"b\":\"Secret\"}"}`)},
 		"the value: the name before byte":           {config.Rule{Mask: masks("hash", "value.a")}, record("k", "{\"\xc1\xa1\":\"Secret\"}")},
 		"the value: it is nested more than 100":     {config.Rule{Mask: masks("hash", "value.a")}, record("k", strings.Repeat("[", 101)+strings.Repeat("]", 101))},
-		"the key: mask key.id expects":              {config.Rule{Mask: masks("hash", "key.id")}, record("Secret", "1")},
+		"the key: mask key.a.b expects":             {config.Rule{Mask: masks("hash", "key.a.b")}, record(`{"a":"{\"b\":\"Secret\"}"}`, "1")},
 		"the key: it has 6 bytes instead of 8":      {config.Rule{KeyFormat: "long", Sample: 0.5}, record("Secret", "1")},
 		"the key: hashing key covers a boolean":     {config.Rule{Mask: masks("hash", "key")}, record(`["Secret",true]`, "1")},
 		"the record: keep reads a field or header ": {config.Rule{Keep: "value[value.a]"}, record("k", `{"a":"Secret"}`)},
@@ -194,7 +194,7 @@ func TestFingerprint_ChangesWithTheResultOnly(t *testing.T) {
 	}
 	two, removes := masks("hash", "value.a", "value.b"), config.Rule{Mask: masks("remove", "value.a")}
 	base := of(testKey, false, config.Rule{Mask: two})
-	if base != 0x7661f0b33fd4b959 { // stored in openings
+	if base != 0x6e4f5f8ea8149136 { // stored in openings
 		t.Errorf("fingerprint is %#x", base)
 	}
 	if of(testKey, true, config.Rule{Topics: []string{"t", "u"}, Sample: 1, OnError: "stop", Mask: masks("hash", "value.b", "value.a")}) != base ||

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"lockstep/internal/rules/mask"
 )
 
 // results returns a line for each record, with all that a lane takes from the rule.
@@ -14,6 +16,8 @@ func (c generated) results(t *testing.T, topic *Topic, found Found) (lines []str
 	found.Matched = make([]bool, len(topic.Masks()))
 	for _, r := range c.records {
 		switch out, outcome, err := topic.ApplyMatching(t.Context(), r, &found); {
+		case slices.ContainsFunc(found.Notes, func(n mask.Note) bool { return n.Unread }): // 0.6.0 copied that content
+			lines = append(lines, "unread")
 		case err != nil:
 			lines = append(lines, fmt.Sprint("stops ", missing(err)))
 		case outcome.Copied():
@@ -25,14 +29,16 @@ func (c generated) results(t *testing.T, topic *Topic, found Found) (lines []str
 	return lines
 }
 
-// verify and recovery apply a rule again to what an earlier version copied. The digest is that of commit 291064a7, which validated
-// every record that changed below a branch of its JSON Schema.
+// verify and recovery apply a rule again to what an earlier version copied. The digest is that of 0.6.0.
 func TestApply_JSONResultsAreStable(t *testing.T) {
 	t.Parallel()
-	const want = "106c0f1ca7758b19a6900ced0aae42f57d3a38137f0b7a38f211b9ded2a4a581"
+	const want = "38f791be806883ea847710af4a7d05961b6d200d36b2a585f5969214c60de343"
 	digest, found := sha256.New(), Found{Buffers: &Buffers{}}
 	for seed := range uint64(1000) {
 		c := generate(seed)
+		if r := c.link.Rules[0]; len(r.Allow) == 0 && r.Keep == "" && r.Sample == 0 { // no file can have such a rule
+			continue
+		}
 		topic, err := must(New(c.link, Options{Schemas: registry{jsonSchema(c.schema)}})).For("t", c.compacted)
 		if err != nil { // the rule would merge the keys of a compacted topic
 			continue
@@ -41,7 +47,7 @@ func TestApply_JSONResultsAreStable(t *testing.T) {
 		if !slices.Equal(first, again) {
 			t.Errorf("seed %d: the same records gave\n%q\nand then\n%q", seed, first, again)
 		}
-		digest.Write([]byte(strings.Join(again, "\n")))
+		fmt.Fprint(digest, topic.Fingerprint(), strings.Join(again, "\n"))
 	}
 	if got := fmt.Sprintf("%x", digest.Sum(nil)); got != want {
 		t.Errorf("the results have the digest %s, want %s", got, want)

@@ -54,7 +54,7 @@ func (t Topic) named(topic string) *Topic {
 type MaskInfo struct {
 	Name     string // its path, or such as "tag PII"
 	MayMiss  bool   // it is optional, has ** or is a tag's
-	Harmless bool   // it is optional, and its strict rule would remove the field under any other name
+	Harmless bool   // it is optional, and its rule would remove the field under any other name
 }
 
 // Masks returns the rule's masks in their order. The caller must not change them.
@@ -149,8 +149,11 @@ func (t *Topic) applyRule(ctx context.Context, r *batch.Record, found *Found) (O
 	if outcome == Tombstoned {
 		r.Value, r.Headers = nil, keySchemaHeaders(r.Headers)
 	}
+	if !t.rule.NamesFields() {
+		return outcome, nil
+	}
 	m := w.masker
-	m.Matched, m.Notes, m.DeclaredOnly = found.Matched, found.Notes, t.rule.declaredOnly()
+	m.Matched, m.Notes = found.Matched, found.Notes
 	m.Revised, m.Depth = false, 0
 	err = t.mask(ctx, r, w, found.Buffers)
 	found.Notes, found.Revised = m.Notes, m.Revised
@@ -180,17 +183,15 @@ func (t *Topic) mask(ctx context.Context, r *batch.Record, w *workspace, into *B
 		into = &w.fresh
 	}
 	m := w.masker
-	key, keyErr := r.Key, error(nil)
-	if t.rule.key != nil {
-		m.Distinct = t.compacted
-		p := t.keyOf(r)
-		p.Index, p.Buffer = &w.key.index, &into.key
-		if key, keyErr = t.maskPart(ctx, &p, m); keyErr != nil && missing(keyErr) == nil {
-			return keyErr
-		}
+	m.Distinct = t.compacted
+	p := t.keyOf(r)
+	p.Index, p.Buffer = &w.key.index, &into.key
+	key, keyErr := t.maskPart(ctx, &p, m)
+	if keyErr != nil && missing(keyErr) == nil {
+		return keyErr
 	}
 	m.Distinct = false
-	p := t.valueOf(r)
+	p = t.valueOf(r)
 	p.Index, p.Buffer = &w.value.index, &into.value
 	value, err := t.maskPart(ctx, &p, m)
 	if keyErr != nil && missing(err) != nil {
@@ -311,7 +312,7 @@ func (t *Topic) maskPart(ctx context.Context, p *part, m *mask.Masker) ([]byte, 
 	case touched:
 		out, err := p.format.Mask(ctx, p.Input, p.node, m)
 		return out, t.in(p.root, err)
-	case m.DeclaredOnly && p.root == mask.RootValue && t.rule.Format != "avro":
+	case p.root == mask.RootValue && t.rule.Format != "avro":
 		return p.withoutUndeclared(ctx, m)
 	}
 	return p.Data, nil

@@ -28,3 +28,4 @@ links:
         format: avro
         key_format: protobuf
         allow: [value.id]
+        strict: true

@@ -12,7 +12,7 @@ links:
         allow: [key, value.id as number]
       - topics: [b]
         strict: true
-        mask: [{field: value.email, with: remove}]
+        sample: 0.5
       - topics: [c]
         strict: true
         allow: [key as any, value.id as integer, value.n as, "value.a[json][json][json][json][json].b", "headers['a'][json]"]

@@ -31,10 +31,14 @@ const stagingLink = `links:
     rules:
       - topics: [users]
         keep: 'value.country == "DE"'
+        strict: true
+        allow: [key, value.country]
         mask:
           - {field: value.email, with: email}
           - {field: value.name, with: name}
       - topics: [orders]
+        strict: true
+        allow: [key, value.item]
         mask:
           - {field: value.customer, with: email}
           - {field: value.card, with: last, n: 4}

@@ -81,6 +81,9 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	topics, matched, err := r.selectTopics()
 	err = cmp.Or(r.checkUnusableCommits(topics), err)
 	if err == nil {
+		err = r.refuseUnmasked(t.meta, topics)
+	}
+	if err == nil {
 		topics, err = r.selectStagingTopics(topics)
 	}
 	if err == nil {

@@ -54,6 +54,8 @@ type Options struct {
 	RewriteKeys, RewriteValues []string     // topics whose records get the ids that the target's registry chooses
 	Rules                      *config.Link // a staging link whose rules apply; nil is none
 	NamesOfLink                bool         // use topics.rename and topics.renames of the Rules link in place of Rename
+	// Staging are the staging links whose rules a restore without Rules must not bypass.
+	Staging []StagingLink
 }
 
 // ErrOptions is wrapped by the errors about invalid options.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"lockstep/api"
@@ -13,6 +14,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/statelog"
@@ -35,7 +37,7 @@ func (o Options) describeRecordOptions() (text string, _ error) {
 	}
 	switch link := o.Rules; {
 	case !link.HasRules():
-		return "", fmt.Errorf("%w --rules: link %s has no rules, so nothing would be masked", ErrOptions, link.Name)
+		return "", fmt.Errorf("%w --rules: link %s has no rules", ErrOptions, link.Name)
 	case o.ACLs || o.Quotas:
 		return "", fmt.Errorf("%w --rules: it cannot be combined with --acls or --quotas", ErrOptions)
 	}
@@ -55,6 +57,31 @@ func (o Options) renames() []config.TopicRename {
 		return []config.TopicRename{}
 	}
 	return append([]config.TopicRename{}, o.Rules.Topics.Renames...)
+}
+
+// StagingLink is a staging link of the configuration, with the brokers of its target.
+type StagingLink struct {
+	config.Link
+	Brokers []string
+}
+
+// writesTo reports whether the link writes to a cluster, under whichever name or address the restore reaches that.
+func (l StagingLink) writesTo(target config.Cluster, meta kafka.Meta) bool {
+	_, hasRun := meta.Topics[statelog.Topic(l.Name)]
+	addresses := slices.AppendSeq(slices.Clone(target.Brokers), maps.Values(meta.Brokers))
+	return l.Target == target.Name || hasRun || slices.ContainsFunc(l.Brokers, func(address string) bool { return slices.Contains(addresses, address) })
+}
+
+// refuseUnmasked refuses to restore topics in clear into a cluster to which a staging link would not copy them so.
+func (r *Restore) refuseUnmasked(meta kafka.Meta, topics []string) error {
+	for _, link := range r.o.Staging {
+		guarded := xslices.Filter(topics, func(topic string) bool { return !link.Unchanged(topic) })
+		if len(guarded) > 0 && link.writesTo(r.o.Target, meta) {
+			return refusedf("staging link %s writes to cluster %s, and would not copy %s in clear: add --rules %s to apply its rules, or --unmasked to restore every field in clear",
+				link.Name, r.o.Target.Name, phrase.List(guarded), link.Name)
+		}
+	}
+	return nil
 }
 
 // selectStagingTopics returns those of the topics that the staging link copies, or all without --rules.
@@ -97,7 +124,7 @@ func (r *Restore) planRules() error {
 			return refusedf("the rule for %s needs schemas, and the archive has none at %s", t.Name, archive.TimeText(r.state.Time))
 		}
 		r.Plan.Topics[i].Ruled = !link.Unchanged(t.Name)
-		if link.Unchanged(t.Name) {
+		if rule, _ := link.RuleFor(t.Name); !rule.NamesFields() {
 			unmasked = append(unmasked, t.Name)
 		}
 		if own := link.ForTopic(t.Name); !own.StartsEarliest() || own.StopAt != "" {

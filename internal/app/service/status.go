@@ -249,7 +249,7 @@ func problems(topics []topicsync.TopicStatus, now time.Time) (out []api.TopicPro
 // withoutRule returns the source's topics that are not copied for lack of a rule.
 func (l *link) withoutRule() []string {
 	cfg := l.selection.Load()
-	if !cfg.HasRules() {
+	if !cfg.Staging() {
 		return nil
 	}
 	var skipped []string

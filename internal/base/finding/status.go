@@ -26,8 +26,8 @@ var (
 	WithoutRule        = Status.add(Kind{Name: "without_rule", Level: warning, Runbook: "staging#finding-rules", Meaning: "A staging link does not copy a topic, because no rule matches it."})
 	RulesChanged       = Status.add(Kind{Name: "rules_changed", Level: warning, Runbook: "staging#changing-rules", Meaning: "A staging link's mirror holds records that were copied before the rules or the mask key changed."})
 	MaskUnmatched      = Status.add(Kind{Name: "mask_unmatched", Level: warning, Runbook: "masks#when-a-mask-misses", Meaning: "A mask has [matched no field](masks.md#when-a-mask-misses), so the data that it is meant for may be copied unmasked."})
-	ContentUnread      = Status.add(Kind{Name: "content_unread", Level: warning, Runbook: "masks#documents",
-		Meaning: "A mask with `**` or a tag met [content that it cannot search](masks.md#documents). That content was copied unmasked."})
+	ContentUnread      = Status.add(Kind{Name: "content_unread", Level: note, Runbook: "masks#documents",
+		Meaning: "A rule removed [content that a mask with `**` or a tag cannot search](masks.md#documents)."})
 	OtherShape        = Status.add(Kind{Name: "other_shape", Level: note, Runbook: "masks#shapes", Meaning: "A rule removed a value instead of masking it, because the value has [another shape](masks.md#shapes) than the rule expects."})
 	ArchiveFailing    = Status.add(Kind{Name: "archive_failing", Level: unsafe, Runbook: "archive-stale", Meaning: "An [archive](status.md#archives) is not being written."})
 	ArchiveIncomplete = Status.add(Kind{Name: "archive_incomplete", Level: warning, Runbook: "archive-stale", Meaning: "The newest archive commit lacks something, so a restore of it would too. The cause says what."})

@@ -111,27 +111,33 @@ func TestAvro_Masks(t *testing.T) {
 func TestAvro_RejectsMasksThatWouldNotHold(t *testing.T) {
 	t.Parallel()
 	for rule, want := range map[string]string{
-		"value.id constant x":                  "does not fit",
-		"value.tier constant TIN":              "does not fit",
-		"value.pin constant short":             "6 bytes long",
-		"value.salary constant 10000":          "precision 6 and scale 2",
-		"value.salary constant 0.001":          "precision 6 and scale 2",
-		"value.token constant x":               "a UUID",
-		"value.wakes constant 86400000":        "between 0 and 86399999",
-		"value.email.domain remove":            "expects an object",
-		"value.email hash, value.mail remove":  "both email and mail",
-		"distinct, value.salary hash":          "could become equal",
-		"distinct, value.wakes hash":           "could become equal",
-		"distinct, value.tier hash":            "could become equal",
-		"value.seen constant 9000-01-01":       "as a number",
-		"value.chain.next.next.name remove":    "expects an object",
-		"distinct, value.cards[*].pin hash":    "could become equal",
-		"value.contacts[*].street constant ab": "expects an object",
+		"value.id constant x":                 "does not fit",
+		"value.tier constant TIN":             "does not fit",
+		"value.pin constant short":            "6 bytes long",
+		"value.salary constant 10000":         "precision 6 and scale 2",
+		"value.salary constant 0.001":         "precision 6 and scale 2",
+		"value.token constant x":              "a UUID",
+		"value.wakes constant 86400000":       "between 0 and 86399999",
+		"value.email hash, value.mail remove": "both email and mail",
+		"distinct, value.salary hash":         "could become equal",
+		"distinct, value.wakes hash":          "could become equal",
+		"distinct, value.tier hash":           "could become equal",
+		"value.seen constant 9000-01-01":      "as a number",
+		"distinct, value.cards[*].pin hash":   "could become equal",
 	} {
 		t.Run(rule, func(t *testing.T) {
 			_, err := masking(avroOf(userAvro), avroUser(), strings.Split(rule, ", ")...)
 			wantUnreadable(t, err, want)
 		})
+	}
+}
+
+func TestAvro_RemovesASingleValueInPlaceOfAMaskedObject(t *testing.T) {
+	t.Parallel()
+	f := avroOf(userAvro)
+	before, after := decoded(t, f, avroUser()), decoded(t, f, masked(t, f, avroUser(), "value.email.domain remove"))
+	if before["email"] == "" || after["email"] != "" {
+		t.Errorf("the address %q has become %q", before["email"], after["email"])
 	}
 }
 

@@ -217,7 +217,7 @@ func MaskContent(text []byte, declared mask.Shape, n *mask.Node, m *mask.Masker)
 	}
 	c.Node, err = m.Single(n, declared)
 	if isText && c.Node == nil && err == nil {
-		c.Masked, err = MaskEmbedded(text, n, m)
+		return MaskEmbedded(text, n, m)
 	}
 	return c, err
 }

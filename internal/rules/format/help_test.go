@@ -47,26 +47,33 @@ func must[T any](v T, err error) T {
 }
 
 // masking applies a rule to a value. Its lines are "PATH allow", "PATH remove", "PATH hash", "PATH last N", "PATH constant TEXT",
-// "strict", and "distinct" for the key of a compacted topic. The masks are optional.
+// "strict", and "distinct" for the key of a compacted topic. The masks are optional. Without "strict", all is allowed that is below an
+// allowed path, or without one all of the value.
 func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 	m := mask.NewMasker(must(mask.NewKey([]byte("a key for tests"))))
 	var masks []mask.Mask
 	var allow []mask.Path
+	shape := " as any"
+	if slices.Contains(rule, "strict") {
+		shape = ""
+	}
 	for _, line := range rule {
 		words := append(strings.Fields(line), "")
 		switch {
 		case line == "distinct":
 			m.Distinct = true
 		case line == "strict":
-			m.DeclaredOnly = true
 		case words[1] == "allow":
-			allow = append(allow, must(mask.ParsePath(words[0])))
+			allow = append(allow, must(mask.ParseAllowed(words[0]+shape)))
 		default:
 			n, _ := strconv.Atoi(words[2])
 			masks = append(masks, mask.Mask{Path: must(mask.ParsePath(words[0])), Kind: mask.Kind(words[1]), Value: words[2], N: n, Optional: true})
 		}
 	}
-	return f.Mask(context.Background(), Input{Data: data}, must(mask.Rule{Masks: masks, Allow: allow, Strict: slices.Contains(rule, "strict")}.Tree()).Field(mask.RootValue), m)
+	if len(allow) == 0 {
+		allow = []mask.Path{must(mask.ParseAllowed("value as any"))}
+	}
+	return f.Mask(context.Background(), Input{Data: data}, must(mask.Rule{Masks: masks, Allow: allow}.Tree()).Field(mask.RootValue), m)
 }
 
 func masked(t fataler, f Format, data []byte, rule ...string) []byte {

@@ -60,7 +60,7 @@ func (w *jsonMasker) maskValue(v *JSONValue, at jsonMember) (omit bool, err erro
 		at.node = nil
 	}
 	omit = at.omit || at.optional && at.node.Removes()
-	if omit || at.node == nil && (t == nil || !t.nests() || !w.masker.DeclaredOnly) {
+	if omit || at.node == nil && (t == nil || !t.nests()) {
 		return omit, nil
 	}
 	kind := w.Kind(v)
@@ -242,7 +242,7 @@ func (w *jsonMasker) undeclaredMember(t *jsonType, n *mask.Node, name []byte) (m
 	}
 	var declared bool
 	m.typ, declared = t.other(name)
-	m.omit = !declared && w.masker.Omits(m.node)
+	m.omit = !declared && m.node.OmitsUndeclared()
 	if m.omit && w.masker.Distinct {
 		err = errUndeclaredInKey
 	}

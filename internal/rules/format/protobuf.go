@@ -98,7 +98,7 @@ func (p *Protobuf) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Mas
 		err = w.maskMessage(t, in.Data[start:], n, 0)
 		return w.out, err
 	}
-	if err = w.checkMessage(t, in.Data[start:], 0); err != nil || w.undeclared == 0 || !m.DeclaredOnly {
+	if err = w.checkMessage(t, in.Data[start:], 0); err != nil || w.undeclared == 0 {
 		return in.Data, err
 	}
 	err = w.copyDeclared(t, in.Data[start:])
@@ -167,7 +167,7 @@ func (p *protoMasker) maskMessage(t *protoMessage, data []byte, n *mask.Node, de
 			child, err = p.masker.Field(n, &f.Label)
 		}
 		if err == nil && w.field == nil {
-			err = p.maskUnknown(w, n, child, depth+1)
+			err = p.dropUnknown(w, depth+1)
 		} else if err == nil {
 			err = p.maskField(w, child, depth+1)
 		}
@@ -227,13 +227,9 @@ func (p *protoMasker) maskWellKnown(t *protoMessage, data []byte, n *mask.Node, 
 	return false, nil
 }
 
-// maskUnknown drops a field that the schema does not explain, unless no rule applies to it. named is the node of the field with
-// its number, which a reader with another schema might take it for.
-func (p *protoMasker) maskUnknown(w wireField, n, named *mask.Node, depth int) error {
-	switch {
-	case !p.masker.DeclaredOnly && n.Unnamed() == nil && !p.masker.Touches(named):
-		p.out = append(p.out, w.raw...)
-	case p.masker.Distinct:
+// dropUnknown drops a field that the schema does not explain.
+func (p *protoMasker) dropUnknown(w wireField, depth int) error {
+	if p.masker.Distinct {
 		return errUndeclaredInKey
 	}
 	return p.check(w, depth)
@@ -242,7 +238,7 @@ func (p *protoMasker) maskUnknown(w wireField, n, named *mask.Node, depth int) e
 // copyField appends a field that no mask touches.
 func (p *protoMasker) copyField(w wireField, depth int) error {
 	before := p.undeclared
-	if err := p.check(w, depth); err != nil || p.undeclared == before || !p.masker.DeclaredOnly {
+	if err := p.check(w, depth); err != nil || p.undeclared == before {
 		p.out = append(p.out, w.raw...)
 		return err
 	}

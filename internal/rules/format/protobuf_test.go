@@ -121,7 +121,7 @@ func TestProtobuf_Masks(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ schema, rule, in, want string }{
 		{userProto, "value.missing remove", userProtoFields, userProtoFields},
-		{userProto, "value.id allow, value.cards.brand allow", userProtoFields, `id: 9007199254740993 cards: [{brand: "s3cr3t"}, {}]`},
+		{userProto, "value.id allow, value.cards[*].brand allow", userProtoFields, `id: 9007199254740993 cards: [{brand: "s3cr3t"}, {}]`},
 		{userProto, "value.emailAddress last 1, value.alias remove", `email_address: "abc" nick: "x"`, `email_address: "**c"`},
 		{userProto, "value.tier constant GOLD, value.nick constant x, value.small constant -3", ``, `tier: GOLD small: -3`},
 		{userProto, "value.pins last 2, value.count last 1", `pins: [1234, -5678] count: 4294967295`, `pins: [34, 78] count: 5`},
@@ -136,6 +136,7 @@ func TestProtobuf_Masks(t *testing.T) {
 		{userProto, "value.extra.a.b constant x", `extra: {fields: {key: "a" value: {struct_value: {fields: {key: "b" value: {string_value: "y"}}}}}}`,
 			`extra: {fields: {key: "a" value: {struct_value: {fields: {key: "b" value: {string_value: "x"}}}}}}`},
 		{userProto, "value.extra.city.zip allow", userProtoFields, `extra: {fields: {key: "city" value: {null_value: NULL_VALUE}}}`},
+		{userProto, "value.attachment.email remove, value.note.value remove", `id: 1 note: {value: "s3cr3t"} attachment: {type_url: "a/b" value: "s3cr3t"}`, `id: 1 note: {}`},
 		{userProto, "value.attachment.value allow", userProtoFields, ``},
 		{userProto, "value.attachment hash", `attachment: {type_url: "a/b" value: "s3cr3t"}`, `attachment: {}`},
 		{legacyProto, "value.pins allow", legacyProtoFields, `name: "" part: {id: 0} level: LOW pins: [11, 22]`},
@@ -164,7 +165,7 @@ func TestProtobuf_UnusualEncodings(t *testing.T) {
 		"oneof twice":           {userProto, "value.card remove", [][]byte{textField(17, secret), bytesField(18)}, nil},
 		"wrong wire type":       {userProto, "value.vip hash", [][]byte{textField(4, secret), id}, [][]byte{id}},
 		"wrong type is allowed": {userProto, "value.id allow", [][]byte{textField(1, secret), id}, [][]byte{id}},
-		"unknown stays":         {userProto, "value.nick remove", [][]byte{unknown, id}, [][]byte{unknown, id}},
+		"unknown under any":     {userProto, "value.nick remove", [][]byte{unknown, id}, [][]byte{id}},
 		"unknown under allow":   {userProto, "value.id allow", [][]byte{unknown, id}, [][]byte{id}},
 		"unknown in a mask":     {userProto, "value.card last 1", [][]byte{bytesField(18, unknown)}, [][]byte{bytesField(18)}},
 		"unknown in an entry": {userProto, "value.contacts.a allow", [][]byte{bytesField(15, textField(1, secret), textField(1, "a"), unknown)},
@@ -272,15 +273,12 @@ func TestProtobuf_RejectsMasksThatWouldNotHold(t *testing.T) {
 	t.Parallel()
 	data := append(protoRecord(userType(), userProtoFields), bytesField(14, textField(99, secret))...)
 	for rule, want := range map[string]string{
-		"value.attachment.email remove":              "expects an object",
-		"value.note.value remove":                    "expects an object",
-		"value.count constant -1":                    "does not fit",
-		"value.seen constant 253402300800":           "does not fit",
-		"value.nick hash, value.alias remove":        "both nick and alias",
-		"distinct, value.attachment hash":            "could become equal",
-		"distinct, value.seen hash":                  "could become equal",
-		"distinct, value.cards hash":                 "could become equal",
-		"value.extra.city.zip hash, value.id last 1": "expects an object",
+		"value.count constant -1":             "does not fit",
+		"value.seen constant 253402300800":    "does not fit",
+		"value.nick hash, value.alias remove": "both nick and alias",
+		"distinct, value.attachment hash":     "could become equal",
+		"distinct, value.seen hash":           "could become equal",
+		"distinct, value.cards hash":          "could become equal",
 	} {
 		t.Run(rule, func(t *testing.T) {
 			_, err := masking(protobufOf(userProto), data, strings.Split(rule, ", ")...)

@@ -11,15 +11,11 @@ import (
 // maxNodes bounds the memory of one rule.
 const maxNodes = 20_000
 
-// Rule is what decides about a record's fields. If Allow is not empty, fields that are neither allowed nor masked are removed; in
-// the key they are hashed, so that different keys stay different.
+// Rule is what decides about a record's fields. A value that is neither allowed nor masked, or has another shape than the paths say,
+// is removed; in the key it is hashed, so that different keys stay different.
 type Rule struct {
 	Masks []Mask
 	Allow []Path
-	// Strict treats a value as not allowed unless it has the shape that the paths say.
-	Strict bool
-	// Drops says that unreadable records are dropped. Unless the rule is strict, a single value in place of a masked object is then one.
-	Drops bool
 }
 
 // Tree returns the node of a whole record, whose fields are the roots.
@@ -42,11 +38,11 @@ func (r Rule) Tree() (*Node, error) {
 
 // NeedsKey reports whether the rule hashes anything.
 func (r Rule) NeedsKey() bool {
-	wholeKey := func(p Path) bool { return p.Root() == RootKey && p.Whole() && (!r.Strict || p.shapes == AnyShape) }
+	wholeKey := func(p Path) bool { return p.Root() == RootKey && p.Whole() && p.shapes == AnyShape }
 	if slices.ContainsFunc(r.Masks, func(m Mask) bool { return m.Kind.Hashes() }) {
 		return true
 	}
-	return len(r.Allow) > 0 && !slices.ContainsFunc(r.Allow, wholeKey) && !slices.ContainsFunc(r.Masks, func(m Mask) bool { return wholeKey(m.Path) })
+	return !slices.ContainsFunc(r.Allow, wholeKey)
 }
 
 // position is a path of which some steps have matched.
@@ -60,7 +56,9 @@ type builder struct {
 	Rule
 	paths []Path
 	nodes map[string]*Node
-	stray *Node // of the root that is being built; nil without Allow
+	// Of the root that is being built:
+	stray      *Node
+	unsearched *Node
 }
 
 func masked(m *Mask, ends []int) *Node {
@@ -81,17 +79,17 @@ func (b *builder) root(name string, kind Kind) *Node {
 			rooted = append(rooted, indexedMask{b.Masks[i], i})
 		}
 	}
-	var rest *Node
-	if len(b.Allow) > 0 {
-		m := &Mask{Path: Path{text: name, steps: []step{{name: name}}}, Kind: kind}
-		rest, b.stray = masked(m, nil), masked(m, nil)
-		rest.hidesNames = b.Strict && kind == Hash
-		b.stray.hidesNames, b.stray.stray = rest.hidesNames, b.stray
+	m := &Mask{Path: Path{text: name, steps: []step{{name: name}}}, Kind: kind}
+	rest := masked(m, nil)
+	rest.hidesNames = kind == Hash
+	b.stray = masked(m, nil)
+	b.stray.hidesNames, b.stray.stray = rest.hidesNames, b.stray
+	b.unsearched = nil
+	if kind != Hash || b.NeedsKey() {
+		b.unsearched = b.stray
 	}
 	n := b.node(start, rest)
-	if n != nil {
-		n.rooted = rooted
-	}
+	n.rooted = rooted
 	return n
 }
 
@@ -99,21 +97,21 @@ func (b *builder) next(p position) step { return b.paths[p.path].steps[p.steps] 
 
 func (b *builder) isMask(p position) bool { return p.path < len(b.Masks) }
 
-// node returns the node of a set of positions. Under allow, ** alone does not enter an object: its names would stay.
+// node returns the node of a set of positions. ** alone enters only an object that is allowed: its names would stay.
 func (b *builder) node(at []position, rest *Node) *Node {
 	first := slices.IndexFunc(at, func(p position) bool { return rest == nil || !p.skipped })
 	if first < 0 || len(b.nodes) > maxNodes {
 		return rest
 	}
-	id := fmt.Appendf(nil, "%p", rest)
+	id := fmt.Appendf(nil, "%p %p", rest, b.stray)
 	for _, p := range at {
 		id = append(binary.AppendUvarint(id, uint64(p.path)), byte(p.steps))
-		id = strconv.AppendBool(id, b.Strict && p.skipped)
+		id = strconv.AppendBool(id, p.skipped)
 	}
 	if n, ok := b.nodes[string(id)]; ok {
 		return n
 	}
-	n := &Node{rest: rest, entry: b.paths[at[first].path].Entry()}
+	n := &Node{rest: rest, unsearched: b.unsearched, entry: b.paths[at[first].path].Entry()}
 	b.nodes[string(id)] = n
 	var open []position
 	for _, p := range at {
@@ -142,8 +140,6 @@ func (b *builder) end(n *Node, p position) {
 		if n.mask == nil || n.masksAtAnyDepth() && !path.AnyDepth() {
 			n.mask, n.entry = &b.Masks[p.path], path.text
 		}
-	case !b.Strict:
-		n.rest = nil
 	case path.shapes == AnyShape:
 		n.rest, n.shapes = nil, n.shapes|Plain
 	default:
@@ -155,15 +151,15 @@ func (b *builder) end(n *Node, p position) {
 // guard decides whether n removes values of other shapes. In the key they are hashed, which a mask or an allowed key may rule out.
 func (b *builder) guard(n *Node) {
 	switch {
-	case b.stray == nil, n.Removes():
-	case n.mask != nil && b.Strict && n.rest != nil:
+	case n.Removes():
+	case n.mask != nil && n.rest != nil:
 		n.hidesNames = true
 		if n.mask.Kind != b.stray.mask.Kind {
 			n.strict, n.shapes, n.stray = true, Single, b.stray
 		}
-	case b.Strict && n.rest != nil:
+	case n.rest != nil:
 		n.strict, n.stray = true, b.stray
-	case n.expects != nil && (b.Strict || !b.Drops) && (n.rest != nil || b.stray.Removes()):
+	case n.expects != nil && b.stray.Removes():
 		n.stray, n.entry = b.stray, n.expects.Path.text
 	}
 }
@@ -237,8 +233,8 @@ func (b *builder) pastDocuments(open []position) []position {
 	return distinct(open)
 }
 
-// advance returns the positions whose next step matches, moved past it, and those that wait at **. In a strict rule, [*] allows
-// no member of an object, since its name is data.
+// advance returns the positions whose next step matches, moved past it, and those that wait at **. [*] allows no member of an
+// object, since its name is data.
 func (b *builder) advance(n *Node, at []position, matches func(step) bool) []position {
 	var next []position
 	for _, p := range at {
@@ -253,7 +249,7 @@ func (b *builder) advance(n *Node, at []position, matches func(step) bool) []pos
 	return distinct(next)
 }
 
-// inList returns the positions in a list's elements. A path without [*] reaches into them too, but in a strict rule allows nothing there.
+// inList returns the positions in a list's elements. A path without [*] reaches into them too, but allows nothing there.
 func (b *builder) inList(n *Node, at []position) []position {
 	var next []position
 	for _, p := range at {

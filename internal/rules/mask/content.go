@@ -5,7 +5,7 @@ import "slices"
 // Note says that a record holds something that an entry of its rule was not written for.
 type Note struct {
 	Entry  string // an entry of allow, or a mask's name
-	Unread bool   // the mask could not search a value, which is copied; otherwise a value had another shape, and is removed
+	Unread bool   // the mask could not search the value that is removed; otherwise that had another shape
 }
 
 func (m *Masker) note(n Note) {
@@ -28,16 +28,25 @@ func (m *Masker) Single(n *Node, s Shape) (*Node, error) {
 	case n.expects != nil:
 		return nil, n.unexpected(s)
 	case s == Encoded && n.rest == nil:
-		m.NoteUnread(n)
+		return m.Unsearched(n)
 	}
 	return n.rest, nil
 }
 
-// NoteUnread notes that the masks which look below a node could not search its value.
-func (m *Masker) NoteUnread(n *Node) {
+// Unsearched returns the node for a value that would be copied although the masks which look below n cannot search it. It is nil if
+// there are no such masks, or if the rule allows encoded content at n.
+func (m *Masker) Unsearched(n *Node) (*Node, error) {
+	if len(n.searching) == 0 || n.shapes&Encoded != 0 {
+		return nil, nil
+	}
 	for _, name := range n.searching {
 		m.note(Note{name, true})
 	}
+	m.Revised = true
+	if n.unsearched == nil {
+		return nil, Unreadablef("it has content that mask %s cannot search; allow that as encoded, or mask it", n.searching[0])
+	}
+	return n.unsearched, nil
 }
 
 func (n *Node) unexpected(s Shape) error {
@@ -49,7 +58,7 @@ func (n *Node) unexpected(s Shape) error {
 			"[json], [base64] or [any] in the path leads into it", p)
 	default:
 		return Unreadablef("mask %s expects an object or a list where the record has a single value; "+
-			"a path with ** passes over such a value, and a rule with allow removes it", p)
+			"a path with ** passes over such a value", p)
 	}
 }
 
@@ -72,11 +81,8 @@ func (m *Masker) Open(n *Node, d Document) *Node {
 	case n.opens&(1<<d) != 0:
 	case n.expects != nil:
 		return nil
-	case d != InAny && n.shapes&Encoded == 0: // JSON has no tags here
-		for _, tagged := range n.tagged {
-			m.note(Note{tagged.mask.Path.text, true})
-		}
-		fallthrough
+	case d != InAny && n.shapes&Encoded == 0 && len(n.tagged) > 0: // JSON has no tags here
+		return nil
 	default:
 		m.Revised = true
 	}

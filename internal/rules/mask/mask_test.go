@@ -89,15 +89,16 @@ func FuzzParsePath(f *testing.F) {
 }
 
 func TestTree_RefusesTooManyCases(t *testing.T) {
-	var allow []Path
+	var masks []Mask
 	for i := range 24 {
 		p, err := ParsePath("value" + strings.Repeat("[*]", i) + ".a" + strings.Repeat("[*]", 24-i))
 		if err != nil {
 			t.Fatal(err)
 		}
-		allow = append(allow, p)
+		masks = append(masks, Mask{Path: p, Kind: Remove})
 	}
-	if _, err := (Rule{Allow: allow}).Tree(); err == nil {
+	all, _ := ParseAllowed("value as any")
+	if _, err := (Rule{Masks: masks, Allow: []Path{all}}).Tree(); err == nil {
 		t.Error("no error")
 	}
 }

@@ -38,8 +38,6 @@ func IsUnreadable(err error) bool {
 type Masker struct {
 	// Distinct says that different values must stay different, as in the key of a compacted topic.
 	Distinct bool
-	// DeclaredOnly removes the fields that a record's schema does not declare.
-	DeclaredOnly bool
 	// Matched has an entry for each mask and then each allowed field of the tree, which is set when it is found. It may be shorter.
 	Matched []bool
 	// Notes gets what the rule was not written for, each once.
@@ -66,12 +64,6 @@ func (m *Masker) Touches(n *Node) bool {
 	}
 	m.match(n.ends)
 	return n.mask != nil || n.inner
-}
-
-// Omits reports whether DeclaredOnly removes a named field that its schema lacks: it does unless the rule masks or names it.
-// A strict rule also names the objects around its fields.
-func (m *Masker) Omits(n *Node) bool {
-	return m.DeclaredOnly && n.Mask() == nil && !n.Selected() && !n.Strict()
 }
 
 func (m *Masker) match(paths []int) {

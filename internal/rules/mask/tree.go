@@ -59,10 +59,11 @@ type Node struct {
 	tagged   []*Node       // for fields with a tag, in the order of the masks
 	rooted   []indexedMask // in the node of a key or value: the masks that start there
 
-	documents [InAny + 1]*Node
-	embedded  *Node    // for JSON inside other text
-	opens     uint8    // has a bit for each Document that a path names here
-	searching []string // the masks with ** or a tag that look below
+	documents  [InAny + 1]*Node
+	embedded   *Node    // for JSON inside other text
+	opens      uint8    // has a bit for each Document that a path names here
+	searching  []string // the masks with ** or a tag that look below
+	unsearched *Node    // for content that those cannot search; nil in the key of a rule that hashes nothing
 
 	strict     bool   // only shapes pass
 	shapes     Shape  // that are allowed here, or that paths lead into
@@ -151,6 +152,9 @@ func (n *Node) masksAtAnyDepth() bool { return n.Mask() != nil && n.mask.Path.An
 
 // Selected reports whether a mask or an allowed field ends at the node.
 func (n *Node) Selected() bool { return n != nil && len(n.ends) > 0 }
+
+// OmitsUndeclared reports whether a field that its schema lacks is removed: it is unless the rule masks it, or names it or a field in it.
+func (n *Node) OmitsUndeclared() bool { return n.Mask() == nil && !n.Selected() && !n.Strict() }
 
 // MasksByName reports whether a mask without ** names the field, or something in it.
 func (n *Node) MasksByName(name string) bool {

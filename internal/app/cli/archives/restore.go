@@ -36,6 +36,7 @@ type restoreFlags struct {
 	configs, skips []string
 
 	registry, rules string
+	unmasked        bool
 }
 
 // RestoreCommand returns lockstep restore.
@@ -68,6 +69,7 @@ records or a schema id that is taken; 5 incomplete.`,
 	f.Var((*command.Patterns)(&o.RewriteValues), "rewrite-values", "topics whose values get the schema ids that the target's registry chooses")
 	f.Var((*command.Patterns)(&o.RewriteKeys), "rewrite-keys", "topics whose keys get the schema ids that the target's registry chooses")
 	f.StringVar(&r.rules, "rules", "", "staging `link` of the configuration whose topics, names, filters and masks apply")
+	f.BoolVar(&r.unmasked, "unmasked", false, "restore every field in clear although a staging link writes to that cluster")
 	f.StringArrayVar(&r.skips, "skip", nil, "leave out the records that were archived in `FROM..TO`; may be repeated")
 	f.BoolVar(&o.IncludeExpired, "include-expired", false, "add the records that the source had deleted by that time")
 	f.StringVar(&o.Offsets, "offsets", "map", "`mode`: map gives records new offsets, preserve keeps theirs where possible")
@@ -210,10 +212,17 @@ func completeSchemasAndRules(cmd *cobra.Command, f *restoreFlags, load func() (*
 		}
 		o.Target.SchemaRegistry = c.SchemaRegistry
 	}
-	if f.rules == "" {
+	if f.unmasked && f.rules != "" {
+		return ui.Usage(errors.New("--unmasked cannot be combined with --rules"))
+	}
+	if f.unmasked {
 		return nil
 	}
 	cfg, err := load()
+	if f.rules == "" {
+		o.Staging = stagingLinks(cfg, err == nil)
+		return nil
+	}
 	onlyElsewhere := cfg.Invalid.Err() != nil && cfg.Invalid.Of(config.LinkPart(f.rules)) == nil
 	if err != nil && !onlyElsewhere {
 		return err
@@ -224,6 +233,20 @@ func completeSchemasAndRules(cmd *cobra.Command, f *restoreFlags, load func() (*
 	}
 	o.Rules, o.NamesOfLink = &link, !cmd.Flags().Changed("rename")
 	return nil
+}
+
+// stagingLinks returns the links that are meant for staging. In a file with errors their rules may be missing, so they name no topic.
+func stagingLinks(cfg *config.Config, valid bool) (links []restore.StagingLink) {
+	for _, l := range cfg.Links {
+		if !l.Staging() && !l.HasRules() {
+			continue
+		}
+		if !valid {
+			l = config.Link{Name: l.Name, Purpose: config.PurposeStaging, Target: l.Target}
+		}
+		links = append(links, restore.StagingLink{Link: l, Brokers: cfg.Clusters[l.Target].Brokers})
+	}
+	return links
 }
 
 func restoreTarget(to string, load func() (*config.Config, error)) (config.Cluster, error) {

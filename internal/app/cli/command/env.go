@@ -42,6 +42,7 @@ type Env struct {
 	Version       string
 	Args          []string // the command line
 	LowerPriority func()   // lowers the priority of the process; it does nothing where other code shares the process
+	OpenRules     bool     // as in config.Source
 
 	loaded    *config.Config // a pipe given as -c can be read only once
 	loadedFor *cobra.Command
@@ -94,6 +95,7 @@ func (e *Env) load(cmd *cobra.Command, adjust func(*config.Source)) (*config.Con
 	if err != nil {
 		return nil, err
 	}
+	source.OpenRules = e.OpenRules
 	adjust(&source)
 	defer waiting.BeginUnlimited(cmd.Context(), "the configuration to be read").End(cmd.Context())
 	e.loaded, err = input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })

@@ -53,7 +53,7 @@ func (t *topicSuggestion) choose(withValues bool) {
 		t.Fields, byField[found] = append(t.Fields, f), f
 	}
 	t.limit(allowed, maxAllowed)
-	t.limit(hashed, maxMasks)
+	t.limit(hashed, t.freeMasks())
 }
 
 func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
@@ -132,7 +132,7 @@ func (t *topicSuggestion) limit(action string, n int) {
 // rule returns the rule with the fields' present actions. Its masks are optional, since allow removes a field that is renamed.
 func (t *topicSuggestion) rule() suggestedRule {
 	r := t.emptyRule()
-	hasValue := false
+	hasValue := slices.ContainsFunc(t.inherited.Mask, func(m suggestedMask) bool { return fields.Root(m.Field) == mask.RootValue })
 	for _, f := range t.Fields {
 		switch {
 		case f.Action == allowed:
@@ -150,15 +150,13 @@ func (t *topicSuggestion) rule() suggestedRule {
 		}
 		hasValue = hasValue || f.root() == mask.RootValue
 	}
-	for _, path := range t.emptied(maxMasks - len(r.Mask)) {
+	for _, path := range t.emptied(t.freeMasks() - len(r.Mask)) {
 		r.Mask, hasValue = append(r.Mask, suggestedMask{Field: path, With: string(mask.KeepForm), Optional: true, why: "arrives empty"}), true
 	}
 	if !hasValue { // allow would remove the whole value, which makes a tombstone
 		r.Mask = append(r.Mask, suggestedMask{Field: t.anyValueField(), With: removed, Optional: true})
 	}
-	if len(r.Allow) == 0 { // an empty list would allow everything
-		r.Allow = []string{r.Mask[0].Field}
-	}
+	r.Mask, r.recordChoice = t.withInherited(r.Mask), t.inherited.recordChoice
 	return r
 }
 
@@ -204,5 +202,5 @@ func (t *topicSuggestion) anyValueField() string {
 }
 
 func (t *topicSuggestion) emptyRule() suggestedRule {
-	return suggestedRule{Topics: []string{regexp.QuoteMeta(t.Topic)}, Format: t.format, KeyFormat: t.keyFormat, Strict: true}
+	return suggestedRule{Topics: []string{regexp.QuoteMeta(t.Topic)}, Format: t.format, KeyFormat: t.keyFormat, Strict: true, Allow: []string{}}
 }

@@ -67,19 +67,7 @@ func applyToUnseen(rule config.Rule, all []*fields.Field) error {
 		if !f.Unseen {
 			continue
 		}
-		n := tree
-		for _, step := range fields.Steps(f.Path) {
-			switch {
-			case n == nil:
-			case step == fields.Every:
-				n = n.Element()
-			case n.Mask() != nil:
-			case fields.IsDocument(step):
-				n = cmp.Or(mask.NewMasker(nil).Open(n, mask.DocumentAt(step)), n.Unnamed())
-			default:
-				n = n.Field(fields.Name(step))
-			}
-		}
+		n := nodeAt(tree, f.Path)
 		if f.Shape != 0 {
 			n, _ = mask.NewMasker(nil).Single(n, f.Shape) // with an error, no such record is copied
 		}
@@ -89,8 +77,28 @@ func applyToUnseen(rule config.Rule, all []*fields.Field) error {
 	return nil
 }
 
-// pathTree compiles a rule's paths. Tags are left out, since they need a schema.
+// nodeAt returns the node of a field's path.
+func nodeAt(n *mask.Node, path string) *mask.Node {
+	for _, step := range fields.Steps(path) {
+		switch {
+		case n == nil:
+		case step == fields.Every:
+			n = n.Element()
+		case n.Mask() != nil:
+		case fields.IsDocument(step):
+			n = cmp.Or(mask.NewMasker(nil).Open(n, mask.DocumentAt(step)), n.Unnamed())
+		default:
+			n = n.Field(fields.Name(step))
+		}
+	}
+	return n
+}
+
+// pathTree compiles a rule's paths, and is nil if it has none. Tags are left out, since they need a schema.
 func pathTree(rule config.Rule) (*mask.Node, error) {
+	if !rule.NamesFields() {
+		return nil, nil
+	}
 	var masks []mask.Mask
 	for _, m := range rule.Mask {
 		if p, err := mask.ParsePath(m.Field); err == nil {
@@ -105,7 +113,7 @@ func pathTree(rule config.Rule) (*mask.Node, error) {
 		}
 		allow = append(allow, p)
 	}
-	return mask.Rule{Masks: masks, Allow: allow, Strict: rule.Strict}.Tree()
+	return mask.Rule{Masks: masks, Allow: allow}.Tree()
 }
 
 func (r report) clearList() clearList {

@@ -49,6 +49,7 @@ every allowed field. It only reads the source. Without --values, the only values
 an enum's constants. Exit code 1: a topic cannot be read, a suggested rule would stop a lane, or
 there is no rule to suggest.`,
 		Example: `  lockstep rules suggest staging > rules.yaml`,
+		PreRun:  func(*cobra.Command, []string) { e.OpenRules = true },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withSampler(e, cmd, o, func(s *sampler) error {
 				r, err := s.suggest(cmd.Context())

@@ -59,7 +59,7 @@ func MaskedKeys(ctx context.Context, cfg *config.Config, link config.Link, sourc
 
 // namesKey reports whether a rule masks the key by a path, or by not allowing it.
 func namesKey(rule config.Rule) bool {
-	return len(rule.Allow) > 0 && !slices.ContainsFunc(rule.Allow, allowsKey) ||
+	return rule.NamesFields() && !slices.ContainsFunc(rule.Allow, allowsKey) ||
 		slices.ContainsFunc(rule.Mask, func(m config.Mask) bool { return fields.Root(m.Field) == mask.RootKey })
 }
 

@@ -20,11 +20,10 @@ const optionalRemedy = "correct its path, or set optional: true if the field may
 // checkedRecords is how many records of a topic CheckMasks reads.
 const checkedRecords = 20
 
-// CheckMasks is the part of rules test that validate runs: it names the masks that need optional: true, and the entries that let
-// unread values through. It sends requests only for topics with masks that need their field or search for it, and returns their number.
+// CheckMasks is the part of rules test that validate runs: it names the masks that need optional: true. It sends requests only for
+// topics with masks that need their field or search for it, and returns their number.
 func CheckMasks(ctx context.Context, cfg *config.Config, link config.Link, source *kafka.Cluster, meta kafka.Meta) (n int, stops, warnings []string) {
 	topics := options{}.classify(link, command.SortedKeys(meta.Topics))
-	warnings = looseEntries(link, topics)
 	topics = xslices.Filter(topics, func(t topicReport) bool {
 		return t.Rule != nil && slices.ContainsFunc(link.Rules[*t.Rule].Mask, func(m config.Mask) bool {
 			p, err := mask.ParsePath(m.Field)
@@ -32,7 +31,7 @@ func CheckMasks(ctx context.Context, cfg *config.Config, link config.Link, sourc
 		})
 	})
 	if len(topics) == 0 {
-		return 0, nil, warnings
+		return 0, nil, nil
 	}
 	s, err := newSampler(cfg, link, source, meta, options{records: checkedRecords})
 	if err == nil {
@@ -50,7 +49,7 @@ func CheckMasks(ctx context.Context, cfg *config.Config, link config.Link, sourc
 				stops = append(stops, fmt.Sprintf("%s: %s: %s", t.Topic, m.failure(), optionalRemedy))
 			}
 		}
-		for _, warning := range slices.Concat(t.versionWarnings, t.unsearched) {
+		for _, warning := range t.versionWarnings {
 			warnings = append(warnings, t.Topic+": "+warning)
 		}
 		if t.Error != "" {

@@ -51,7 +51,6 @@ type topicReport struct {
 	ChangedForms []fields.Change `json:"changed_forms,omitempty"` // Warnings has them too
 
 	droppable       bool     // on_error: drop would pass over a record that stops the lane
-	unsearched      []string // those of Warnings that are about content which a mask cannot search
 	versionWarnings []string // those of Warnings that are about the registry's versions
 }
 

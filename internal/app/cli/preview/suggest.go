@@ -44,10 +44,12 @@ func (s *sampler) suggest(ctx context.Context) (suggestion, error) {
 	fields.ChooseMasks(all)
 	cleanups := s.source.Cleanups(ctx, names)
 	eachTopic(ctx, r.Topics, func(ctx context.Context, t *topicSuggestion) {
-		if t.format != "" {
-			t.choose(s.values)
-			t.fail(trial{s, t, cleanups[t.Topic]}.run(ctx))
+		if t.format == "" {
+			return
 		}
+		t.fail(t.inherit(s.link))
+		t.choose(s.values)
+		t.fail(trial{s, t, cleanups[t.Topic]}.run(ctx))
 	})
 	for i := range r.Topics {
 		switch t := &r.Topics[i]; {
@@ -111,7 +113,7 @@ func (s *sampler) describe(ctx context.Context, set *rules.Set, t *topicSuggesti
 	if len(keyFormats) == 2 && keyFormats["text"] > 0 && keyFormats[t.format] > 0 && t.format != "text" {
 		t.keyFormat = "" // detected for each record
 	}
-	if s.link.HasRules() && s.link.Unchanged(t.Topic) {
+	if s.link.Staging() && s.link.Unchanged(t.Topic) {
 		t.note("unmasked names this topic; a rule takes precedence")
 	}
 	return nil

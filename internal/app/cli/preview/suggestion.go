@@ -8,6 +8,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockstep/config"
@@ -40,6 +41,7 @@ type topicSuggestion struct {
 	format, keyFormat string
 	noRule            string // why not, although there are values
 	found             []*fields.Field
+	inherited         suggestedRule // its masks and its choice of records
 }
 
 type suggestedField struct {
@@ -60,6 +62,7 @@ type suggestedRule struct {
 	Strict    bool            `json:"strict"`
 	Allow     []string        `json:"allow"`
 	Mask      []suggestedMask `json:"mask,omitempty"`
+	recordChoice
 
 	doubted []*suggestedField // removed or masked, although nothing personal was found
 }
@@ -71,14 +74,20 @@ type suggestedMask struct {
 	Unit     string `json:"unit,omitempty"`
 	Value    string `json:"value,omitempty"`
 	Days     int    `json:"days,omitempty"`
+	// Only inherited masks have these.
+	Tag      string  `json:"tag,omitempty"`
+	N        int     `json:"n,omitempty"`
+	Fraction float64 `json:"fraction,omitempty"`
 
 	why string
 }
 
+// config returns the rule for all records.
 func (r suggestedRule) config() config.Rule {
 	rule := config.Rule{Topics: r.Topics, Format: r.Format, KeyFormat: r.KeyFormat, Strict: r.Strict, Allow: r.Allow}
 	for _, m := range r.Mask {
-		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional, Unit: m.Unit, Value: m.Value, Days: m.Days})
+		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, Tag: m.Tag, With: m.With, Optional: m.Optional,
+			Unit: m.Unit, Value: m.Value, Days: m.Days, N: m.N, Fraction: m.Fraction})
 	}
 	return rule
 }
@@ -208,10 +217,8 @@ func (r suggestedRule) write(w io.Writer) {
 	if r.KeyFormat != "" {
 		fmt.Fprintf(w, "    key_format: %s\n", r.KeyFormat)
 	}
+	r.recordChoice.write(w)
 	fmt.Fprintln(w, "    allow:")
-	if len(r.Mask) > 0 && r.Allow[0] == r.Mask[0].Field {
-		fmt.Fprintln(w, "      # Its mask still applies. An empty list would allow every field.")
-	}
 	for _, path := range r.Allow {
 		fmt.Fprintf(w, "      - %s\n", quoted(path))
 	}
@@ -225,28 +232,41 @@ func (r suggestedRule) write(w io.Writer) {
 		fmt.Fprintln(w, "    mask:")
 	}
 	for _, m := range r.Mask {
-		fmt.Fprintf(w, "      - {field: %s, with: %s%s, optional: %t}%s\n", quoted(m.Field), m.With, m.parameter(), m.Optional, strings.TrimSuffix("  # "+m.why, "  # "))
+		fmt.Fprintf(w, "      - {%s, optional: %t}%s\n", m.keys(), m.Optional, strings.TrimSuffix("  # "+m.why, "  # "))
 	}
 }
 
-func (m suggestedMask) parameter() string {
-	switch {
-	case m.Unit != "":
-		return ", unit: " + m.Unit
-	case m.Value != "":
-		return ", value: " + quoted(m.Value)
-	case m.Days != 0:
-		return fmt.Sprint(", days: ", m.Days)
+// keys returns the mask in YAML, without optional.
+func (m suggestedMask) keys() string {
+	keys := []string{"field: " + quoted(m.Field), "with: " + m.With}
+	if m.Tag != "" {
+		keys[0] = "tag: " + quoted(m.Tag)
 	}
-	return ""
+	for _, k := range []struct {
+		text string
+		set  bool
+	}{
+		{"unit: " + m.Unit, m.Unit != ""}, {"value: " + quoted(m.Value), m.With == string(mask.Constant)}, {fmt.Sprint("days: ", m.Days), m.Days != 0},
+		{fmt.Sprint("n: ", m.N), m.N != 0}, {"fraction: " + decimal(m.Fraction), m.Fraction != 0},
+	} {
+		if k.set {
+			keys = append(keys, k.text)
+		}
+	}
+	return strings.Join(keys, ", ")
 }
+
+func decimal(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 
 var plainPath = regexp.MustCompile(`^(key|value|headers)[\w.-]*( [a-z]+)*$`)
 
-// quoted returns printable text as a YAML string.
+// quoted returns text as a YAML string.
 func quoted(text string) string {
-	if plainPath.MatchString(text) {
+	switch {
+	case plainPath.MatchString(text):
 		return text
+	case ui.Printable(text) != text:
+		return strconv.Quote(text)
 	}
 	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
 }

@@ -22,7 +22,6 @@ func (s *sampler) test(ctx context.Context) (report, error) {
 		return report{}, err
 	}
 	r := report{Schema: api.Schema, Link: s.link.Name, Listing: listing, Topics: s.classify(s.link, names), Warnings: s.warnings(all)}
-	r.Warnings = append(r.Warnings, looseEntries(s.link, r.Topics)...)
 	if err := s.testTopics(ctx, r.Topics); err != nil {
 		return r, err
 	}
@@ -76,8 +75,8 @@ func (o options) classify(link config.Link, names []string) []topicReport {
 // warnings returns what is doubtful about the link as a whole.
 func (s *sampler) warnings(topics []string) []string {
 	out := []string{}
-	if !s.link.HasRules() {
-		out = append(out, "the link has no rules, so every selected topic is copied unmasked")
+	if !s.link.Staging() {
+		out = append(out, "the link is a standby, so every selected topic is copied unmasked")
 	}
 	for _, u := range s.link.Unmatched(topics) {
 		out = append(out, u.String())

@@ -91,7 +91,7 @@ func (t trial) repair(ctx context.Context, record batch.Record) {
 			t.topic.note(f.Path + " needs a value that its schema accepts: mask it with a constant")
 		}
 	}
-	t.topic.limit(hashed, maxMasks)
+	t.topic.limit(hashed, t.topic.freeMasks())
 }
 
 // inMixedField reports whether some records have a single value in place of an object around f. A mask alone stops there; the rule does not.
@@ -100,7 +100,7 @@ func (t trial) inMixedField(f *suggestedField) bool {
 }
 
 func (t trial) compile(r suggestedRule) (*rules.Topic, error) {
-	link := config.Link{Name: t.link.Name, MaskKey: t.link.MaskKey, Rules: []config.Rule{r.config()}}
+	link := config.Link{Name: t.link.Name, MaskKey: t.link.MaskKey, Rules: []config.Rule{r.config().Explicit()}}
 	if !link.MaskKey.IsSet() {
 		link.MaskKey = config.NewSecret(trialKey)
 	}

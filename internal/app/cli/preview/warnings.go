@@ -3,13 +3,10 @@ package preview
 import (
 	"fmt"
 	"slices"
-	"strings"
 
-	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/mask"
 )
@@ -105,12 +102,8 @@ func (t *tally) checkNames() {
 	for path := range t.named {
 		shown[t.inventory.Shown(path)] = true
 	}
-	remedy := "allow with strict: true leaves such names out of the value's schema"
-	if t.rule.Strict {
-		remedy = "remove the object, or leave the topic out"
-	}
 	for _, path := range command.SortedKeys(shown) {
-		t.warn("the names in %s look like data, and arrive in the record's schema; %s", path, remedy)
+		t.warn("the names in %s look like data, and arrive in the record's schema; remove the object, or leave the topic out", path)
 	}
 }
 
@@ -121,30 +114,10 @@ func (t *tally) checkContent(all []*fields.Field) {
 		if f.Stray {
 			strays = append(strays, f.Path)
 		}
-		if len(f.Unsearched) > 0 {
-			warning := fmt.Sprintf("%s stays in clear with content that mask %s cannot search; mask or remove that field", f.Path, phrase.List(f.Unsearched))
-			t.report.Warnings, t.report.unsearched = append(t.report.Warnings, warning), append(t.report.unsearched, warning)
-		}
 	}
 	if len(strays) > 0 {
-		t.warn("removed, or hashed in the key, where a record has another shape than the rule expects: %s", phrase.ListUpTo(20, strays))
+		t.warn("removed, or hashed in the key, where a record has another shape than the rule expects, or content that a mask cannot search: %s", phrase.ListUpTo(20, strays))
 	}
-}
-
-// looseEntries returns a warning for each of the topics' rules that allows fields in any shape.
-func looseEntries(link config.Link, topics []topicReport) (warnings []string) {
-	for i, rule := range link.Rules {
-		applies := func(t topicReport) bool { return t.Rule != nil && *t.Rule == i }
-		entries := xslices.Filter(rule.Allow, func(entry string) bool {
-			isInteger := entry == mask.RootKey && (rule.KeyFormat == "int" || rule.KeyFormat == "long")
-			return !isInteger && !slices.ContainsFunc(rule.Mask, func(m config.Mask) bool { return m.Field == entry })
-		})
-		if !rule.Strict && len(entries) > 0 && slices.ContainsFunc(topics, applies) {
-			warnings = append(warnings, fmt.Sprintf("rules[%d] is not strict, so it would let a whole object or an unread document through at %s; "+
-				`set strict: true, and add "as any" to the entries that are meant to`, i, strings.Join(entries, ", ")))
-		}
-	}
-	return warnings
 }
 
 func (t *tally) checkTombstones() {

@@ -9,7 +9,7 @@ import (
 
 // OfRuleEntries returns the causes for the values that a link's rules were not written for.
 func OfRuleEntries(entries []api.EntryCount) (causes []model.Cause) {
-	unread := ofKind(finding.ContentUnread, model.Cause{Summary: "copied with content that a mask cannot search: ", Cost: "such content may hold the masked field in clear"})
+	unread := ofKind(finding.ContentUnread, model.Cause{Summary: "removed content that a mask cannot search: ", Cost: "staging lacks these values, unless the rule allows their field as encoded"})
 	reshaped := ofKind(finding.OtherShape, model.Cause{Summary: "removed a value of another shape than the rule expects: ", Cost: "staging lacks these values"})
 	count := func(c *model.Cause, e api.EntryCount, records int64) {
 		if records > 0 {

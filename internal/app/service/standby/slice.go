@@ -159,8 +159,6 @@ func lostKeys(link config.Link, topic string, older, newer bool) LostKeys {
 	rule := "add a rule for the topic with " + keys
 	if i := link.RuleIndex(topic); i >= 0 {
 		rule = fmt.Sprintf("give rules[%d] %s", i, keys)
-	} else if !link.HasRules() {
-		rule += ", and name the other topics in unmasked"
 	}
 	return LostKeys{Topic: topic, Remedy: rule + "; then refresh the link",
 		Detail: fmt.Sprintf("topic %s is compacted, and the slice leaves out %s records, so keys that other topics refer to may be missing", topic, which)}

@@ -29,7 +29,6 @@ type Field struct {
 	Unseen     bool       // only Twin was in the sample
 	Shape      mask.Shape // of its values, or else those of its declared type
 	Stray      bool       // the rule removed it from some record for its shape
-	Unsearched []string   // the masks that could not look into it in some record
 	Required   bool       // it has a value wherever its object is, so a reader may demand it
 	Containers []string   // the paths of the required objects and lists that it is in, or is, from the outside in
 
@@ -81,7 +80,6 @@ func (f *Field) add(seen rules.Field) {
 	f.Clear, f.Masked, f.InMap = f.Clear || seen.With == "", f.Masked || seen.Mask != "", f.InMap || seen.InMap
 	f.Replaced = f.Replaced || seen.With != "" && seen.With != mask.Remove
 	f.Unread, f.declared = cmp.Or(f.Unread, seen.Unread), f.declared || seen.Declared
-	f.Unsearched = union(f.Unsearched, seen.Unsearched...)
 	if seen.Value != "" && f.count == 0 {
 		f.Shape = 0
 	}
@@ -175,3 +173,6 @@ func (f *Field) Word() string {
 	name := f.name()
 	return strings.Join(words(name[strings.LastIndexByte(name, '.')+1:]), "")
 }
+
+// HasTag reports whether the field's schema gives it a tag.
+func (f *Field) HasTag(tag string) bool { return slices.Contains(f.tags, tag) }

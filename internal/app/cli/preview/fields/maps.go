@@ -111,7 +111,7 @@ func (n *node) merge(o *node) {
 		n.field = o.field
 	} else if o.field != nil {
 		f.learn(o.field)
-		f.Stray, f.Unsearched = f.Stray || o.field.Stray, union(f.Unsearched, o.field.Unsearched...)
+		f.Stray = f.Stray || o.field.Stray
 		f.Clear, f.Masked, f.Replaced = f.Clear || o.field.Clear, f.Masked || o.field.Masked, f.Replaced || o.field.Replaced
 	}
 	for step, c := range o.children {
