@@ -139,7 +139,7 @@ func (s *shop) hashEveryColumn(table string) string {
 	hash("key"+s.payload, first.Key)
 	hash("value"+s.payload+".before", first.After)
 	hash("value"+s.payload+".after", first.After)
-	return fmt.Sprintf("- {topics: ['%s'], format: %s, mask: [%s]}", exactly(s.prefix+table), s.format, strings.Join(masks, ", "))
+	return fmt.Sprintf("- {topics: ['%s'], format: %s, strict: true, allow: [key as any, value as any, headers as any], mask: [%s]}", exactly(s.prefix+table), s.format, strings.Join(masks, ", "))
 }
 
 // read has the real consumer read every key and value.

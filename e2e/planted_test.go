@@ -81,10 +81,10 @@ func newPlanted(t *testing.T, src, dst *kafkatest.Cluster, user string) *planted
 	p.catalog, p.secrets = topic("catalog", "delete"), topic("secrets", "delete")
 	const hashed = "{field: key, with: hash}, {field: value.user, with: hash}, {field: value.email, with: hash}"
 	settings := underRules(newMaskKey(t),
-		fmt.Sprintf(`{topics: ['%s'], format: json, on_error: drop, keep: 'value.country == "DE"', mask: [%s,
+		fmt.Sprintf(`{topics: ['%s'], format: json, on_error: drop, keep: 'value.country == "DE"', strict: true, allow: [key as any, value as any, headers as any], mask: [%s,
 			{field: "value.cards[*].no", with: remove}, {field: headers.user, with: hash}]}`, exactly(p.users), hashed),
-		fmt.Sprintf(`{topics: ['%s'], format: avro, on_error: drop, allow: [value.n, value.note], mask: [%s]}`, exactly(p.orders), hashed),
-		fmt.Sprintf(`{topics: ['%s'], format: protobuf, keep: 'value.n %% 4 != 3', allow: [value.n, value.note], mask: [%s]}`, exactly(p.clicks), hashed))
+		fmt.Sprintf(`{topics: ['%s'], format: avro, on_error: drop, strict: true, allow: [value.n, value.note], mask: [%s]}`, exactly(p.orders), hashed),
+		fmt.Sprintf(`{topics: ['%s'], format: protobuf, keep: 'value.n %% 4 != 3', strict: true, allow: [value.n, value.note], mask: [%s]}`, exactly(p.clicks), hashed))
 	for i, line := range settings {
 		settings[i] = strings.Join(strings.Fields(line), " ")
 	}

@@ -73,7 +73,7 @@ func awaitVersions(t testing.TB, c kafkatest.Target, topic string, n int) (repea
 }
 
 func hashedKeys(keyFile, topic string, more ...string) []string {
-	return append(underRules(keyFile, fmt.Sprintf("{topics: ['%s'], mask: [{field: key, with: hash}]}", exactly(topic))), more...)
+	return append(underRules(keyFile, fmt.Sprintf("{topics: ['%s'], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]}", exactly(topic))), more...)
 }
 
 const repartitionAll = "repartition: ['.*']"
@@ -100,7 +100,7 @@ func TestStaging_StreamsJoinFindsItsPairs(t *testing.T) {
 	}
 
 	settings := []string{"mask_key: file:" + newMaskKey(t), fmt.Sprintf(
-		"rules: [{topics: ['%s'], mask: [{field: key, with: hash}]}, {topics: ['%s'], mask: [{field: value.customer, with: hash}]}]", exactly(people), exactly(orders))}
+		"rules: [{topics: ['%s'], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]}, {topics: ['%s'], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.customer, with: hash}]}]", exactly(people), exactly(orders))}
 	s := newService(t, linkBetween(src, dst, []string{people, orders}))
 	s.slice(settings...)
 	s.once(0)
@@ -126,7 +126,7 @@ func TestStaging_RepartitionOnAndOff(t *testing.T) {
 	produceByKey(t, src, keyless, []*kgo.Record{{Value: []byte("{}")}})
 	commitAt(t, src, group, topic, 0, 1)
 	s := newService(t, linkBetween(src, dst, []string{topic, keyless}))
-	rules := []string{"mask_key: file:" + key, "rules: [{topics: ['.*'], mask: [{field: key, with: hash}]}]"}
+	rules := []string{"mask_key: file:" + key, "rules: [{topics: ['.*'], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]}]"}
 	s.slice(rules...)
 	s.command("validate").want(t, 0).says(t, "misses most of its pairs", "repartition: ['"+exactly(topic)+"']")
 	s.once(0)
@@ -201,7 +201,7 @@ func TestStaging_RepartitionKeepsRecords(t *testing.T) {
 
 	kafkatest.Produce(t, src, topic, 0, []*kgo.Record{{Key: []byte("k"), Value: []byte("no JSON")}, {Key: []byte("k"), Value: []byte(`{"n":1}`)}})
 	filter := func(more string) string {
-		return fmt.Sprintf("rules: [{topics: ['.*'], keep: 'value != 7', mask: [{field: key, with: hash}]%s}]", more)
+		return fmt.Sprintf("rules: [{topics: ['.*'], keep: 'value != 7', strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]%s}]", more)
 	}
 	s.slice(settings[0], repartitionAll, filter(""))
 	s.once(5).says(t, "copied 36 records", topic+"/0 (unreadable): source offset 48")

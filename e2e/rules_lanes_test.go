@@ -46,7 +46,7 @@ func customersIn(t *testing.T, c kafkatest.Target, topic string) (out []customer
 
 // germansOnly is a rule that keeps a third of the customers and hashes their addresses.
 func germansOnly(topic string, more ...string) string {
-	return fmt.Sprintf(`{topics: ['%s'], format: json, keep: 'value.country == "DE"', mask: [{field: value.email, with: hash}]%s}`,
+	return fmt.Sprintf(`{topics: ['%s'], format: json, keep: 'value.country == "DE"', strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: hash}]%s}`,
 		exactly(topic), strings.Join(append([]string{""}, more...), ", "))
 }
 
@@ -121,7 +121,7 @@ func TestRules_AChangeReopensOnlyItsLanes(t *testing.T) {
 	hashed, filtered, plain := kafkatest.Topic(t, src), kafkatest.Topic(t, src), kafkatest.Topic(t, src)
 	topics, key, produced := []string{hashed, filtered, plain}, newMaskKey(t), 0
 	settings := func(country string) []string {
-		keep := fmt.Sprintf(`{topics: ['%s'], keep: 'value.country == "%s"'}`, exactly(filtered), country)
+		keep := fmt.Sprintf(`{topics: ['%s'], keep: 'value.country == "%s"', strict: true, allow: [key as any, value as any, headers as any]}`, exactly(filtered), country)
 		return append(underRules(key, germansOnly(hashed), keep), "unmasked: ['"+exactly(plain)+"']")
 	}
 	s := newService(t, linkBetween(src, dst, topics, settings("DE")...)).start()
@@ -215,8 +215,8 @@ func TestRules_MaskThatMissesWarnsOrStops(t *testing.T) {
 			`{"schema":{"type":"struct","fields":[{"type":"string","field":%q}]},"payload":{%[1]q:"text"}}`, column)}})
 	}
 	settings := func(optional bool) []string {
-		return underRules(key, fmt.Sprintf(`{topics: ['%s'], mask: [{field: value.email, with: hash}, {field: value.phone, with: hash}]}`, exactly(plain)),
-			fmt.Sprintf(`{topics: ['%s'], on_error: drop, mask: [{field: value.payload.email, with: hash, optional: %t}]}`, exactly(typed), optional))
+		return underRules(key, fmt.Sprintf(`{topics: ['%s'], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: hash}, {field: value.phone, with: hash}]}`, exactly(plain)),
+			fmt.Sprintf(`{topics: ['%s'], on_error: drop, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.payload.email, with: hash, optional: %t}]}`, exactly(typed), optional))
 	}
 	const warning = "warning: mask value.phone has matched nothing"
 	produce("email")
@@ -247,7 +247,7 @@ func TestRules_MaskThatMissesWarnsOrStops(t *testing.T) {
 func TestRules_KillAtEachFailPoint(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	rule := `{topics: ['.*'], format: text, keep: 'value.matches("^[0-7]")', mask: [{field: key, with: hash}]}`
+	rule := `{topics: ['.*'], format: text, keep: 'value.matches("^[0-7]")', strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]}`
 	hashes := make(map[string]string)
 	killAtUnder(t, eachFailPoint(), underRules(newMaskKey(t), rule), func(s *service, src, dst kafkatest.Target, topics ...string) {
 		s.settled(src, topics...)

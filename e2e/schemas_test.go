@@ -236,7 +236,7 @@ func TestSchemas_ConsumersDecodeWhatWasCopied(t *testing.T) {
 		staging := to.RegistryClient
 		staging.URL += "/contexts/.staging"
 		c := linkBetween(src, dst, []string{topic}, "purpose: staging", "schemas: {sync: true}",
-			"rules: [{topics: ['.*'], format: avro, mask: [{field: value.order, with: remove, optional: true}]}]").withRegistries(from, to)
+			"rules: [{topics: ['.*'], format: avro, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.order, with: remove, optional: true}]}]").withRegistries(from, to)
 		c.backupMore = ", schema_registry: {url: '" + staging.URL + "'}"
 		s := newService(t, c)
 		s.command("validate", "--verbose").want(t, 0).says(t, "selected: 1 version;")

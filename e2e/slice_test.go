@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,10 +38,15 @@ func wantAges(t *testing.T, c kafkatest.Target, topic string, partition int32, h
 	}
 }
 
-// slice replaces the settings of a staging link in the configuration file.
+const allUnmasked = "unmasked: ['.*']"
+
+// slice replaces the settings of a staging link in the configuration file. Unless they have unmasked, that names every topic.
 func (s *service) slice(settings ...string) {
 	s.t.Helper()
 	s.conf.links[0].more = append([]string{"purpose: staging"}, settings...)
+	if !slices.ContainsFunc(settings, func(line string) bool { return strings.HasPrefix(line, "unmasked:") }) {
+		s.conf.links[0].more = append(s.conf.links[0].more, allUnmasked)
+	}
 	if err := os.WriteFile(s.file, []byte(s.conf.yaml()), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
@@ -176,7 +182,7 @@ func TestSlice_KilledInARefresh(t *testing.T) {
 			src, dst := pair(t)
 			topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Configs: map[string]string{"cleanup.policy": "compact"}})
 			kafkatest.Produce(t, src, topic, 0, aged(30, 20, 10))
-			s := newService(t, linkBetween(src, dst, []string{topic}, "purpose: staging"))
+			s := newService(t, linkBetween(src, dst, []string{topic}, "purpose: staging", allUnmasked))
 			s.once(0)
 			s.slice("start: -24h")
 			s.start("LOCKSTEP_FAILPOINT=" + point + ":1")
@@ -214,7 +220,7 @@ func TestSlice_RefreshOnThreeNodes(t *testing.T) {
 	for p := range int32(sharedLanes) {
 		kafkatest.Produce(t, src, topic, p, aged(60, 30, 20))
 	}
-	c := startQuietTrio(t, src, dst, topic, linkBetween(src, dst, []string{topic}, "purpose: staging", "start: -48h", "stop_at: -24h"))
+	c := startQuietTrio(t, src, dst, topic, linkBetween(src, dst, []string{topic}, "purpose: staging", allUnmasked, "start: -48h", "stop_at: -24h"))
 	s := c.nodes[others(c.leader(0, 1, 2))[0]]
 	refreshed := func() {
 		t.Helper()

@@ -151,7 +151,7 @@ func TestSlice_PeriodOfARunningService(t *testing.T) {
 	src, dst := pair(t)
 	topic, later := kafkatest.Topic(t, src), kafkatest.TopicName(t)
 	kafkatest.Produce(t, src, topic, 0, aged(60, 30, 20))
-	s := newService(t, linkBetween(src, dst, []string{topic, later}, "purpose: staging"))
+	s := newService(t, linkBetween(src, dst, []string{topic, later}, "purpose: staging", allUnmasked))
 	s.repeats = 4
 	s.start()
 	s.reached(ends{topic: {3}})

@@ -18,7 +18,7 @@ func TestStaging_SharesItsMirrorsAndRefusesFailover(t *testing.T) {
 	t.Parallel()
 	src, dst := pair(t)
 	some, topic, ran, idle := sequel(), kafkatest.Topic(t, src), groupName("ran"), groupName("idle")
-	s := newService(t, linkBetween(src, dst, []string{topic}, "purpose: staging", fmt.Sprintf("groups: {include: [%s, %s], interval: 500ms}", ran, idle)))
+	s := newService(t, linkBetween(src, dst, []string{topic}, "purpose: staging", allUnmasked, fmt.Sprintf("groups: {include: [%s, %s], interval: 500ms}", ran, idle)))
 	production := ownClient(t, src)
 	put(t, production, topic, 0, some(5))
 	commitAt(t, src, ran, topic, 0, 3)

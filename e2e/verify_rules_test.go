@@ -68,7 +68,7 @@ func TestVerify_CompactedUnderRules(t *testing.T) {
 	t.Parallel()
 	src, dst := pair(t)
 	topic := kafkatest.CompactedTopic(t, src, kafkatest.TopicOptions{Configs: map[string]string{"delete.retention.ms": "600000", "min.compaction.lag.ms": "0"}})
-	rule := fmt.Sprintf(`{topics: ['%s'], keep: 'value.country != "FR"', sample: 0.8, on_error: drop, mask: [{field: key, with: hash}]}`, exactly(topic))
+	rule := fmt.Sprintf(`{topics: ['%s'], keep: 'value.country != "FR"', sample: 0.8, on_error: drop, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]}`, exactly(topic))
 	s := newService(t, linkBetween(src, dst, []string{topic}, underRules(newMaskKey(t), rule)...))
 	for round, c := range []*kafkatest.Cluster{src, dst} {
 		records := customers(round*200, 200)

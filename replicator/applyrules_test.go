@@ -29,7 +29,7 @@ import (
 func evenOnly(t *testing.T, onError string) *rules.Set {
 	t.Helper()
 	set, err := rules.New(config.Link{Rules: []config.Rule{{Topics: []string{"orders"}, Format: "json", Keep: "int(value.n) % 2 == 0", OnError: onError,
-		Mask: []config.Mask{{Field: "value.secret", With: "remove"}}}}}, rules.Options{})
+		Allow: []string{"key as any", "value as any", "headers as any"}, Mask: []config.Mask{{Field: "value.secret", With: "remove"}}}}}, rules.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

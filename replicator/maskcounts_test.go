@@ -20,7 +20,7 @@ func removing(t *testing.T, optional bool, fields ...string) *rules.Set {
 	for _, field := range fields {
 		rule.Mask = append(rule.Mask, config.Mask{Field: field, With: "remove", Optional: optional})
 	}
-	set, err := rules.New(config.Link{Rules: []config.Rule{rule}}, rules.Options{})
+	set, err := rules.New(config.Link{Rules: []config.Rule{rule.Explicit()}}, rules.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

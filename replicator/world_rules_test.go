@@ -38,7 +38,7 @@ var worldRules = sync.OnceValue(func() []*worldRule {
 		if r.dropNth > 0 {
 			rule.Keep = fmt.Sprintf("int(value.id) %% %d != 0", r.dropNth)
 		}
-		set, err := rules.New(config.Link{Rules: []config.Rule{rule}}, rules.Options{})
+		set, err := rules.New(config.Link{Rules: []config.Rule{rule.Explicit()}}, rules.Options{})
 		if err != nil {
 			panic(err)
 		}

@@ -19,7 +19,7 @@ import (
 	"lockstep/replicator/batch"
 )
 
-const maskingRule = `{topics: [t], keep: 'value.keep', on_error: drop, mask: [{field: key, with: hash}, {field: value.email, with: hash}]`
+const maskingRule = `{topics: [t], keep: 'value.keep', on_error: drop, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}, {field: value.email, with: hash}]`
 
 // withRule gives the link one rule, under which it copies from the source's end on.
 func (m *memLink) withRule(rule string, opt rules.Options) *rules.Topic {
@@ -99,7 +99,7 @@ func TestRules_Cases(t *testing.T) {
 			m.copyUnder(topic, person(30, true))
 		}, Different, []string{"extra 1 {29 29} {15 16}[]"}},
 		"earlier rules": {func(m *memLink, _ *rules.Topic) {
-			m.copyUnder(m.withRule(`{topics: [t], mask: [{field: key, with: hash}]}`, rules.Options{}), person(30, false))
+			m.copyUnder(m.withRule(`{topics: [t], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]}`, rules.Options{}), person(30, false))
 		}, Equal, []string{"other_rules {0 30} {0 15}"}},
 		"deleted on the target": {func(m *memLink, _ *rules.Topic) {
 			m.dst.start, m.dst.recs = 2, m.dst.recs[2:]
@@ -232,7 +232,7 @@ func (oneSchema) Schema(context.Context, format.Ref) (*format.Schema, error) {
 
 func TestTargetKey_WithItsSchemaIDInAHeader(t *testing.T) {
 	t.Parallel()
-	r := &reader{rules: newMemLink(t).withRule(`{topics: [t], mask: [{field: key.name, with: remove}]}`, rules.Options{Schemas: oneSchema{}})}
+	r := &reader{rules: newMemLink(t).withRule(`{topics: [t], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key.name, with: remove}]}`, rules.Options{Schemas: oneSchema{}})}
 	source := record{Key: []byte(`{"id":"a","name":"b"}`), Value: []byte("{}"),
 		Headers: []batch.RecordHeader{{Key: []byte("__key_schema_id"), Value: []byte{0, 0, 0, 0, 1}}}}
 	if got, err := r.targetKey(t.Context(), source); err != nil || got != logscan.Hash([]byte(`{"id":"a","name":""}`)) {

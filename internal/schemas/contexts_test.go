@@ -48,7 +48,7 @@ func TestOpenRules_MasksUnderTheSchemaOfTheRecordsContext(t *testing.T) {
 			addr := src.Register(c.addr, protobuf("message Addr { string street = 1; string city = 2; }"))
 			forbid(src, c.forbidden)
 			f := newFixture(t, src.URL+c.url, dst.URL, `purpose: staging, topics: {include: ['.*']}, rules: [
- {topics: [addr], format: protobuf, mask: [{field: value.street, with: remove}]}, {topics: [money], format: protobuf, mask: [{field: value.c, with: remove}]}]`)
+ {topics: [addr], format: protobuf, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.street, with: remove}]}, {topics: [money], format: protobuf, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.c, with: remove}]}]`)
 			set, err := OpenRules(f.cfg, f.link)
 			if err != nil {
 				t.Fatal(err)

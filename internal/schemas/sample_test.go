@@ -101,7 +101,7 @@ func wantProblem(t *testing.T, s model.SchemaStatus, texts ...string) {
 
 const (
 	unsynced = `topics: {include: ['prod\..*', _schemas]}`
-	staging  = `purpose: staging, topics: {include: ['prod\..*']}, rules: [{topics: ['.*'], format: avro, mask: [{field: value.a, with: remove}]}], `
+	staging  = `purpose: staging, topics: {include: ['prod\..*']}, rules: [{topics: ['.*'], format: avro, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.a, with: remove}]}], `
 )
 
 //lockstep:race

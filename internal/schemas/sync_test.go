@@ -173,7 +173,7 @@ func TestSync_StagingGetsOnlyWhatItNeeds(t *testing.T) {
 	t.Parallel()
 	src, dst := registries(t, kafkatest.RegistryOptions{})
 	fillShop(src.RegistryClient)
-	newFixture(t, src.URL, dst.URL, renaming+`purpose: staging, rules: [{topics: ['prod\.orders'], format: avro, sample: 0.5}], schemas: {sync: true, exclude: ['.*-key']}`).inSync(4)
+	newFixture(t, src.URL, dst.URL, renaming+`purpose: staging, unmasked: ['prod\.orders'], rules: [{topics: ['prod\.orders'], format: avro, sample: 0.5}], schemas: {sync: true, exclude: ['.*-key']}`).inSync(4)
 	wantBody(t, dst.RegistryClient, "/subjects", `["dr.orders-value","prod.users-value","z/money-types"]`)
 	wantBody(t, dst.RegistryClient, "/subjects/z%2Fmoney-types/versions", "[2]")
 }

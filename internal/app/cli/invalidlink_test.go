@@ -17,7 +17,7 @@ import (
 
 // stagingLink copies orders under another name, with a rule that has these keys.
 func stagingLink(rule string) string {
-	return "  - {name: staging, purpose: staging, source: a, target: b, topics: {include: [orders], rename: 'test.{topic}'}, rules: [{topics: [orders], format: json, " + rule + "}]}\n"
+	return "  - {name: staging, purpose: staging, source: a, target: b, topics: {include: [orders], rename: 'test.{topic}'}, unmasked: [orders], rules: [{topics: [orders], format: json, " + rule + "}]}\n"
 }
 
 const (

@@ -17,7 +17,7 @@ import (
 
 func TestLag_IsUnknownFifteenSecondsAfterTheSourceFails(t *testing.T) {
 	t.Parallel()
-	const lanes, repartitioned = "", "purpose: staging, repartition: [orders], "
+	const lanes, repartitioned = "", "purpose: staging, unmasked: [orders], repartition: [orders], "
 	for name, c := range map[string]struct {
 		keys string
 		fail func(*kafkatest.Relay)

@@ -25,7 +25,7 @@ func repartitionedLink(t *testing.T) (file string, dst *kafkatest.Fake) {
 	for i := range int32(6) {
 		kafkatest.Produce(t, src, "users", i%2, []*kgo.Record{{Key: []byte("k"), Value: fmt.Append(nil, i), Timestamp: began.Add(time.Duration(i) * time.Second)}})
 	}
-	return withLinkKeys(t, configFor(t, src, dst), "purpose: staging, repartition: [users],"), dst
+	return withLinkKeys(t, configFor(t, src, dst), "purpose: staging, unmasked: [users], repartition: [users],"), dst
 }
 
 func wantUsersInOrder(t *testing.T, dst *kafkatest.Fake) {

@@ -61,8 +61,10 @@ func TestRulesTest_ShowsOnlyWhatWouldArrive(t *testing.T) {
 	file := stagingFile(t, personalSource(t), "", `
       - topics: [users, user]
         keep: value.country == "DE"
+        strict: true
+        allow: [key as any, value as any, headers as any]
         mask: [{field: value.email, with: constant, value: x}, {field: value.emial, with: remove, optional: true}, {field: headers.ip, with: remove}]
-      - {topics: [broken], on_error: drop, allow: [value.id]}`)
+      - {topics: [broken], on_error: drop, strict: true, allow: [value.id]}`)
 	out, errs, code := lockstep(t).Run("rules", "test", "staging", "--records", "2", "-c", file)
 	for _, want := range []string{
 		"users → s.users: rules[0], 2 records read: 1 kept, 1 filtered", "partition 1, source offset 0",
@@ -107,8 +109,8 @@ func TestRulesTest_ShowsAvroAndProtobufDecoded(t *testing.T) {
 		kafkatest.Produce(t, src, kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic}), 0, []*kgo.Record{{Value: append(frame, c.body...)}})
 	}
 	file := stagingFile(t, src, ", schema_registry: {url: "+registry.URL+"}", `
-      - {topics: [avro], format: avro, mask: [{field: value.email, with: last, n: 2}]}
-      - {topics: [protobuf], format: protobuf, mask: [{field: value.email, with: last, n: 2}]}`)
+      - {topics: [avro], format: avro, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: last, n: 2}]}
+      - {topics: [protobuf], format: protobuf, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: last, n: 2}]}`)
 	out, errs, code := lockstep(t).Run("rules", "test", "-c", file)
 	if code != ui.ExitOK || strings.Count(out, `value  {"email":"****et","score":"NaN"}`) != 2 || strings.Contains(out, "warning") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
@@ -117,7 +119,7 @@ func TestRulesTest_ShowsAvroAndProtobufDecoded(t *testing.T) {
 
 func TestStagingLink_CommandsThatFail(t *testing.T) {
 	t.Parallel()
-	file := stagingFile(t, personalSource(t), "", `[{topics: [broken, accounts], mask: [{field: key, with: remove}, {field: value.a, with: remove}]}]`)
+	file := stagingFile(t, personalSource(t), "", `[{topics: [broken, accounts], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: remove}, {field: value.a, with: remove}]}]`)
 	for line, want := range map[string]struct {
 		code int
 		text string
@@ -156,7 +158,7 @@ func TestFailoverPlan_MaskedMirrorsAreNotSafe(t *testing.T) {
 			}
 			return out + errs
 		}
-		run(", purpose: staging, rules: [{topics: ['.*'], mask: [{field: value.email, with: remove}]}]", "run", "--once")
+		run(", purpose: staging, rules: [{topics: ['.*'], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: remove}]}]", "run", "--once")
 		for _, when := range []string{"before", "after"} {
 			if plan := run("", "failover", "plan"); !strings.Contains(plan, "safe: no") || !strings.Contains(plan, "filtered, masked") {
 				t.Errorf("%s the link ran as a standby:\n%s", when, plan)

@@ -158,7 +158,7 @@ func TestRulesTest_NamesEachChangedForm(t *testing.T) {
 	const members = `"born":[1950,1,1],"since":"2002","day":"24.12.1971","site":"https://secret.test/","dob":631152000123,"floor":3,"n":123456,"home":{"a":1},` +
 		`"left":[1999,1,1],"iso":"1950-01-01","id":7,"nick":"secret#","gender":`
 	p.topic("t", "delete", dozen("", either(members+`"SECRETX"`, members+`"SECRETQ"`), "ip", "192.0.2.77", "__TypeId__", "shop.Customer")...)
-	rule := `rules: [{topics: [t], format: json, mask: [{field: value.n, with: constant, value: x}, {field: value.home, with: constant, value: x}, ` +
+	rule := `rules: [{topics: [t], format: json, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.n, with: constant, value: x}, {field: value.home, with: constant, value: x}, ` +
 		`{field: "value.left[*]", with: remove}, {field: headers.ip, with: hash}, {field: headers.__TypeId__, with: hash}`
 	for field := range strings.FieldsSeq("email born since day site dob floor iso id nick gender") {
 		rule += fmt.Sprintf(", {field: value.%s, with: hash}", field)

@@ -13,7 +13,7 @@ import (
 
 // hashing returns a rule for all topics that hashes fields.
 func hashing(keys string, fields ...string) string {
-	return "rules: [{topics: ['.*'], " + keys + " mask: [{with: hash, field: " + strings.Join(fields, "}, {with: hash, field: ") + "}]}]"
+	return "rules: [{topics: ['.*'], " + keys + " strict: true, allow: [key as any, value as any, headers as any], mask: [{with: hash, field: " + strings.Join(fields, "}, {with: hash, field: ") + "}]}]"
 }
 
 func TestRulesTest_FailsOnAMaskThatMatchesNothing(t *testing.T) {
@@ -55,7 +55,7 @@ func TestRulesTest_WarnsOfWhatStillArrives(t *testing.T) {
 		"URL":               {keyed("k", with(`,"url":"/?u=secret%40example.com"`)), byEmail, arrives + "value.url"},
 		"name":              {keyed("k", with(`,"by":{"`+email+`":1}`)), byEmail, arrives + "value"},
 		"below a name":      {keyed("k", with(`,"by":{"secret@example.org":"`+email+`"}`)), byEmail, arrives + "value.by[*]"},
-		"allow":             {keyed(email, with(`,"n":1`)), "rules: [{topics: [t], allow: [key, value.n]}]", arrives + "key"},
+		"allow":             {keyed(email, with(`,"n":1`)), "rules: [{topics: [t], strict: true, allow: [key, value.n]}]", arrives + "key"},
 		"trivial":           {keyed("1", `{"a":[1,true,"DE","Anna",12345],"b":[1,true,"DE","Savannah",9123456]}`), hashing("", "value.a"), "!warning"},
 		"snapshot":          {keyed("k", changeEvent(false, "null", changedRow)), hashing("", "value.after.email"), "but value.before.email is not"},
 		"delete":            {keyed("k", changeEvent(true, changedRow, "null")), hashing("", "value.payload.before.email"), "but value.payload.after.email is not"},
@@ -68,7 +68,7 @@ func TestRulesTest_WarnsOfWhatStillArrives(t *testing.T) {
 		"namesake":          {keyed("k", with(`,"a":{"E_Mail":"secret@example.org"}`)), byEmail, "value.email is masked, but value.a.E_Mail is not"},
 		"harmless namesake": {keyed("k", `{"id":1,"a":{"id":2}}`), hashing("", "value.id"), "!warning"},
 		"document":          {keyed("k", `{"a":`+strconv.Quote(with(""))+`}`), strings.Replace(hashing("", "value.**.email"), "hash", "email", 1), "!warning"},
-		"name in a schema":  {keyed("k", sharedWith), "rules: [{topics: [t], allow: [value.payload.id]}]", "the names in value.payload.shared_with[*] look like data"},
+		"name in a schema":  {keyed("k", sharedWith), "rules: [{topics: [t], strict: true, allow: [value.payload.id]}]", "the names in value.payload.shared_with[*] look like data"},
 		"other shape":       {keyed("k", `{"n":`+with("")+`}`), "rules: [{topics: [t], strict: true, allow: [value.n as number]}]", "another shape than the rule expects: value.n.email"},
 		"tombstone":         {keyed(email, with("")), hashing(rejecting, "value.email"), "as a tombstone with key in clear"},
 		"hashed key":        {keyed(email, with("")), hashing(rejecting, "key"), "!as a tombstone"},
@@ -88,7 +88,7 @@ func TestRulesTest_WarnsOfWhatStillArrives(t *testing.T) {
 func TestRulesTest_FailsOnClearFieldsThatWereNotReviewed(t *testing.T) {
 	t.Parallel()
 	p := newProduction(t)
-	const rules = "unmasked: [catalog, prices]\nrules: [{topics: [users, admins], mask: [{field: value.email, with: hash}]}]"
+	const rules = "unmasked: [catalog, prices]\nrules: [{topics: [users, admins], strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: hash}]}]"
 	add := func(value string) { kafkatest.Produce(t, p.src, "users", 0, []*kgo.Record{keyed("", value)}) }
 	p.topic("users", "delete", keyed("", `{"phone":"secret","email":"a","by":{"secret@example.com":1},"plan":{"id":1}}`))
 	p.topic("catalog", "delete")

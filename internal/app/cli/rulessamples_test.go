@@ -117,16 +117,13 @@ func TestRun_CountsWhatItsRulesWereNotWrittenFor(t *testing.T) {
 	kafkatest.Produce(t, p.src, "payments", 0, []*kgo.Record{
 		keyed("", `{"payer":{"email":"secret@mail.test"},"labels":[{"to":"secret"}],"customer":"secret_1"}`), keyed("", `{"payer":"secret"}`)})
 	p.topic("events", "delete", keyed("", `{"email":"secret","detail":"{\"email\":\"secret\"}","raw":"<a><email>ada</email></a>"}`))
-	p.topic("loose", "delete", keyed("", `{"id":1}`))
-	rules += "  - {topics: [events], mask: [{field: value.**.email, with: hash}]}\n  - {topics: [loose], allow: [value.id, value.meta]}"
-	for _, line := range []string{"validate", "rules test"} {
-		out, _ := p.run(ui.ExitOK, rules, line)
-		p.says(out, "!secret", "rules[2] is not strict, so it would let a whole object or an unread document through at value.id, value.meta;", "!rules[0] is not",
-			"value.raw stays in clear with content that mask value.**.email cannot search", "!value.detail stays")
-	}
+	rules += "  - {topics: [events], strict: true, allow: [value as any], mask: [{field: value.**.email, with: hash}]}"
+	tested, _ := p.run(ui.ExitOK, rules, "rules test")
+	p.says(tested, "!secret", "!ada", "content that a mask cannot search: value.raw")
 	out, _ := p.run(ui.ExitOK, rules, "run --once")
 	p.says(out, "!secret", "!matched nothing", "staging:payments (value.payer as number, 2 records)", "(value.labels[*] as string, 1 record)", "(value.customer.email, 1 record)",
 		"a mask cannot search: staging:events (value.**.email, 1 record)")
+	p.says(p.arrived("events"), "!secret", "!ada", `"detail":`)
 	p.run(ui.ExitOK, rules, "verify")
 }
 

@@ -234,7 +234,7 @@ func TestRulesTest_RealisticMasks(t *testing.T) {
 	p := newProduction(t)
 	// With days: 1, the middle date gets the value of one of its neighbours.
 	p.topic("stays", "delete", keyed("", `{"days":["2024-03-01","2024-03-02","2024-03-03"],"at":1700000000,"born":"secret"}`))
-	const rule = "rules: [{topics: [stays], format: json, mask: [{field: value.days, with: date, days: 1}, {field: value.born, with: date}, " +
+	const rule = "rules: [{topics: [stays], format: json, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.days, with: date, days: 1}, {field: value.born, with: date}, " +
 		"{field: value.at, with: date, unit: seconds}]}]"
 	out, _ := p.run(ui.ExitOK, rule, "rules test")
 	p.says(out, "!still arrives", "!secret", "value.born has values that the date mask cannot read, so they are hashed", "!value.at has", "!value.days[*] has")

@@ -96,7 +96,10 @@ before, --from must be the earlier --from or the end of the earlier --to; otherw
 			if how.Once && len(set.First.Members.Peers) > 0 {
 				return ui.Usage(errors.New("--once is for one node alone: leave cluster.peers out"))
 			}
-			return a.serve(cmd.Context(), set, how, timeout)
+			if err := a.serve(cmd.Context(), set, how, timeout); err != nil || !how.Once {
+				return err
+			}
+			return a.checkHasRules(set.First)
 		},
 	}
 	c.Flags().BoolVar(&how.Once, "once", false, "copy and archive up to the source's current end offsets, then exit")
@@ -108,6 +111,17 @@ before, --from must be the earlier --from or the end of the earlier --to; otherw
 	period.Add(c)
 	config.AddFlags(c.Flags())
 	return command.TrackItself(c)
+}
+
+// checkHasRules returns an error if a staging link names no topic, so that a job which copies nothing does not pass for a success.
+func (a *app) checkHasRules(cfg *config.Config) error {
+	for _, l := range cfg.Links {
+		if l.Staging() && !l.HasRules() {
+			return ui.Usage(fmt.Errorf("link %s has no rules, so it copies nothing: name harmless topics in unmasked, or draft rules with: %s",
+				l.Name, a.Line("rules", "suggest", l.Name)))
+		}
+	}
+	return nil
 }
 
 // checkRunPeriod returns why a run cannot have --from or --to.

@@ -11,7 +11,7 @@ import (
 func TestRunOnce_ReportsDroppedRecords(t *testing.T) {
 	t.Parallel()
 	const (
-		rules   = "rules: [{topics: [users, orders, clean], on_error: drop, mask: [{field: value.email, with: remove}]}]"
+		rules   = "rules: [{topics: [users, orders, clean], on_error: drop, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: remove}]}]"
 		warning = "on_error dropped 3 records that a rule could not read: staging:orders (1), staging:users (2)"
 		remedy  = "lockstep rules test staging"
 		asJSON  = `"dropped": 3, "dropped_topics": [ { "link": "staging", "topic": "orders", "records": 1 }, { "link": "staging", "topic": "users", "records": 2 } ]`

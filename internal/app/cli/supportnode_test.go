@@ -75,7 +75,7 @@ links:
     target: b
     topics: {include: [users]}
     mask_key: hunter2-hunter2-hunter2
-    rules: [{topics: [users], keep: 'value.name != "hunter2"', mask: [{field: value.name, with: constant, value: hunter2}, {field: key, with: hash}, {field: value.**.no, with: remove}]}]
+    rules: [{topics: [users], keep: 'value.name != "hunter2"', strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.name, with: constant, value: hunter2}, {field: key, with: hash}, {field: value.**.no, with: remove}]}]
 `
 
 // fullNode is a process that runs fullConfig.

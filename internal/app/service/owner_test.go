@@ -344,7 +344,7 @@ func TestNodes_DoNotReportALinkWithNothingToCopy(t *testing.T) {
 		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(5, 1))
 	}
 	links := servicetest.LinkLine("wave", "moved") + servicetest.LinkLine("pause", "paused") + servicetest.LinkLine("gone", "deleted") +
-		servicetest.LinkLine("empty", "none") + "  - {name: slice, source: a, target: b, topics: {include: [finished]}, purpose: staging, stop_at: yesterday}\n"
+		servicetest.LinkLine("empty", "none") + "  - {name: slice, source: a, target: b, topics: {include: [finished]}, purpose: staging, unmasked: [finished], stop_at: yesterday}\n"
 	nodes := servicetest.StartCluster(t, src, dst, links, 3)
 	first := nodes[0]
 	for _, name := range []string{"wave", "pause", "gone"} {

@@ -23,7 +23,7 @@ func TestDigest_EqualsThatOfTheRelease(t *testing.T) {
 	}
 	var want map[string]string
 	check(t, json.Unmarshal(readFile(t, filepath.Join(digestDir, Commit[:7]+".json")), &want))
-	c, err := config.Load(config.Source{File: filepath.Join(digestDir, Commit[:7]+".yaml")})
+	c, err := config.Load(config.Source{File: filepath.Join(digestDir, Commit[:7]+".yaml"), Isolate: true}) // as a node starts: the staging link's first rule is no longer valid
 	check(t, err)
 	got := c.Digest()
 	for key := range xslices.Union(maps.Keys(want), maps.Keys(got)) {

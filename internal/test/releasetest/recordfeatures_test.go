@@ -144,7 +144,7 @@ links:
     topics: {include: [users]}
     start: -48h
     stop_at: -24h
-    rules: [{topics: [users], format: json, mask: [{field: value.email, with: remove}]}]
+    rules: [{topics: [users], format: json, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: remove}]}]
 `, kafkatest.Address(r.t), r.src.Brokers()[0], from.URL, r.dst.Brokers()[0], to.URL))
 }
 

@@ -59,7 +59,7 @@ links:
     mask_key: "a key that masks test records only"
     unmasked: [users]
     repartition: [customers]
-    rules: [{topics: [customers], format: json, mask: [{field: key, with: hash}]}]
+    rules: [{topics: [customers], format: json, strict: true, allow: [key as any, value as any, headers as any], mask: [{field: key, with: hash}]}]
 `, kafkatest.Address(t), r.src.Brokers()[0], r.dst.Brokers()[0]))
 
 	r.startNode("n1", "--adopt")

@@ -189,7 +189,7 @@ const (
 	baseCluster = `{brokers: ["%[1]s.example:9092"], schema_registry: {url: "https://%[1]s.example"}}`
 	baseLink    = `{name: dr, source: primary, target: backup, topics: {include: [".*"]}}`
 	baseStaging = `{purpose: staging, mask_key: "env:MASK_KEY"}`
-	baseRule    = `{topics: [users]}`
+	baseRule    = `{topics: [users], strict: true}`
 )
 
 // loadExample loads a whole file, or a fragment at a place where its first key can stand. Some keys fit several.

@@ -12,7 +12,7 @@ import (
 func TestDigest_IsUnknownWhereAnEarlierReleaseMaskedDifferently(t *testing.T) {
 	t.Parallel()
 	rule := config.Rule{Topics: []string{"t"}, Format: "json", Mask: []config.Mask{{Field: "value.**.email", With: "remove"}}}
-	set, err := rules.New(config.Link{Rules: []config.Rule{rule}}, rules.Options{})
+	set, err := rules.New(config.Link{Rules: []config.Rule{rule.Explicit()}}, rules.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -174,7 +174,7 @@ func (v *vault) stagingLink() {
     start: latest
     mask_key: first-key-of-enough-bytes
     unmasked: [clicks]
-    rules: [{topics: [people, secrets], format: avro, keep: 'value.country == "DE"', mask: [{field: value.email, with: hash}]}]
+    rules: [{topics: [people, secrets], format: avro, keep: 'value.country == "DE"', strict: true, allow: [key as any, value as any, headers as any], mask: [{field: value.email, with: hash}]}]
 clusters: {staging: {brokers: [%q]}, `, kafkatest.Address(v))) // --to replaces it
 }
 
@@ -293,7 +293,7 @@ func TestRestore_MasksProtobufAndTaggedJSON(t *testing.T) {
 	v.archive()
 	v.stagingLink()
 	v.edit("format: avro", "format: protobuf")
-	v.edit("rules: [", "rules: [{topics: [clicks], mask: [{tag: PII, with: hash}]}, ")
+	v.edit("rules: [", "rules: [{topics: [clicks], strict: true, allow: [key as any, value as any, headers as any], mask: [{tag: PII, with: hash}]}, ")
 	src.SetDown(true)
 	v.restore(0, "-c", v.config, "--rules", "masked").Contains("2 records copied, 2 verified")
 	for _, topic := range []string{"test.people", "test.clicks"} {
@@ -339,4 +339,30 @@ func TestRestore_RewritesIDsAfterARejectedImport(t *testing.T) {
 	if value := kafkatest.Read(t, v.dst, "people", 0, false)[0].Value; binary.BigEndian.Uint32(value[1:]) != 7 {
 		t.Errorf("the value %q lacks the target's id", value)
 	}
+}
+
+func TestRestore_IntoStagingNeedsRulesOrUnmasked(t *testing.T) {
+	t.Parallel()
+	v, _, _ := fakeVault(t)
+	for _, topic := range []string{"people", "clicks"} {
+		v.topic(topic, 1)
+		v.people(topic, 40, 2)
+	}
+	v.archive()
+	v.edit("clusters: {", fmt.Sprintf(`links:
+  - {name: masked, purpose: staging, source: primary, target: staging, topics: {include: [people]}, unmasked: [clicks], rules: []}
+clusters: {staging: {brokers: [%q]}, `, v.dst.Brokers()[0]))
+	const refusal = "add --rules masked to apply its rules, or --unmasked"
+	for _, to := range []string{"staging", v.dst.Brokers()[0]} {
+		v.restore(3, "-c", v.config, "--to", to).Contains(refusal, "would not copy people in clear")
+	}
+	v.edit("rules: []", "rules: [{topics: [clicks], maks: []}]")
+	v.restore(3, "-c", v.config, "--to", "staging", "--topics", "clicks").Contains(refusal)
+	v.edit("rules: [{topics: [clicks], maks: []}]", "rules: []")
+	v.restore(2, "-c", v.config, "--rules", "masked", "--unmasked").Contains("cannot be combined")
+	v.wantTopics()
+
+	v.restore(0, "-c", v.config, "--topics", "clicks")
+	v.restore(0, "-c", v.config, "--topics", "people", "--unmasked")
+	v.wantRecords("people", v.held("people"))
 }
