@@ -68,7 +68,7 @@ func TestRulesTest_WarnsOfWhatStillArrives(t *testing.T) {
 		"namesake":          {keyed("k", with(`,"a":{"E_Mail":"secret@example.org"}`)), byEmail, "value.email is masked, but value.a.E_Mail is not"},
 		"harmless namesake": {keyed("k", `{"id":1,"a":{"id":2}}`), hashing("", "value.id"), "!warning"},
 		"document":          {keyed("k", `{"a":`+strconv.Quote(with(""))+`}`), strings.Replace(hashing("", "value.**.email"), "hash", "email", 1), "!warning"},
-		"name in a schema":  {keyed("k", sharedWith), "rules: [{topics: [t], strict: true, allow: [value.payload.id]}]", "the names in value.payload.shared_with[*] look like data"},
+		"name in a schema":  {keyed("k", sharedWith), hashing("", "value.payload.shared_with"), "the names in value.payload.shared_with[*] look like data"},
 		"other shape":       {keyed("k", `{"n":`+with("")+`}`), "rules: [{topics: [t], strict: true, allow: [value.n as number]}]", "another shape than the rule expects: value.n.email"},
 		"tombstone":         {keyed(email, with("")), hashing(rejecting, "value.email"), "as a tombstone with key in clear"},
 		"hashed key":        {keyed(email, with("")), hashing(rejecting, "key"), "!as a tombstone"},

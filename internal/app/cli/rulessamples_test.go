@@ -119,7 +119,7 @@ func TestRun_CountsWhatItsRulesWereNotWrittenFor(t *testing.T) {
 	p.topic("events", "delete", keyed("", `{"email":"secret","detail":"{\"email\":\"secret\"}","raw":"<a><email>ada</email></a>"}`))
 	rules += "  - {topics: [events], strict: true, allow: [value as any], mask: [{field: value.**.email, with: hash}]}"
 	tested, _ := p.run(ui.ExitOK, rules, "rules test")
-	p.says(tested, "!secret", "!ada", "content that a mask cannot search: value.raw")
+	p.says(tested, "!secret", "!ada", "the rule expects: value.raw")
 	out, _ := p.run(ui.ExitOK, rules, "run --once")
 	p.says(out, "!secret", "!matched nothing", "staging:payments (value.payer as number, 2 records)", "(value.labels[*] as string, 1 record)", "(value.customer.email, 1 record)",
 		"a mask cannot search: staging:events (value.**.email, 1 record)")
@@ -154,7 +154,7 @@ func TestRulesTest_NamesAnUnknownAnyBesideKnownOnes(t *testing.T) {
 	}
 	p.topic("t", "delete", holding("User"), holding("Other"))
 	out, errs := p.run(ui.ExitOK, hashing("format: protobuf,", "value.**.email"), "rules test --fields")
-	p.says(out+errs, "value.detail bytes value: email address", "value.detail stays in clear with content that mask value.**.email cannot search")
+	p.says(out+errs, "t none seen", "a mask cannot search, or another shape than the rule expects: value.detail")
 }
 
 func TestRulesTest_JudgesOnlyTheValuesThatArrive(t *testing.T) {

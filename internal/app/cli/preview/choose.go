@@ -132,7 +132,7 @@ func (t *topicSuggestion) limit(action string, n int) {
 // rule returns the rule with the fields' present actions. Its masks are optional, since allow removes a field that is renamed.
 func (t *topicSuggestion) rule() suggestedRule {
 	r := t.emptyRule()
-	hasValue := slices.ContainsFunc(t.inherited.Mask, func(m suggestedMask) bool { return fields.Root(m.Field) == mask.RootValue })
+	hasValue := slices.ContainsFunc(t.inherited.Mask, suggestedMask.namesValue)
 	for _, f := range t.Fields {
 		switch {
 		case f.Action == allowed:
@@ -157,6 +157,9 @@ func (t *topicSuggestion) rule() suggestedRule {
 		r.Mask = append(r.Mask, suggestedMask{Field: t.anyValueField(), With: removed, Optional: true})
 	}
 	r.Mask, r.recordChoice = t.withInherited(r.Mask), t.inherited.recordChoice
+	if i := slices.IndexFunc(r.Mask, suggestedMask.namesValue); len(r.Allow) == 0 && i >= 0 { // comments alone are no list
+		r.Allow = []string{r.Mask[i].Field}
+	}
 	return r
 }
 
@@ -202,5 +205,5 @@ func (t *topicSuggestion) anyValueField() string {
 }
 
 func (t *topicSuggestion) emptyRule() suggestedRule {
-	return suggestedRule{Topics: []string{regexp.QuoteMeta(t.Topic)}, Format: t.format, KeyFormat: t.keyFormat, Strict: true, Allow: []string{}}
+	return suggestedRule{Topics: []string{regexp.QuoteMeta(t.Topic)}, Format: t.format, KeyFormat: t.keyFormat, Strict: true}
 }

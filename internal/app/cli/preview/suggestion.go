@@ -219,6 +219,9 @@ func (r suggestedRule) write(w io.Writer) {
 	}
 	r.recordChoice.write(w)
 	fmt.Fprintln(w, "    allow:")
+	if slices.ContainsFunc(r.Mask, func(m suggestedMask) bool { return slices.Contains(r.Allow, m.Field) }) {
+		fmt.Fprintln(w, "      # Its mask still applies.")
+	}
 	for _, path := range r.Allow {
 		fmt.Fprintf(w, "      - %s\n", quoted(path))
 	}
@@ -234,6 +237,12 @@ func (r suggestedRule) write(w io.Writer) {
 	for _, m := range r.Mask {
 		fmt.Fprintf(w, "      - {%s, optional: %t}%s\n", m.keys(), m.Optional, strings.TrimSuffix("  # "+m.why, "  # "))
 	}
+}
+
+// namesValue reports whether the mask has an exact path in the value.
+func (m suggestedMask) namesValue() bool {
+	p, err := mask.ParsePath(m.Field)
+	return err == nil && p.Root() == mask.RootValue && !p.AnyDepth()
 }
 
 // keys returns the mask in YAML, without optional.

@@ -37,7 +37,8 @@ func (t *tally) checkMatches(all []*fields.Field) {
 		}
 		for i, field := range t.rule.Allow {
 			p, _ := mask.ParseAllowed(field) // the rule has compiled
-			if !t.allowed[i] && !slices.ContainsFunc(all, func(f *fields.Field) bool { return fields.Within(f.Path, p.String()) }) {
+			wholePart := p.Whole() && p.Shapes() == mask.AnyShape // it has no name that could be misspelt
+			if !t.allowed[i] && !wholePart && !slices.ContainsFunc(all, func(f *fields.Field) bool { return fields.Within(f.Path, p.String()) }) {
 				t.warn("allowed field %s %s", field, among)
 			}
 		}
@@ -116,7 +117,7 @@ func (t *tally) checkContent(all []*fields.Field) {
 		}
 	}
 	if len(strays) > 0 {
-		t.warn("removed, or hashed in the key, where a record has another shape than the rule expects, or content that a mask cannot search: %s", phrase.ListUpTo(20, strays))
+		t.warn("removed, or hashed in the key, where a record has content that a mask cannot search, or another shape than the rule expects: %s", phrase.ListUpTo(20, strays))
 	}
 }
 
