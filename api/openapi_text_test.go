@@ -344,6 +344,7 @@ func fieldNotes() map[string]string {
 		"FailoverOptions.tail":            "What a failback does with records that were never copied: `keep` (default), `forward` or `rebuild`.",
 		"FailoverOptions.reverse":         "The reverse link of a failback; the service sets it.",
 		"FailoverRun.state":               "`running`, `done`, `partly`, `failed`, `interrupted` or `aborted`.",
+		"FailoverRun.tail_topic_expires":  "When the tail topic starts to delete the records that a failback has exported. Absent if it keeps them, or if that is not known.",
 		"FailoverStep.state":              "As for a run, or `waiting` or `skipped`. Absent in a plan.",
 
 		"DrillRequest.by":        by,

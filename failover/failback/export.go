@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"time"
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/recordjson"
 	"lockstep/internal/feature/difference"
 	"lockstep/internal/model"
+	"lockstep/internal/when"
 	"lockstep/replicator/batch"
 )
 
@@ -74,6 +76,11 @@ func (j *job) exportTail(ctx context.Context, run *model.FailoverRun) (detail st
 		run.Plan.RPO[i] = r.Counted(byTopic[r.Topic].Sum())
 	}
 	detail = fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(model.SumRisks(run.Plan.RPO).Records, "record"), place.Located(name), j.tailTopic())
+	run.TailTopicExpires = time.Time{}
+	if topic.retention > 0 {
+		run.TailTopicExpires = topic.first.Add(topic.retention).UTC().Truncate(time.Second)
+		detail += ", which keeps them until " + when.Text(run.TailTopicExpires)
+	}
 	if topic.omitted > 0 {
 		detail += fmt.Sprintf("; the topic omits the content of %s larger than its limit of %d bytes: keep the file", phrase.Count(topic.omitted, "record"), topic.Limit)
 	}

@@ -1,11 +1,13 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,6 +25,8 @@ const (
 	headerTopic     = "lockstep.topic"
 	headerPartition = "lockstep.partition"
 	headerOffset    = "lockstep.offset"
+	// headerTimestamp is the record's own time in milliseconds. Its timestamp is that of the export, since retention goes by that.
+	headerTimestamp = "lockstep.timestamp"
 	// headerOmitted marks a record that is too large for the topic, and is only in the file. The value is the reason.
 	headerOmitted = "lockstep.omitted"
 )
@@ -38,6 +42,8 @@ type tailWriter struct {
 	run, topic   string
 	lastExported map[string]int64 // by "topic/partition": the last source offset that earlier attempts wrote
 	omitted      int              // records that are only in the file
+	first        time.Time        // the timestamp of the run's first record
+	retention    time.Duration    // of the topic; 0 if it is unlimited or not known
 }
 
 const (
@@ -46,11 +52,14 @@ const (
 	// cluster rejects it. tailHeadroom is added to the limits of the exported topics, to make room for the extra headers.
 	tailBytes    = 33 << 20
 	tailHeadroom = 1 << 20
+	// Brokers delete whole segments, by their newest record. A short tailSegment keeps a later export from prolonging an earlier one.
+	tailRetention = 30 * 24 * time.Hour
+	tailSegment   = 24 * time.Hour
 )
 
 // newTailWriter creates the tail topic if necessary, and returns a writer that skips the records of the run's earlier attempts.
 func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error) {
-	w := &tailWriter{run: run, topic: j.tailTopic(), lastExported: make(map[string]int64)}
+	w := &tailWriter{run: run, topic: j.tailTopic(), lastExported: make(map[string]int64), first: time.Now()}
 	size := j.tailTopicBytes(ctx)
 	created, err := j.Forth.Dst.CreateFitted(ctx, false, j.tailTopicSpec(size))
 	if errors.Is(err, kerr.TopicAlreadyExists) {
@@ -61,6 +70,11 @@ func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error
 	if err := j.findExported(ctx, w); err != nil {
 		return nil, err
 	}
+	if has, readErr := j.Forth.Dst.DescribeTopic(ctx, w.topic); readErr == nil && has.Err == nil {
+		w.retention = retentionOf(has.Values())
+	} else if err == nil {
+		w.retention = retentionOf(created.Configs)
+	}
 	limit := produce.DefaultMessageBytes
 	if limits, readErr := produce.BatchLimits(ctx, j.Forth.Dst, []string{w.topic}); readErr == nil {
 		limit = limits[w.topic]
@@ -69,6 +83,15 @@ func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error
 	}
 	w.Producer, err = produce.NewProducer(j.Forth.Dst, "tail", limit, kgo.ManualPartitioner())
 	return w, err
+}
+
+// retentionOf returns how long a topic keeps records; 0 unless their age alone decides that.
+func retentionOf(configs map[string]string) time.Duration {
+	age, err := time.ParseDuration(configs["retention.ms"] + "ms")
+	if err != nil || configs["cleanup.policy"] != "delete" || configs["retention.bytes"] != "-1" {
+		return 0
+	}
+	return max(age, 0)
 }
 
 // tailTopicBytes returns the max.message.bytes that the tail topic needs for the old source's records.
@@ -84,7 +107,8 @@ func (j *job) tailTopicBytes(ctx context.Context) int {
 func (j *job) tailTopicSpec(size int) kafka.TopicSpec {
 	return kafka.TopicSpec{Fallbacks: map[string][]string{keyMaxMessage: kafka.SizeCapsBelow(size)},
 		NewTopic: kafka.NewTopic{Name: j.tailTopic(), Partitions: 1, Replication: -1, Configs: map[string]string{
-			"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1", keyMaxMessage: strconv.Itoa(size)}}}
+			"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(tailRetention.Milliseconds(), 10), "retention.bytes": "-1",
+			"segment.ms": strconv.FormatInt(tailSegment.Milliseconds(), 10), keyMaxMessage: strconv.Itoa(size)}}}
 }
 
 // growTailTopic tries to raise max.message.bytes of an existing tail topic. If that fails, large records are only in the file.
@@ -118,13 +142,14 @@ func (j *job) checkTailTopic(ctx context.Context, f *checks) {
 }
 
 // findExported fills w.lastExported from the records that earlier attempts of this run wrote. The first attempt only stores
-// the tail topic's end offset, from which later ones read.
+// the tail topic's end offset, from which later ones read. So does one that finds some of those records deleted: it exports all again.
 func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 	p := kafka.Part{Topic: w.topic}
-	var end kafka.Offset
+	var start, end kafka.Offset
 	if err := awaitLeaders(ctx, j.Forth.Dst, func() error {
+		start = j.Forth.Dst.ListOffsets(ctx, []kafka.Part{p}, kafka.AtStart, false)[p]
 		end = j.Forth.Dst.ListOffsets(ctx, []kafka.Part{p}, kafka.AtEnd, false)[p]
-		return end.Err
+		return cmp.Or(start.Err, end.Err)
 	}); err != nil {
 		return fmt.Errorf("read topic %s: %w", w.topic, err)
 	}
@@ -132,7 +157,7 @@ func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 	if err != nil {
 		return err
 	}
-	if len(began) == 0 {
+	if len(began) == 0 || began[0] < start.Offset || began[0] > end.Offset {
 		return failover.KeepAll(ctx, j.hold, keptExport, []int64{end.Offset})
 	}
 	for r, err := range records(ctx, j.Forth.Dst, j.codecs, p, began[0], end.Offset, false) {
@@ -144,6 +169,9 @@ func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 			headers[string(h.Key)] = string(h.Value)
 		}
 		if off, err := strconv.ParseInt(headers[headerOffset], 10, 64); err == nil && headers[headerRun] == w.run {
+			if len(w.lastExported) == 0 {
+				w.first = time.UnixMilli(r.Timestamp)
+			}
 			w.lastExported[headers[headerTopic]+"/"+headers[headerPartition]] = off
 		}
 	}
@@ -154,11 +182,12 @@ func (j *job) findExported(ctx context.Context, w *tailWriter) error {
 // value and own headers.
 func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error {
 	var origin []kgo.RecordHeader
-	for _, h := range [][2]string{{headerRun, w.run}, {headerTopic, l.Topic}, {headerPartition, strconv.Itoa(int(l.Partition))}, {headerOffset, strconv.FormatInt(r.Offset, 10)}} {
+	for _, h := range [][2]string{{headerRun, w.run}, {headerTopic, l.Topic}, {headerPartition, strconv.Itoa(int(l.Partition))},
+		{headerOffset, strconv.FormatInt(r.Offset, 10)}, {headerTimestamp, strconv.FormatInt(r.Timestamp, 10)}} {
 		origin = append(origin, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
 	}
 	rec := produce.RecordOf(r)
-	rec.Topic = w.topic
+	rec.Topic, rec.Timestamp = w.topic, time.Now()
 	rec.Headers = append(rec.Headers, origin...)
 	if !produce.Fits(rec, w.Limit) {
 		rec.Key = nil

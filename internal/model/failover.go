@@ -217,6 +217,8 @@ type FailoverRun struct {
 	Unreserved string `json:"unreserved,omitempty"`
 	// StoredOffsets is set once such a link's run has handed partitions to their applications.
 	StoredOffsets *StoredOffsets `json:"stored_offsets,omitempty"`
+	// TailTopicExpires is when the tail topic starts to delete the records that a failback has exported; zero if never, or not known.
+	TailTopicExpires time.Time `json:"tail_topic_expires,omitzero"`
 }
 
 // NotFollowed is a group that had members on the source shortly before a failover, and does not read on the target.

@@ -1,14 +1,23 @@
 package cli
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/api"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
+	"lockstep/internal/when"
 )
 
 // failedOverWithTail returns a node whose link has failed over, and left three records on the old source.
@@ -54,6 +63,63 @@ func TestFailbackExport_UsesTheDataDirectoryIfTheCurrentIsNotWritable(t *testing
 	}
 	lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes")
 	exportedIn(t, p, data)
+}
+
+func TestFailbackExport_TheTailTopicExpires(t *testing.T) {
+	t.Parallel()
+	const topic, day = "lockstep.dr.tail", 24 * time.Hour
+	for name, c := range map[string]struct {
+		existing, retention string
+		keeps               time.Duration
+	}{
+		"a new topic":         {retention: "2592000000", keeps: 30 * day},
+		"an unlimited topic":  {existing: "-1", retention: "-1"},
+		"an operator's topic": {existing: "172800000", retention: "172800000", keeps: 2 * day},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.Simulate(t, func(t *testing.T) {
+				p, began := failedOverWithTail(t), time.Now().Truncate(time.Second)
+				old, future := began.Add(-100*day), began.Add(100*day)
+				for _, at := range []time.Time{old, future} {
+					if err := p.Src.Admin().ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Timestamp: at}).FirstErr(); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if c.existing != "" {
+					kafkatest.Topic(t, p.Dst, kafkatest.TopicOptions{Name: topic, Partitions: 1, Configs: map[string]string{"retention.ms": c.existing}})
+				}
+				said := lockstep(t).For(p).Want(ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes", "--export", t.TempDir()).Text()
+				status, _, _ := lockstep(t).Run("failback", "status", "dr", "-o", "json", "-c", p.File)
+				var a api.FailoverRunAnswer
+				if err := json.Unmarshal([]byte(status), &a); err != nil {
+					t.Fatal(err)
+				}
+				until := a.Run.TailTopicExpires
+				if from := until.Add(-c.keeps); until.IsZero() != (c.keeps == 0) || c.keeps > 0 && (from.Before(began) || from.After(time.Now())) {
+					t.Errorf("the records expire at %s", until)
+				}
+				said = strings.Join(strings.Fields(said), " ")
+				if strings.Contains(said, "keeps them") != (c.keeps > 0) || c.keeps > 0 && !strings.Contains(said, "keeps them until "+when.Text(until)) {
+					t.Errorf("the result is: %s", said)
+				}
+				has, err := linktest.Dial(t, "b", p.Dst).DescribeTopic(t.Context(), topic)
+				if got := has.Values(); err != nil || got["retention.ms"] != c.retention || (got["segment.ms"] == "86400000") != (c.existing == "") {
+					t.Errorf("the topic has %v: %v", got, err)
+				}
+				var own []string
+				for _, r := range kafkatest.Read(t, p.Dst, topic, 0, true) {
+					if r.Timestamp.Before(began) || r.Timestamp.After(time.Now()) {
+						t.Errorf("record %d expires by the time %s", r.Offset, r.Timestamp)
+					}
+					last := r.Headers[len(r.Headers)-1]
+					own = append(own, last.Key+"="+string(last.Value))
+				}
+				if want := []string{fmt.Sprint("lockstep.timestamp=", old.UnixMilli()), fmt.Sprint("lockstep.timestamp=", future.UnixMilli())}; len(own) != 5 || !slices.Equal(own[3:], want) {
+					t.Errorf("the records have %q, want the last two with %q", own, want)
+				}
+			})
+		})
+	}
 }
 
 func TestFailbackExport_ToANamedPlace(t *testing.T) {
