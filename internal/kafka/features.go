@@ -9,9 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TransactionVersion returns the cluster's level of the feature transaction.version. Brokers leave out a feature of level 0, and
-// before Kafka 4.0 they do not have it.
+// ErrNoFeatures says that a broker reports no feature levels at all.
+var ErrNoFeatures = errors.New("the broker reports none")
+
+// TransactionVersion returns the cluster's level of the feature transaction.version. Before Kafka 4.0, brokers do not have it.
 func TransactionVersion(ctx context.Context, c *Cluster) (int16, error) {
+	return FeatureLevel(ctx, c, "transaction.version")
+}
+
+// FeatureLevel returns the cluster's level of a feature. Brokers leave out a feature of level 0.
+func FeatureLevel(ctx context.Context, c *Cluster, name string) (int16, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
@@ -22,13 +29,13 @@ func TransactionVersion(ctx context.Context, c *Cluster) (int16, error) {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err == nil && resp.FinalizedFeaturesEpoch < 0 {
-		err = errors.New("the broker reports none")
+		err = ErrNoFeatures
 	}
 	if err != nil {
 		return 0, fmt.Errorf("read the features of cluster %s: %w", c.Name(), err)
 	}
 	for _, f := range resp.FinalizedFeatures {
-		if f.Name == "transaction.version" {
+		if f.Name == name {
 			return f.MaxVersionLevel, nil
 		}
 	}

@@ -20,7 +20,15 @@ func fenceACL(topic string) Binding {
 		Operation: kmsg.ACLOperationWrite, Deny: true}
 }
 
+// isFence reports whether an ACL has a fence's form. Without a label it is an operator's, and makes a topic read-only.
 func isFence(b Binding) bool { return b == fenceACL(b.Name) && b.Name != wildcard }
+
+// fenceLabel denies nothing: it tells a fence from an operator's DENY.
+func fenceLabel(topic string) Binding {
+	b := fenceACL(topic)
+	b.Host = labelHost
+	return b
+}
 
 // openingACLs keep a topic open to all users, as allow.everyone.if.no.acl.found did before the fence became its first ACL. The
 // label allows nothing: it tells this ALLOW from an operator's.
@@ -42,11 +50,45 @@ func openings(have []Binding) map[Binding]bool {
 	return out
 }
 
-// readOrdinary is Read without the opening ACLs and Lockstep's own ALLOWs, which no other cluster must get.
+// withoutFences returns a cluster's ACLs without those of Fence. fenced are topics whose fence may have no label, as those of 0.6.0.
+func withoutFences(have []Binding, fenced []string) []Binding {
+	fence := openings(have)
+	for _, topic := range fenced {
+		fence[fenceACL(topic)] = true
+	}
+	for _, b := range have {
+		if b == fenceLabel(b.Name) {
+			fence[b], fence[fenceACL(b.Name)] = true, true
+		}
+	}
+	return xslices.Filter(have, func(b Binding) bool { return !fence[b] })
+}
+
+// ordinary returns the ACLs that another cluster may get. have has no fences.
+func ordinary(have []Binding) []Binding {
+	own := ownACLs(have)
+	return xslices.Filter(have, func(b Binding) bool { return !own[b] && !b.closes() })
+}
+
+// readOrdinary is Read without the ACLs that Lockstep has created for itself.
 func readOrdinary(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
 	have, err := Read(ctx, c)
-	opening, own := openings(have), ownACLs(have)
-	return slices.DeleteFunc(have, func(b Binding) bool { return opening[b] || own[b] }), err
+	return ordinary(withoutFences(have, nil)), err
+}
+
+// readSource returns the source's ACLs that are to be synced, and all that are not a fence's.
+func (p *Part) readSource(ctx context.Context) (synced, all []Binding, err error) {
+	if all, err = Read(ctx, p.o.Source); err != nil {
+		return nil, nil, err
+	}
+	all = withoutFences(all, p.o.Fenced())
+	synced, err = withoutUnmatched(ctx, p.o.Source, ordinary(all))
+	return synced, all, err
+}
+
+// ReadOnly returns the DENYs of a fence's form that the target gets from the source's operator.
+func (p *Part) ReadOnly() []Binding {
+	return xslices.Filter(sortedBindings(p.o.Journal.all()), isFence)
 }
 
 // Unfenced returns the topics that do not have Fence's DENY yet. Only these may be unfenced later, so that an existing DENY survives.
@@ -76,31 +118,32 @@ func Fence(ctx context.Context, admin, user *kafka.Cluster, topics []string) err
 	}
 	return explainError(admin, forEachTopic(ctx, admin, Create, topics, func(topic string) []Binding {
 		if allow, label := openingACLs(topic); s.open && isBare(topic) {
-			return []Binding{allow, label, fenceACL(topic)}
+			return []Binding{allow, label, fenceLabel(topic), fenceACL(topic)}
 		}
-		return []Binding{fenceACL(topic)}
+		return []Binding{fenceLabel(topic), fenceACL(topic)}
 	}))
 }
 
-// Unfence deletes the ACLs that Fence created on the topics.
-func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
+// Unfence deletes the ACLs that Fence creates on the topics, except those in keep.
+func Unfence(ctx context.Context, c *kafka.Cluster, topics []string, keep ...Binding) error {
 	have, err := Read(ctx, c)
 	if err != nil {
 		return explainError(c, err)
 	}
 	opening := openings(have)
 	return explainError(c, forEachTopic(ctx, c, Remove, topics, func(topic string) []Binding {
+		acls := []Binding{fenceACL(topic), fenceLabel(topic)}
 		if allow, label := openingACLs(topic); opening[label] {
-			return []Binding{fenceACL(topic), label, allow}
+			acls = append(acls, allow, label)
 		}
-		return []Binding{fenceACL(topic)}
+		return slices.DeleteFunc(acls, func(b Binding) bool { return slices.Contains(keep, b) })
 	}))
 }
 
-// forEachTopic creates or removes up to three ACLs for each topic. Those of one topic share a request, so they change together.
+// forEachTopic creates or removes up to four ACLs for each topic. Those of one topic share a request, so they change together.
 func forEachTopic(ctx context.Context, c *kafka.Cluster, send func(context.Context, *kafka.Cluster, []Binding) []error, topics []string, acls func(string) []Binding) error {
 	var errs []error
-	for some := range slices.Chunk(topics, perRequest/3) {
+	for some := range slices.Chunk(topics, perRequest/4) {
 		errs = append(errs, send(ctx, c, slices.Concat(xslices.Map(some, acls)...))...)
 	}
 	return errors.Join(errs...)

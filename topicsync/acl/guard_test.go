@@ -25,6 +25,7 @@ type authorizer struct {
 	acls   []Binding
 	trials int
 	lost   bool // Lockstep could at some time not write to orders
+	opened bool // orders has at some time lost its last ACL
 }
 
 func (a *authorizer) allowsLocked(user string, kind kmsg.ACLResourceType, name string, op kmsg.ACLOperation) bool {
@@ -60,7 +61,9 @@ func (a *authorizer) install(f *kafkatest.Fake) {
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			could := a.allowsLocked(a.user, topicType, "orders", write)
+			closed := !a.allowsLocked("stranger", topicType, "orders", read)
 			resp := a.respondLocked(req)
+			a.opened = a.opened || closed && a.allowsLocked("stranger", topicType, "orders", read)
 			a.lost = a.lost || could && !a.allowsLocked(a.user, topicType, "orders", write)
 			return resp, nil, resp != nil
 		})
@@ -123,6 +126,7 @@ func TestGuard_SyncKeepsLockstepsAccess(t *testing.T) {
 		before, source []Binding
 		added          []Binding // on the target
 		says           string    // of the one rejected ACL
+		closing        int       // closing ACLs that are rejected too
 	}{
 		"a topic": {target: &authorizer{open: true, user: me}, source: []Binding{reads}, added: []Binding{reads, mine}},
 		"a prefix": {target: &authorizer{open: true, user: me}, source: []Binding{readsMany},
@@ -137,8 +141,8 @@ func TestGuard_SyncKeepsLockstepsAccess(t *testing.T) {
 			before: []Binding{on(topicType, "ord2", literal, me, read), on(topicType, "ord2", literal, me, write), on(topicType, "ord2", literal, me, kmsg.ACLOperationDescribeConfigs)},
 			added:  []Binding{readsMany, on(topicType, "ord", prefixed, me, read), on(topicType, "ord", prefixed, me, write), on(topicType, "ord", prefixed, me, kmsg.ACLOperationDescribeConfigs)}},
 		"a prefix over another team's topic": {target: &authorizer{open: true, user: me}, before: []Binding{on(topicType, "ord2", literal, "team", all)},
-			source: []Binding{readsMany}, says: "--operation All --topic ord --resource-pattern-type prefixed"},
-		"an unknown principal": {target: &authorizer{open: true, user: "mapped"}, source: []Binding{reads}, says: "--operation All --topic orders"},
+			source: []Binding{readsMany}, added: []Binding{closingACL("orders"), mine}, says: "--operation All --topic ord --resource-pattern-type prefixed"},
+		"an unknown principal": {target: &authorizer{open: true, user: "mapped"}, source: []Binding{reads}, says: "--operation All --topic orders", closing: 1},
 		"a mapped principal that is an admin": {target: &authorizer{open: true, user: "mapped"}, source: []Binding{reads},
 			before: []Binding{on(clusterResource.Type, clusterResource.Name, literal, "mapped", all)}, added: []Binding{reads, on(topicType, "orders", literal, "mapped", all)}},
 		"a super user": {target: &authorizer{open: true, super: true, user: me}, source: []Binding{reads, readOnly}, added: []Binding{reads, readOnly}},
@@ -164,7 +168,7 @@ func TestGuard_SyncKeepsLockstepsAccess(t *testing.T) {
 			o := r.pass(nil)
 			r.has(slices.Concat(c.before, labelled(c.added...))...)
 			rejected := slices.DeleteFunc(o.Items, func(i drift.Item) bool { return i.State != drift.Refused })
-			if said := len(rejected) == 1 && strings.Contains(rejected[0].Why, c.says); said != (c.says != "") || o.Condition != drift.OK {
+			if said := len(rejected) == 1+c.closing && strings.Contains(rejected[0].Why, c.says); said != (c.says != "") || o.Condition != drift.OK {
 				t.Errorf("the pass is %s and rejects %+v; want %q", o.Condition, rejected, c.says)
 			}
 			c.target.mu.Lock()
@@ -216,9 +220,9 @@ func TestGuard_APromotionKeepsLockstepsAccess(t *testing.T) {
 	writes := on(topicType, "orders", literal, "app", write)
 	r.holds(0, writes)
 	r.pass(nil)
-	r.has()
+	r.has(labelled(closingACL("orders"), on(topicType, "orders", literal, me, all))...)
 	r.pass(&drift.Order{Promote: true})
-	r.has(labelled(writes, on(topicType, "orders", literal, me, all))...)
+	r.has(labelled(closingACL("orders"), writes, on(topicType, "orders", literal, me, all))...)
 }
 
 func TestGuard_KeepsTheLastAllowOfLockstep(t *testing.T) {
@@ -254,7 +258,7 @@ func TestFence_TakesOnlyWritesAway(t *testing.T) {
 				t.Errorf("access behind the fence is %v, want %v", got, want)
 			}
 			synced, err := readOrdinary(t.Context(), c)
-			if err != nil || !slices.Equal(slices.DeleteFunc(synced, isFence), before) {
+			if err != nil || !slices.Equal(synced, before) {
 				t.Errorf("a link would sync %v: %v", texts(synced), err)
 			}
 			if err := Unfence(t.Context(), c, topics); err != nil {

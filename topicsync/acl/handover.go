@@ -74,8 +74,8 @@ func (j *Journal) synced() []Binding {
 	return out
 }
 
-// selects reports whether an ACL of the source may apply to a selected topic or group, or is on a transactional id. A fence is
-// never selected.
+// selects reports whether an ACL of the source may apply to a selected topic or group, or is on a transactional id. A fence, a
+// DENY of its form and a closing ACL are never selected.
 func (w World) selects(b Binding) (ok bool) {
 	switch b.Type {
 	case kmsg.ACLResourceTypeTopic:
@@ -85,7 +85,7 @@ func (w World) selects(b Binding) (ok bool) {
 	default:
 		return b.Type == kmsg.ACLResourceTypeTransactionalId
 	}
-	return (ok || b.resource().wide()) && !isFence(b)
+	return (ok || b.resource().wide()) && !isFence(b) && !b.closes()
 }
 
 // selected returns the ACLs that the link selects, under the target's names, neither narrowed nor staged.
@@ -115,7 +115,7 @@ func (m handoverInput) plan() plan {
 	p := plan{newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item)}
 	for b, was := range m.marks {
 		switch {
-		case m.onOldSource[b], was == staged, was == pending:
+		case m.onOldSource[b], b.closes(), was == staged, was == pending:
 		case m.Replaced, b.onOneOf(m.Lost), m.onNewSource[b] && m.Forth.ACLs.Sync && m.forward.syncsType(b): // lost, or granted again
 			p.newMarks[b] = 0
 		default:

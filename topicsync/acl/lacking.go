@@ -18,6 +18,8 @@ import (
 func Lacking(ctx context.Context, src, dst *kafka.Cluster, copies map[kmsg.ACLResourceType]map[string]string) (lacking []Binding, uses func(principal string) bool, _ error) {
 	source, srcErr := describeIfAllowed(ctx, src)
 	target, dstErr := describeIfAllowed(ctx, dst)
+	unmatched, _ := Unmatched(ctx, dst, target) // at worst a warning is missing
+	target = slices.DeleteFunc(target, func(t Binding) bool { return unmatched[t] != nil })
 	own, _ := src.Principal() // without it, Lockstep counts as an application
 	users := principals{everyUser: srcErr != nil}
 	held := xslices.Group(target, func(t Binding) string { return t.Principal })
@@ -48,6 +50,6 @@ func describeIfAllowed(ctx context.Context, c *kafka.Cluster) ([]Binding, error)
 // impliedBy reports whether t allows or denies at least what the literal ACL b does, whatever their principals.
 func (b Binding) impliedBy(t Binding) bool {
 	describes := !b.Deny && b.Operation == kmsg.ACLOperationDescribe && (t.Operation == kmsg.ACLOperationRead || t.Operation == kmsg.ACLOperationWrite)
-	return t.Type == b.Type && t.Deny == b.Deny && t.resource().covers(b.Name) && (t.Host == b.Host || t.Host == wildcard) &&
+	return t.Type == b.Type && t.Deny == b.Deny && t.resource().covers(b.Name) && t.includesHost(b) &&
 		(t.Operation == b.Operation || t.Operation == kmsg.ACLOperationAll || describes)
 }

@@ -16,7 +16,7 @@ import (
 // removed on the target.
 func (j *Journal) Grants() (out []ownership.Grant) {
 	for b := range xslices.Union(maps.Keys(j.all()), maps.Keys(j.findings().shared)) {
-		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny {
+		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny && !b.closes() {
 			out = append(out, ownership.Grant{Principal: b.Principal, Topics: b.resource().names(),
 				Writes: b.Operation == kmsg.ACLOperationWrite || b.Operation == kmsg.ACLOperationAll})
 		}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
@@ -14,6 +16,36 @@ import (
 // labelHost is an address that no client has: it is reserved for documentation. An ALLOW for it labels the same one for all hosts as
 // Lockstep's own, for every link that reads the cluster.
 const labelHost = "192.0.2.0"
+
+// closingACL allows nothing, but ends allow.everyone.if.no.acl.found for a topic. A link syncs it to a mirror that would otherwise
+// have no ACL, although its source topic has some.
+func closingACL(topic string) Binding {
+	return entry{Principal: "User:lockstep-closed", Host: labelHost, Operation: kmsg.ACLOperationDescribe}.on(fenceACL(topic).resource())
+}
+
+func (b Binding) closes() bool { return b == closingACL(b.Name) }
+
+// closingACLs returns those that the mirrors need. source are all ACLs of the source but its fences. An ACL that is about to be
+// created is relied on only the first time, and not for a mirror that is closed already.
+func (in input) closingACLs(s drift.Scope, source []Binding) (out []Binding) {
+	own, wanted := ownACLs(in.target), xslices.SetOf(in.immediate)
+	guarded, now := indexOf(source), indexOf(in.target)
+	lasting := indexOf(xslices.Filter(withoutFences(in.target, nil), func(b Binding) bool {
+		return !own[b] && !b.closes() && !isFence(b) && (in.marks[b] == 0 || wanted[b])
+	}))
+	coming := indexOf(xslices.Filter(in.immediate, func(b Binding) bool { return in.marks[b] == 0 && !b.onSubnet() }))
+	stillClosed := xslices.Filter(s.Copied, func(t drift.Topic) bool {
+		return slices.ContainsFunc(now.over(closingACL(t.Dst).resource()), func(b Binding) bool { return in.marks[b] != 0 })
+	})
+	for _, t := range slices.Concat(s.Topics, stillClosed) {
+		b := closingACL(t.Dst)
+		r := b.resource()
+		if len(guarded.over(closingACL(t.Src).resource())) > 0 && len(lasting.over(r)) == 0 && (len(now.over(r)) > 0 || len(coming.over(r)) == 0) {
+			out = append(out, b)
+		}
+	}
+	return slices.DeleteFunc(unique(out), func(b Binding) bool { return b.onOneOf(s.Orphans) })
+}
 
 // withLabels returns each ALLOW after its label.
 func withLabels(allows []Binding) (out []Binding) {
@@ -29,7 +61,7 @@ func withLabels(allows []Binding) (out []Binding) {
 func ownACLs(have []Binding) map[Binding]bool {
 	own := make(map[Binding]bool)
 	for _, b := range have {
-		if b.Host == labelHost && !b.Deny {
+		if b.Host == labelHost && !b.Deny && !b.closes() {
 			own[b] = true
 			b.Host = wildcard
 			own[b] = true
@@ -49,7 +81,9 @@ func (p *Part) keepOwnAccess(ctx context.Context, s drift.Scope, pl plan) map[Bi
 	if s.Promotes() && !partial(s) {
 		needs.releaseTransactionalIDs()
 	}
-	v, err := p.guard.Check(ctx, Change{Have: pl.target, Create: pl.create, Remove: pl.remove}, needs)
+	create := xslices.Filter(pl.create, func(b Binding) bool { return pl.unmatched[b] == nil })
+	v, err := p.guard.Check(ctx, Change{Have: pl.target, Create: create, Remove: pl.remove}, needs)
+	maps.DeleteFunc(v.Rejected, func(b Binding, _ error) bool { return isFence(b) }) // it is staged until the link has stopped writing
 	if len(v.Grants) > 0 {
 		err = errors.Join(Create(ctx, p.o.Target, v.Grants)...)
 	}
@@ -79,7 +113,14 @@ func (p *Part) dropOwnAccess(ctx context.Context, pl plan, done map[Binding]mark
 	}
 	left := indexOf(slices.DeleteFunc(others, func(b Binding) bool { m, changed := done[b]; return changed && m != created }))
 	needless := xslices.Filter(sortedBindings(own), func(b Binding) bool { return len(left.over(b.resource()))+len(left.within(b.resource())) == 0 })
-	_ = Remove(ctx, p.o.Target, needless) // the next pass retries
+	// An ALLOW without its label would count as an operator's. After an error, the next pass retries.
+	allows := xslices.Filter(needless, func(b Binding) bool { return b.Host != labelHost })
+	for n, err := range Remove(ctx, p.o.Target, allows) {
+		if err == nil {
+			allows[n].Host = labelHost
+		}
+	}
+	_ = Remove(ctx, p.o.Target, xslices.Filter(allows, func(b Binding) bool { return b.Host == labelHost }))
 }
 
 // exceptRejected calls send for the ACLs that are not rejected, and returns one error or nil for each of bs.

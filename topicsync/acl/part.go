@@ -24,6 +24,7 @@ type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal
 	Adoptions      drift.Adoptions // optional
+	Fenced         func() []string // optional: the source topics on which the link's runs have a fence
 	Logger         *slog.Logger
 }
 
@@ -36,6 +37,9 @@ type Part struct {
 
 // New returns a Part. It does no I/O.
 func New(o Options) *Part {
+	if o.Fenced == nil {
+		o.Fenced = func() []string { return nil }
+	}
 	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), guard: Guard{Cluster: o.Target}}
 }
 
@@ -94,7 +98,7 @@ func Check(ctx context.Context, src, dst *kafka.Cluster) error {
 // removes only marked ACLs, so the keep methods protect ACLs by dropping their marks from the input.
 func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drift.Outcome {
 	found := p.o.Journal.findings()
-	source, err := readOrdinary(ctx, p.o.Source)
+	source, all, err := p.readSource(ctx)
 	if err != nil {
 		p.storeSourceError(ctx, s, err)
 		return unavailableOutcome(p.o.Source, err)
@@ -107,6 +111,14 @@ func (p *Part) syncFromSource(ctx context.Context, s drift.Scope, in input) drif
 	in.sourceEmpty = len(source) == 0
 	in.source = w.withTargetNames(source, s.Link.ACLs.Mode)
 	in.immediate, in.staged = Translate(source, w, s.Link.ACLs.Mode)
+	in.unmatched, err = Unmatched(ctx, p.o.Target, slices.Concat(in.immediate, in.staged))
+	if err != nil {
+		return unavailableOutcome(p.o.Target, err)
+	}
+	in.withdrawLimited()
+	if closing := in.closingACLs(s, all); len(closing) > 0 && mayBeOpen(ctx, p.o.Target) {
+		in.immediate = append(in.immediate, closing...)
+	}
 	in.keepInherited(w, source)
 	stillShared := in.stillShared(found.shared, s.Moved)
 	revoked := in.markRevoked(found.shared, s.Moved)
@@ -221,11 +233,14 @@ func requestedItems(items []drift.Item, o *drift.Order) []drift.Item {
 // apply executes a plan, and returns the new marks of the ACLs that it changed. Changes that restrict access are sent before
 // those that widen it. Changes that depend on a failed DENY wait.
 func (p *Part) apply(ctx context.Context, s drift.Scope, pl plan) (map[Binding]mark, error) {
-	pl.rejected = p.keepOwnAccess(ctx, s, pl)
+	pl.rejected = make(map[Binding]error)
+	maps.Copy(pl.rejected, p.keepOwnAccess(ctx, s, pl))
+	maps.Copy(pl.rejected, pl.unmatched)
 	newDenies, newAllows := splitDenies(pl.create)
 	oldDenies, oldAllows := splitDenies(pl.remove)
 	done := make(map[Binding]mark)
-	denyErr := p.create(ctx, pl, newDenies, done)
+	denyErr := errors.Join(p.create(ctx, pl, xslices.Filter(newAllows, Binding.closes), done), p.create(ctx, pl, newDenies, done))
+	newAllows = slices.DeleteFunc(newAllows, Binding.closes)
 	failed := xslices.Filter(newDenies, func(b Binding) bool { return !pl.items[b].Done })
 	if s.Promotes() {
 		pl.refuseLimitedBy(failed)
@@ -281,7 +296,8 @@ func (p *Part) recordResults(pl plan, bs []Binding, errs []error, done map[Bindi
 			i.State = drift.Unavailable
 			i.Remedy, i.Advice = grants.Advice("Alter", "--cluster").Fields()
 		}
-		if first == nil && !errors.Is(errs[n], errLockout) {
+		final := errors.Is(errs[n], errLockout) || errors.Is(errs[n], errSubnet) || b.closes() && kafka.Rejects(errs[n])
+		if first == nil && !final {
 			first = fmt.Errorf("change ACLs on cluster %s: %w", p.o.Target.Name(), errs[n])
 		}
 	}

@@ -17,6 +17,7 @@ type input struct {
 	source            []Binding            // the source's ACLs, under the target's names
 	target            []Binding            // the target's current ACLs
 	marks             map[Binding]mark     // from the journal; only marked ACLs can be removed
+	unmatched         map[Binding]error    // the wanted ACLs that would have no effect on the target
 	takeover          bool                 // recreate ACLs that another client removed on the target
 	confirm           int                  // the number of removals that an operator accepts
 	sourceEmpty       bool                 // the source returned no ACLs at all, so every removal needs confirmation
@@ -27,7 +28,8 @@ type input struct {
 type plan struct {
 	create, remove []Binding
 	target         []Binding         // the ACLs before the plan
-	rejected       map[Binding]error // the changes that would lock Lockstep out; set by apply
+	unmatched      map[Binding]error // see input
+	rejected       map[Binding]error // those, and the changes that would lock Lockstep out; set by apply
 	newMarks       map[Binding]mark  // to be stored before anything is created
 	isStaged       map[Binding]bool
 	broad          broadACLs // of the target
@@ -41,7 +43,7 @@ const maxUnconfirmedRemovals = 10
 // plan compares the wanted ACLs with the target and the journal. It is pure. Once a plan has been applied, the next one
 // changes nothing.
 func (in input) plan() plan {
-	p := plan{target: in.target, newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
+	p := plan{target: in.target, unmatched: in.unmatched, newMarks: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
 	onTarget, wanted := xslices.SetOf(in.target), xslices.SetOf(in.immediate)
 	for _, b := range in.immediate {
 		p.addWanted(in, b, onTarget[b])
@@ -83,6 +85,10 @@ func (p *plan) addWanted(in input, b Binding, onTarget bool) {
 	i := in.item(b)
 	i.Source, i.Wanted = drift.Text("set"), drift.Text("set")
 	switch {
+	case in.unmatched[b] != nil: // also if the target has stored it
+		i.State, i.Side, i.Why = drift.Refused, drift.Target, in.unmatched[b].Error()
+		p.create = append(p.create, b)
+		p.newMarks[b] = pending
 	case onTarget:
 		if m == pending {
 			p.newMarks[b] = created
@@ -116,10 +122,14 @@ func (p plan) markAfterRemoval(b Binding) mark {
 
 // addStaged plans an ACL that waits for the promotion. If Lockstep created it before it was staged, input.plan removes it.
 func (p *plan) addStaged(in input, b Binding, onTarget bool) {
+	m := in.marks[b]
+	if isFence(b) && (m != created || !onTarget) { // a failback or a promotion takes the target's for a fence, and removes it
+		m, onTarget = 0, false
+	}
 	if onTarget {
 		return
 	}
-	if m := in.marks[b]; (m == inherited || m == removedByOther) && !in.takeover { // otherwise the promotion would recreate a revoked ACL
+	if (m == inherited || m == removedByOther) && !in.takeover { // otherwise the promotion would recreate a revoked ACL
 		p.addWanted(in, b, onTarget)
 		return
 	}
@@ -141,7 +151,7 @@ func (p *plan) addRemovals(in input, gone []Binding) {
 	narrowed := make(map[Binding]bool)
 	for _, b := range gone {
 		includesIt := func(o Binding) bool { return o.includes(b) }
-		narrowed[b] = slices.ContainsFunc(in.source, includesIt) || slices.ContainsFunc(in.immediate, includesIt)
+		narrowed[b] = b.closes() || slices.ContainsFunc(in.source, includesIt) || slices.ContainsFunc(in.immediate, includesIt)
 		if !narrowed[b] {
 			lost++
 		}

@@ -13,6 +13,7 @@ import (
 
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
@@ -20,6 +21,9 @@ import (
 // promote creates the staged ACLs, without the source. A dry run also reports, with its effect, every difference to the
 // source that remains afterwards.
 func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outcome {
+	if err := in.markUnmatched(ctx, p.o.Target); err != nil {
+		return unavailableOutcome(p.o.Target, err)
+	}
 	if partial(s) {
 		in.restrictTo(s.Topics)
 	}
@@ -51,7 +55,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 
 // addMissing promotes the source's ACLs that were never synced. One that the target has had was revoked there on purpose.
 func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Outcome {
-	source, err := readOrdinary(ctx, p.o.Source)
+	source, _, err := p.readSource(ctx)
 	if err != nil {
 		return unavailableOutcome(p.o.Source, err)
 	}
@@ -70,13 +74,16 @@ func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Ou
 		in.marks[b] = staged
 	}
 	maps.DeleteFunc(in.marks, revoked)
+	if err := in.markUnmatched(ctx, p.o.Target); err != nil {
+		return unavailableOutcome(p.o.Target, err)
+	}
 	if partial(s) {
 		in.restrictTo(s.Topics)
 		in.restrictToUsers()
 	}
 	maps.DeleteFunc(in.marks, func(b Binding, m mark) bool {
 		_, covered := broad.covering(b)
-		return covered || onTarget[b] || revoked(b, m)
+		return (covered || onTarget[b]) && in.unmatched[b] == nil || revoked(b, m)
 	})
 	held := in.holdLoneDenials()
 	if !s.DryRun() {
@@ -86,6 +93,15 @@ func (p *Part) addMissing(ctx context.Context, s drift.Scope, in input) drift.Ou
 	o := outcome(s, in.plan(), nil)
 	o.Items = append(o.Items, held...)
 	return o
+}
+
+// markUnmatched finds the unmatched ACLs among the marked ones. Such a DENY counts as failed, even if the target has stored it.
+func (in *input) markUnmatched(ctx context.Context, target *kafka.Cluster) (err error) {
+	in.unmatched, err = Unmatched(ctx, target, sortedBindings(in.marks))
+	for b := range in.unmatched {
+		in.marks[b] = pending
+	}
+	return err
 }
 
 // holdLoneDenials drops the DENYs that limit none of the ALLOWs, and returns their items. They may be meant for the old source only.
@@ -167,13 +183,13 @@ func (in *input) restrictTo(topics []drift.Topic) {
 func (p *Part) remainingDifferences(ctx context.Context, s drift.Scope, in input, pl plan) []drift.Item {
 	found := p.o.Journal.findings()
 	denied := len(pl.create) > 0 && p.mayNotAlter(ctx)
-	pl.refuseLimitedBy(xslices.Filter(pl.create, func(b Binding) bool { return b.Deny && found.differs[b].Cause == rejected }))
+	pl.refuseLimitedBy(xslices.Filter(pl.create, func(b Binding) bool { return b.Deny && (pl.unmatched[b] != nil || found.differs[b].Cause == rejected) }))
 	for b, i := range pl.items {
 		switch r := found.differs[b]; {
 		case r.Cause == movedRevoked: // differences lists it, and topics sync would not recreate it
 			delete(pl.items, b)
 			continue
-		case i.State == drift.Kept:
+		case i.State == drift.Kept, pl.unmatched[b] != nil:
 		case denied:
 			i.State = drift.Unavailable
 			i.Does = ""
@@ -342,6 +358,9 @@ func (r reason) item(link string, b Binding) drift.Item {
 
 // effectIfMissing is the effect of an ACL that the target does not have.
 func effectIfMissing(b Binding) string {
+	if b.closes() {
+		return "every client has full access to " + b.resource().subject()
+	}
 	if b.Deny {
 		return fmt.Sprintf("%s is no longer denied %s on %s", b.Principal, b.Operation, b.resource().subject())
 	}

@@ -39,7 +39,7 @@ func (p *Part) ToRestore(ctx context.Context, c *kafka.Cluster, topics map[strin
 	copies := slices.Collect(maps.Keys(topics))
 	var missing []Binding
 	for b := range p.o.Journal.all() {
-		if !b.onOneOf(copies) {
+		if !b.onOneOf(copies) || b.closes() {
 			continue
 		}
 		b.Name = topics[b.Name]

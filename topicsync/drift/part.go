@@ -30,6 +30,8 @@ type Scope struct {
 	// Orphans are the target names of mirrors that must be left unchanged, for example because their source topics were deleted,
 	// recreated or failed over.
 	Orphans []string
+	// Copied names the mirrors that the link has ever had, also those that it no longer selects or that have an error.
+	Copied []Topic
 	// Moved are the groups and users of the topics that waves (partial failovers) have moved to the target. When a wave sets
 	// Order.Promote, they are that wave's only.
 	Moved ownership.Applications

@@ -146,6 +146,8 @@ func (c *configSync) scope() (drift.Scope, bool) {
 		selected, _ := s.Link.Selects(src)
 		if i, found := slices.BinarySearch(s.Foreign, dst); found && (selected || moved[src]) {
 			s.Foreign, s.Orphans = slices.Delete(s.Foreign, i, i+1), append(s.Orphans, dst)
+		} else if found || selected {
+			s.Copied = append(s.Copied, drift.Topic{Src: src, Dst: dst})
 		}
 	}
 	final, doubted, refreshing := c.state().Stopped(), c.namedTopics(s.Topics, c.mayBeRecreated), c.Slices.Configs()
