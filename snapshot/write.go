@@ -41,27 +41,33 @@ func writeConfigs(ctx context.Context, c *kafka.Cluster, cs []*Change) []error {
 	return configs.Write(ctx, c, ss)
 }
 
-// writeACLs creates ACLs before it removes any, so that no client loses access in between.
+// writeACLs creates ACLs before it removes any, so that no client loses access in between, and no ALLOW without its DENYs.
 func writeACLs(ctx context.Context, c *kafka.Cluster, cs []*Change) []error {
 	errs := make([]error, len(cs))
-	for _, create := range []bool{true, false} {
+	var failed []acl.Binding
+	for _, step := range []struct{ create, deny bool }{{true, true}, {true, false}, {false, false}, {false, true}} {
 		var bs []acl.Binding
 		var at []int
 		for i, x := range cs {
-			if (x.Value != nil) != create {
+			b, err := x.ACL.binding()
+			if (x.Value != nil) != step.create || b.Deny != step.deny {
 				continue
 			}
-			b, err := x.ACL.binding()
+			if err == nil && step.create {
+				err = acl.Withheld(b, failed)
+			}
 			if errs[i] = err; err == nil {
 				bs, at = append(bs, b), append(at, i)
 			}
 		}
 		send := acl.Remove
-		if create {
+		if step.create {
 			send = acl.Create
 		}
 		for i, err := range send(ctx, c, bs) {
-			errs[at[i]] = err
+			if errs[at[i]] = err; err != nil {
+				failed = append(failed, bs[i])
+			}
 		}
 	}
 	return errs

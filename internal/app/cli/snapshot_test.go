@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -410,6 +411,56 @@ func TestSnapshotRestore_SetsNoFenceAndKeepsLockstepsAccess(t *testing.T) {
 	quotas, quotaErr := quota.Read(t.Context(), backup)
 	if err := errors.Join(aclErr, quotaErr); err != nil || len(acls)+len(quotas) > 0 {
 		t.Errorf("the restore has set %v and %v: %v", acls, quotas, err)
+	}
+}
+
+func TestSnapshotRestore_CreatesNoAllowWithoutItsDeny(t *testing.T) {
+	t.Parallel()
+	onOrders := func(user, host string, deny bool) acl.Binding {
+		return acl.Binding{Type: kmsg.ACLResourceTypeTopic, Name: "orders", Pattern: kmsg.ACLResourcePatternTypeLiteral,
+			Principal: "User:" + user, Host: host, Operation: kmsg.ACLOperationRead, Deny: deny}
+	}
+	limited, free := onOrders("a", "10.1.2.3", false), onOrders("b", "*", false)
+	for name, c := range map[string]struct {
+		denial acl.Binding
+		stored bool
+	}{
+		"a subnet":               {denial: onOrders("a", "10.0.0.0/8", true)},
+		"a stored subnet":        {denial: onOrders("a", "10.0.0.0/8", true), stored: true},
+		"the cluster rejects it": {denial: onOrders("a", "*", true)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := snapshotWorld(t)
+			backup, fake := linktest.Dial(t, "backup", w.dst), w.dst.(*kafkatest.Fake)
+			offers, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), backup.Admin())
+			if err := errors.Join(append(acl.Create(t.Context(), backup, []acl.Binding{c.denial, limited, free}), err)...); err != nil {
+				t.Fatal(err)
+			}
+			was := w.take("backup")
+			gone, want := []acl.Binding{limited, free, c.denial}, []acl.Binding{free}
+			if c.stored {
+				gone, want = gone[:2], []acl.Binding{c.denial, free}
+			}
+			acl.Remove(t.Context(), backup, gone)
+			fake.ControlKey(kmsg.ApiVersions.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) { // without features
+				fake.KeepControl()
+				resp := req.ResponseKind().(*kmsg.ApiVersionsResponse)
+				resp.ApiKeys = offers.ApiKeys
+				return resp, nil, true
+			})
+			fake.ControlKey(kmsg.CreateACLs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				first := req.(*kmsg.CreateACLsRequest).Creations[0]
+				resp := req.ResponseKind().(*kmsg.CreateACLsResponse)
+				resp.Results = []kmsg.CreateACLsResponseResult{{ErrorCode: kerr.InvalidRequest.Code}}
+				return resp, nil, first.PermissionType == kmsg.ACLPermissionTypeDeny && first.Host == "*"
+			})
+			out, _ := w.snapshot(ui.ExitPartial, "restore", was, "--cluster", "backup", "--what", "acls", "--yes")
+			mustContain(t, out, "it would allow too much without the ACL deny User:a")
+			if got, err := acl.Read(t.Context(), backup); err != nil || !slices.Equal(got, want) {
+				t.Errorf("the cluster has %v: %v", got, err)
+			}
+		})
 	}
 }
 

@@ -66,6 +66,9 @@ func (r *restorer) look(ctx context.Context) ([]model.OrderStep, error) {
 		if err != nil {
 			return nil, ui.Refused(err)
 		}
+		if err := snapshot.RefuseIneffective(ctx, r.Cluster, now, r.changes); err != nil {
+			return nil, err
+		}
 	}
 	return r.steps(), nil
 }
