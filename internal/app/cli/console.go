@@ -8,6 +8,12 @@ import (
 	"lockstep/api"
 )
 
+// signInLink is the output of lockstep console.
+type signInLink struct {
+	Schema int    `json:"schema"`
+	URL    string `json:"url"`
+}
+
 func (a *app) consoleCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "console",
@@ -24,7 +30,7 @@ secret. Without api.tokens, it works until the service restarts.`,
 				return err
 			}
 			if a.Output == "json" {
-				return a.Print(map[string]any{"schema": api.Schema, "url": link}, nil)
+				return a.Print(signInLink{api.Schema, link}, nil)
 			}
 			_, err = fmt.Fprintln(a.Stdout, link)
 			return err
