@@ -46,9 +46,10 @@ func (l *loader) hasFaultBelow(at path) bool {
 	})
 }
 
-// HasOpenRules reports whether the link is valid only under Source.OpenRules.
-func (l Link) HasOpenRules() bool {
-	return slices.ContainsFunc(l.Rules, func(r Rule) bool { fields, _ := l.openness(r); return fields != "" })
+// IsOpen reports whether a rule of the link is valid only under Source.OpenRules.
+func (l Link) IsOpen(r Rule) bool {
+	fields, _ := l.openness(r)
+	return fields != ""
 }
 
 // openness returns the fields that a rule passes without naming them, or "", and the lines that would name just those, if there are any.
@@ -60,8 +61,10 @@ func (l Link) openness(r Rule) (fields, lines string) {
 		lines = "give the rule strict: true and allow: " + flowList(r.Explicit().Allow)
 	}
 	switch {
+	case len(r.Allow) > 0 && lines != "":
+		return "all fields inside its allowed ones", lines + ", with [*] after each list in a path"
 	case len(r.Allow) > 0:
-		return "all fields inside its allowed ones", lines
+		return "all fields inside its allowed ones", ""
 	case len(r.Mask) > 0:
 		return "all fields that have no mask", lines
 	}

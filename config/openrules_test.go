@@ -45,7 +45,7 @@ func TestOpenRules_StopTheirLinkAndPrintLinesThatLoad(t *testing.T) {
 		}
 		text := cfg.Invalid.Of(LinkPart("staging")).Error()
 		hasLines := c.rule+c.link != ""
-		if !strings.HasSuffix(text, "run: lockstep rules suggest staging -c 'my file.yaml'") || !strings.Contains(text, c.rule+c.link+";") ||
+		if !strings.HasSuffix(text, "run: lockstep rules suggest staging -c 'my file.yaml'") || !strings.Contains(text, c.rule+c.link) ||
 			strings.Contains(text, "to keep doing so") != hasLines {
 			t.Errorf("%s: %s", keys, text)
 		}

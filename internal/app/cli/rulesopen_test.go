@@ -67,3 +67,33 @@ func TestRulesSuggest_CopiesNoMoreThanTheOpenRulesThatItReplaces(t *testing.T) {
 			`"id":1`, `"color":"******42"`, `"order":{"id":7}`, `{"id":3}`, `{"id":4}`, "!secret", "!FR", "!1234567")
 	})
 }
+
+func TestRulesSuggest_KeepsTheRulesOfLaterTopicsThatUnmaskedMatches(t *testing.T) {
+	t.Parallel()
+	for name, rule := range map[string]string{
+		"open":      "mask: [{field: value.email, with: hash}]",
+		"at depths": "mask: [{field: value.**.email, with: hash}]",
+		"strict":    "strict: true, allow: [value.id]",
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.Simulate(t, func(t *testing.T) {
+				p := newProduction(t)
+				users := []*kgo.Record{keyed("1", `{"id":1,"email":"secret@mail.test"}`), keyed("2", `{"id":2,"email":"secret@mail.test"}`)}
+				p.topic("users-1", "delete", users...)
+				p.topic("users-empty", "delete")
+				const unmasked = "unmasked: ['.*']\n"
+				rules, _ := p.run(ui.ExitOK, unmasked+"rules: [{topics: ['users-.*'], keep: value.id == 1, "+rule+"}, {topics: [clicks], keep: 'false'}]", "rules suggest")
+
+				kafkatest.Produce(t, p.src, "users-empty", 0, users)
+				p.topic("users-later", "delete", users...)
+				p.topic("clicks", "delete", users...)
+				p.run(ui.ExitOK, unmasked+rules, "run --once")
+				later := p.arrived("users-empty") + p.arrived("users-later") + p.arrived("clicks")
+				p.says(p.arrived("users-1")+later, "!secret")
+				if n := strings.Count(later, "\n"); n != 2 {
+					t.Errorf("%d records of the later topics have arrived, want 2:\n%s", n, rules)
+				}
+			})
+		})
+	}
+}

@@ -86,6 +86,7 @@ func New(set *Settings, o Options) (*Node, error) {
 		}
 		return nil, err
 	}
+	renewToken(cfg, o.Logger)
 	return newNode(set, o, rules, home), nil
 }
 

@@ -32,12 +32,15 @@ type tokens struct {
 	invalid map[string]bool // by name
 }
 
-// newTokens replaces the token in the data directory, which the caller has locked. Copying does not depend on it.
 func newTokens(cfg *config.Config, log *slog.Logger) *tokens {
+	return &tokens{log: log, cfg: cfg, file: apitoken.File(input.Absolute(cfg.Node.DataDir)), owner: apitoken.Owner()}
+}
+
+// renewToken replaces the token in the data directory, which the caller must have locked. Copying does not depend on it.
+func renewToken(cfg *config.Config, log *slog.Logger) {
 	if err := apitoken.Create(cfg.Node.DataDir, cfg.API.Address()); err != nil {
 		log.Warn("without api.tokens, the API accepts no changes until the next start", "error", err)
 	}
-	return &tokens{log: log, cfg: cfg, file: apitoken.File(input.Absolute(cfg.Node.DataDir)), owner: apitoken.Owner()}
 }
 
 // current returns the tokens that are valid now. One that cannot be read, or has the value of another, is not.

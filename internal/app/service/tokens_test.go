@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -136,4 +137,20 @@ func TestTokens_OwnTokenIsValidOnlyWithoutConfiguredOnes(t *testing.T) {
 	w.write(withTokens("", annToken))
 	w.polls(2)
 	w.accepts(annToken)
+}
+
+// A restore may run beside a service, in the same working directory.
+func TestNewCopy_LeavesTheDataDirectoryAlone(t *testing.T) {
+	t.Parallel()
+	cfg, err := config.Load(config.Source{Text: []byte(reloadBase)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg.Node.DataDir = t.TempDir()
+	if _, err := NewCopy(cfg, slog.New(slog.DiscardHandler)); err != nil {
+		t.Fatal(err)
+	}
+	if files, err := os.ReadDir(cfg.Node.DataDir); err != nil || len(files) > 0 {
+		t.Errorf("it has %v: %v", files, err)
+	}
 }

@@ -132,7 +132,7 @@ func (t *topicSuggestion) limit(action string, n int) {
 // rule returns the rule with the fields' present actions. Its masks are optional, since allow removes a field that is renamed.
 func (t *topicSuggestion) rule() suggestedRule {
 	r := t.emptyRule()
-	hasValue := slices.ContainsFunc(t.inherited.Mask, suggestedMask.namesValue)
+	hasValue := slices.ContainsFunc(t.inherited.Mask, func(m suggestedMask) bool { return m.exact() && fields.Root(m.Field) == mask.RootValue })
 	for _, f := range t.Fields {
 		switch {
 		case f.Action == allowed:
@@ -157,7 +157,12 @@ func (t *topicSuggestion) rule() suggestedRule {
 		r.Mask = append(r.Mask, suggestedMask{Field: t.anyValueField(), With: removed, Optional: true})
 	}
 	r.Mask, r.recordChoice = t.withInherited(r.Mask), t.inherited.recordChoice
-	if i := slices.IndexFunc(r.Mask, suggestedMask.namesValue); len(r.Allow) == 0 && i >= 0 { // comments alone are no list
+	return r.withAllow()
+}
+
+// withAllow gives a rule without allowed fields a masked one, since comments alone would be no list.
+func (r suggestedRule) withAllow() suggestedRule {
+	if i := slices.IndexFunc(r.Mask, suggestedMask.exact); len(r.Allow) == 0 && i >= 0 {
 		r.Allow = []string{r.Mask[i].Field}
 	}
 	return r

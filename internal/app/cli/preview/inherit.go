@@ -22,24 +22,59 @@ type recordChoice struct {
 	OnError  string   `json:"on_error,omitempty"`
 }
 
-// inherit takes over the topic's rule if the link's rules must be replaced. The suggestion must then not copy more than they did:
-// it keeps the filters and masks, and decides only about the fields that the rule leaves in clear.
-func (t *topicSuggestion) inherit(link config.Link) error {
-	r, found := link.RuleFor(t.Topic)
-	if !found || !link.HasOpenRules() {
-		return nil
-	}
-	t.note(fmt.Sprintf("this keeps the filters and masks of rules[%d], and lists only the fields that it leaves in clear", link.RuleIndex(t.Topic)))
-	t.inherited.recordChoice = recordChoice{Keep: r.Keep, SampleBy: r.SampleBy, Start: r.Start, StopAt: r.StopAt}
+// inherited returns the filters and masks of a rule.
+func inherited(r config.Rule) suggestedRule {
+	out := suggestedRule{recordChoice: recordChoice{Keep: r.Keep, SampleBy: r.SampleBy, Start: r.Start, StopAt: r.StopAt}}
 	if r.Sample < 1 || len(r.SampleBy) > 0 {
-		t.inherited.Sample = r.Sample
+		out.Sample = r.Sample
 	}
 	if r.OnError == "drop" {
-		t.inherited.OnError = r.OnError
+		out.OnError = r.OnError
 	}
-	t.inherited.Mask = xslices.Map(r.Mask, func(m config.Mask) suggestedMask {
+	out.Mask = xslices.Map(r.Mask, func(m config.Mask) suggestedMask {
 		return suggestedMask{Field: m.Field, Tag: m.Tag, With: m.With, Optional: m.Optional, Unit: m.Unit, Value: m.Value, Days: m.Days, N: m.N, Fraction: m.Fraction}
 	})
+	return out
+}
+
+// replacesRules reports whether a link has open rules. The suggestion then replaces only those, and must not copy more than they did.
+func replacesRules(link config.Link) bool { return slices.ContainsFunc(link.Rules, link.IsOpen) }
+
+// hasOpenRule reports whether a topic's rule is open.
+func hasOpenRule(link config.Link, topic string) bool {
+	r, found := link.RuleFor(topic)
+	return found && link.IsOpen(r)
+}
+
+// retainedRules returns those of a link's rules that must follow the suggested ones, made strict. Without one, unmasked would copy
+// its later topics in clear.
+func retainedRules(link config.Link, suggested []suggestedRule) (out []suggestedRule) {
+	covered := xslices.Set(suggested, func(r suggestedRule) string { return r.Topics[0] })
+	replaces := replacesRules(link)
+	for i, r := range link.Rules {
+		open := link.IsOpen(r)
+		needed := replaces && !open || len(link.Unmasked) > 0 && (r.NamesFields() || !open)
+		patterns := xslices.Filter(r.Topics, func(pattern string) bool { return !covered[pattern] })
+		if !needed || len(patterns) == 0 {
+			continue
+		}
+		kept := inherited(r)
+		kept.Topics, kept.Format, kept.KeyFormat, kept.Strict, kept.Allow = patterns, r.Format, r.KeyFormat, r.NamesFields(), r.Allow
+		kept.origin = fmt.Sprintf("From rules[%d], for its other topics and later ones.", i)
+		out = append(out, kept.withAllow())
+	}
+	return out
+}
+
+// inherit takes over the topic's rule if that is open: it keeps the filters and masks, and decides only about the fields that the rule
+// leaves in clear.
+func (t *topicSuggestion) inherit(link config.Link) error {
+	if !hasOpenRule(link, t.Topic) {
+		return nil
+	}
+	r, _ := link.RuleFor(t.Topic)
+	t.note(fmt.Sprintf("this keeps the filters and masks of rules[%d], and lists only the fields that it leaves in clear", link.RuleIndex(t.Topic)))
+	t.inherited = inherited(r)
 	tree, err := pathTree(r.Explicit())
 	t.found = xslices.Filter(t.found, func(f *fields.Field) bool {
 		tagged := slices.ContainsFunc(r.Mask, func(m config.Mask) bool { return f.HasTag(m.Tag) })

@@ -24,9 +24,10 @@ func (s *sampler) suggest(ctx context.Context) (suggestion, error) {
 	if err != nil {
 		return r, err
 	}
+	onlyOpen := replacesRules(s.link) && len(s.topics) == 0
 	names = slices.DeleteFunc(names, func(topic string) bool {
 		by, _ := s.link.Excludes(topic)
-		return by != config.NotExcluded && by != config.ExcludedNoRule
+		return by != config.NotExcluded && by != config.ExcludedNoRule || onlyOpen && !hasOpenRule(s.link, topic)
 	})
 	for _, name := range names {
 		r.Topics = append(r.Topics, topicSuggestion{Topic: name, Fields: []*suggestedField{}})
@@ -60,6 +61,7 @@ func (s *sampler) suggest(ctx context.Context) (suggestion, error) {
 			t.Rule, r.Rules = new(len(r.Rules)), append(r.Rules, t.rule())
 		}
 	}
+	r.Rules = append(r.Rules, retainedRules(s.link, r.Rules)...)
 	return r, context.Cause(ctx)
 }
 

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/mask"
 )
 
@@ -60,11 +61,12 @@ type suggestedRule struct {
 	Format    string          `json:"format"`
 	KeyFormat string          `json:"key_format,omitempty"`
 	Strict    bool            `json:"strict"`
-	Allow     []string        `json:"allow"`
+	Allow     []string        `json:"allow,omitempty"`
 	Mask      []suggestedMask `json:"mask,omitempty"`
 	recordChoice
 
 	doubted []*suggestedField // removed or masked, although nothing personal was found
+	origin  string            // of a rule that the link already has
 }
 
 type suggestedMask struct {
@@ -204,7 +206,7 @@ func (t topicSuggestion) write(w io.Writer) error {
 	if t.Error != "" {
 		comment(w, "  error: "+t.Error)
 	} else if t.Rule == nil {
-		comment(w, "  no rule, because "+cmp.Or(t.noRule, "no record has a value")+"; a topic without a rule is not copied")
+		comment(w, "  no rule, because "+cmp.Or(t.noRule, "no record has a value")+"; a topic without a rule is not copied, unless unmasked names it")
 	}
 	for _, note := range t.Notes {
 		comment(w, "  note: "+note)
@@ -213,12 +215,17 @@ func (t topicSuggestion) write(w io.Writer) error {
 }
 
 func (r suggestedRule) write(w io.Writer) {
-	fmt.Fprintf(w, "  - topics: [%s]\n    strict: %t\n    format: %s\n", quoted(r.Topics[0]), r.Strict, r.Format)
+	if r.origin != "" {
+		fmt.Fprintf(w, "  # %s\n", r.origin)
+	}
+	fmt.Fprintf(w, "  - topics: [%s]\n    strict: %t\n    format: %s\n", strings.Join(xslices.Map(r.Topics, quoted), ", "), r.Strict, r.Format)
 	if r.KeyFormat != "" {
 		fmt.Fprintf(w, "    key_format: %s\n", r.KeyFormat)
 	}
 	r.recordChoice.write(w)
-	fmt.Fprintln(w, "    allow:")
+	if len(r.Allow) > 0 {
+		fmt.Fprintln(w, "    allow:")
+	}
 	if slices.ContainsFunc(r.Mask, func(m suggestedMask) bool { return slices.Contains(r.Allow, m.Field) }) {
 		fmt.Fprintln(w, "      # Its mask still applies.")
 	}
@@ -239,10 +246,10 @@ func (r suggestedRule) write(w io.Writer) {
 	}
 }
 
-// namesValue reports whether the mask has an exact path in the value.
-func (m suggestedMask) namesValue() bool {
+// exact reports whether the mask has a path without **.
+func (m suggestedMask) exact() bool {
 	p, err := mask.ParsePath(m.Field)
-	return err == nil && p.Root() == mask.RootValue && !p.AnyDepth()
+	return err == nil && !p.AnyDepth()
 }
 
 // keys returns the mask in YAML, without optional.

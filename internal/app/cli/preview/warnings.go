@@ -36,7 +36,7 @@ func (t *tally) checkMatches(all []*fields.Field) {
 			}
 		}
 		for i, field := range t.rule.Allow {
-			p, _ := mask.ParseAllowed(field) // the rule has compiled
+			p, _ := mask.ParseAllowed(field)                      // the rule has compiled
 			wholePart := p.Whole() && p.Shapes() == mask.AnyShape // it has no name that could be misspelt
 			if !t.allowed[i] && !wholePart && !slices.ContainsFunc(all, func(f *fields.Field) bool { return fields.Within(f.Path, p.String()) }) {
 				t.warn("allowed field %s %s", field, among)
