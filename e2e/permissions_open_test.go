@@ -72,9 +72,8 @@ func TestPermissions_AnOpenTargetWidensNoAccess(t *testing.T) {
 	both := kafkatest.StartAll(t, with(";User:lockstep"), with(""))
 	src, dst := both[0], both[1]
 	p := newPermitted(t, src, dst, []string{"acls: {sync: true}"}, func(prefix string) []string { return []string{beginning(prefix)} })
-	written, readOnly := p.topics[0], p.topics[1]
-	grant(t, src, aclOf().Topics(written, readOnly).Allow("User:app").AllowHosts("*").Operations(kadm.OpWrite))
-	grant(t, src, aclOf().Topics(readOnly).Deny("User:*").DenyHosts("*").Operations(kadm.OpWrite))
+	written := p.topics[0]
+	grant(t, src, aclOf().Topics(written).Allow("User:app").AllowHosts("*").Operations(kadm.OpWrite))
 	other, err := kadm.NewOptClient(dst.ClientOpts("other")...)
 	if err != nil {
 		t.Fatal(err)
@@ -82,27 +81,19 @@ func TestPermissions_AnOpenTargetWidensNoAccess(t *testing.T) {
 	defer other.Close()
 	closed := func() (bool, string) {
 		meta, _ := other.Metadata(t.Context())
-		return len(meta.Brokers) > 0 && !meta.Topics.Has(written) && !meta.Topics.Has(readOnly), "another user sees a mirror"
+		return len(meta.Brokers) > 0 && !meta.Topics.Has(written) && meta.Topics.Has(p.topics[1]), "another user sees the closed mirror, or not the open one"
 	}
 
 	p.start()
 	p.equal(src, dst, p.topics...)
 	kafkatest.Eventually(t, 60*time.Second, closed)
-	kafkatest.Produce(t, src, readOnly, 0, kafkatest.Records(20, 1))
+	kafkatest.Produce(t, src, written, 0, kafkatest.Records(20, 1))
 	p.equal(src, dst, p.topics...)
 
 	p.command("failover", "run", p.link(), "--planned", "--quiet", "1", "--yes").want(t, 0).show(t)
 	kafkatest.AwaitApplied(t, dst)
 	kafkatest.Eventually(t, 10*time.Second, closed)
-	allowed, denied := writeAs(t, dst, "app", written), writeAs(t, dst, "app", readOnly)
+	allowed := writeAs(t, dst, "app", written)
 	allowed.awaitFirst(t)
 	allowed.end(t)
-	select {
-	case <-denied.done:
-	case <-time.After(10 * time.Second):
-		denied.end(t)
-	}
-	if !errors.Is(denied.err, kerr.TopicAuthorizationFailed) || denied.n.Load() > 0 {
-		t.Errorf("the read-only topic took %d records: %v", denied.n.Load(), denied.err)
-	}
 }

@@ -13,7 +13,6 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/base/xslices"
-	"lockstep/internal/feature/linkstate"
 	"lockstep/internal/model"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/quota"
@@ -76,32 +75,6 @@ func (j *Journal) Throttled(run string) []quota.Slowed {
 	return nil
 }
 
-// Fenced returns the source topics on which the link's failovers may still have an ACL fence.
-func (j *Journal) Fenced(state linkstate.State) (topics []string) {
-	runs := j.Runs()
-	for _, r := range runs {
-		fence := r.Step(StepFence)
-		discarding := slices.ContainsFunc(runs, func(d model.FailoverRun) bool { return d.Plan.Options.Discards == r.ID && !ended(d) })
-		if fence != nil && (!ended(r) || state.InEffect(r.ID) || discarding || r.State == model.RunAborted && fence.Warning != "") {
-			f, _ := j.fencedBy(r.ID)
-			topics = append(topics, f.Topics...)
-		}
-	}
-	return topics
-}
-
-func ended(r model.FailoverRun) bool { return r.State == model.RunDone || r.State == model.RunAborted }
-
-// readOnly returns the synced DENYs that a promotion must not take for a fence.
-func (j *job) readOnly() []acl.Binding {
-	for _, part := range j.Parts {
-		if p, ok := part.(*acl.Part); ok && j.Link.ACLs.Sync {
-			return p.ReadOnly()
-		}
-	}
-	return nil
-}
-
 func (j *Journal) fencedBy(run string) (f fenceChanges, known bool) {
 	parts := j.Kept(run, keptFenced)
 	err := json.Unmarshal(bytes.Join(parts, nil), &f)
@@ -122,7 +95,7 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 		}
 		return nil
 	}
-	step.Detail, step.Warning = "the fence is removed", ""
+	step.Detail = "the fence is removed"
 	if len(f.Topics) > 0 {
 		return acl.Unfence(ctx, j.Fence, f.Topics)
 	}

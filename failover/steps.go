@@ -184,7 +184,7 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 	var left, rejected, limits []string
 	// The target may still have the ACL fence of an earlier failover in the other direction.
 	if denying, err := acl.Fenced(ctx, j.Dst, j.promotedMirrors(meta)); err == nil && len(denying) > 0 {
-		if err := acl.Unfence(ctx, j.Dst, denying, j.readOnly()...); err != nil {
+		if err := acl.Unfence(ctx, j.Dst, denying); err != nil {
 			left = append(left, "producers are still denied: "+err.Error())
 		}
 	}

@@ -25,7 +25,7 @@ const (
 	headerTopic     = "lockstep.topic"
 	headerPartition = "lockstep.partition"
 	headerOffset    = "lockstep.offset"
-	// headerTimestamp is the record's own time in milliseconds. Its timestamp is that of the export, since retention goes by that.
+	// headerTimestamp is the record's own time in milliseconds. Its timestamp is that of the export, if retention goes by that.
 	headerTimestamp = "lockstep.timestamp"
 	// headerOmitted marks a record that is too large for the topic, and is only in the file. The value is the reason.
 	headerOmitted = "lockstep.omitted"
@@ -44,6 +44,7 @@ type tailWriter struct {
 	omitted      int              // records that are only in the file
 	first        time.Time        // the timestamp of the run's first record
 	retention    time.Duration    // of the topic; 0 if it is unlimited or not known
+	ageless      bool             // the topic is known not to delete records by their age, so they keep their timestamps
 }
 
 const (
@@ -71,7 +72,7 @@ func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error
 		return nil, err
 	}
 	if has, readErr := j.Forth.Dst.DescribeTopic(ctx, w.topic); readErr == nil && has.Err == nil {
-		w.retention = retentionOf(has.Values())
+		w.retention, w.ageless = retentionOf(has.Values()), has.Values()["retention.ms"] == "-1"
 	} else if err == nil {
 		w.retention = retentionOf(created.Configs)
 	}
@@ -187,7 +188,10 @@ func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error 
 		origin = append(origin, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
 	}
 	rec := produce.RecordOf(r)
-	rec.Topic, rec.Timestamp = w.topic, time.Now()
+	rec.Topic = w.topic
+	if !w.ageless {
+		rec.Timestamp = time.Now()
+	}
 	rec.Headers = append(rec.Headers, origin...)
 	if !produce.Fits(rec, w.Limit) {
 		rec.Key = nil

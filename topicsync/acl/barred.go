@@ -12,7 +12,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Fenced returns the topics that have the DENY that Fence creates, from any client, or its label. A cluster without an authorizer has none.
+// Fenced returns the topics that have the DENY that Fence creates, from any client. A cluster without an authorizer has none.
 func Fenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, error) {
 	have, err := Read(ctx, c)
 	if errors.Is(err, kerr.SecurityDisabled) {
@@ -21,9 +21,7 @@ func Fenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string, e
 	if err != nil {
 		return nil, explainError(c, err)
 	}
-	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool {
-		return !slices.Contains(have, fenceACL(t)) && !slices.Contains(have, fenceLabel(t))
-	}), nil
+	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return !slices.Contains(have, fenceACL(t)) }), nil
 }
 
 // Barred returns the topics that Lockstep's user on c may not write to. If a broker does not report authorized operations,

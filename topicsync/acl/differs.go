@@ -29,7 +29,7 @@ const (
 	groupTaken    cause = "group_taken"    // only the target has the group
 	byName        cause = "by_name"        // a wide ACL is written for each copy; the detail is a name that it must not cover
 	onCluster     cause = "cluster"        // cluster ACLs are never synced
-	likeFence     cause = "fence"          // equal to the DENY of Fence; only stored by releases up to 0.6.0
+	likeFence     cause = "fence"          // equal to the DENY of Fence, which would stop the copy
 	noAuthorizer  cause = "no_authorizer"  // the target has none
 )
 
@@ -54,14 +54,17 @@ const (
 
 // skippedACLs returns the source's ACLs that matter to clients of copied topics or synced groups, and that Translate omits or narrows.
 func (w World) skippedACLs(source []Binding, link config.Link) map[Binding]reason {
-	w.literalNames = w.literalNamesOf(source)
-	split := w.allowsToNarrow(source)
-	users := w.topicPrincipals(source, split)
+	rest := slices.DeleteFunc(slices.Clone(source), isFence)
+	w.literalNames = w.literalNamesOf(rest)
+	split := w.allowsToNarrow(rest)
+	users := w.topicPrincipals(rest, split)
 	out := make(map[Binding]reason)
 	for _, b := range source {
 		var r reason
 		switch {
 		case b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, w.Topics):
+		case isFence(b):
+			r.Cause = likeFence
 		case b.Type == kmsg.ACLResourceTypeTopic:
 			r = w.narrowingReason(b, split)
 		case b.Type == kmsg.ACLResourceTypeGroup && (users.has(b.Principal) || w.onSyncedGroup(b, link)):
@@ -147,7 +150,7 @@ func (w World) targetDifferences(in input, pl plan) map[Binding]reason {
 		switch i := pl.items[b]; {
 		case i != nil && i.State == drift.Held:
 			out[b] = reason{revoked, i.Remedy}
-		case i == nil && b.Deny && !same[b] && !isFence(b) && b != fenceLabel(b.Name) && coversOneOf(b, copies[b.Type]): // a promotion removes fences
+		case i == nil && b.Deny && !same[b] && !isFence(b) && coversOneOf(b, copies[b.Type]): // a promotion removes fences
 			out[b] = reason{Cause: targetOnlyDeny}
 		}
 	}

@@ -20,15 +20,7 @@ func fenceACL(topic string) Binding {
 		Operation: kmsg.ACLOperationWrite, Deny: true}
 }
 
-// isFence reports whether an ACL has a fence's form. Without a label it is an operator's, and makes a topic read-only.
 func isFence(b Binding) bool { return b == fenceACL(b.Name) && b.Name != wildcard }
-
-// fenceLabel denies nothing: it tells a fence from an operator's DENY.
-func fenceLabel(topic string) Binding {
-	b := fenceACL(topic)
-	b.Host = labelHost
-	return b
-}
 
 // openingACLs keep a topic open to all users, as allow.everyone.if.no.acl.found did before the fence became its first ACL. The
 // label allows nothing: it tells this ALLOW from an operator's.
@@ -50,45 +42,32 @@ func openings(have []Binding) map[Binding]bool {
 	return out
 }
 
-// withoutFences returns a cluster's ACLs without those of Fence. fenced are topics whose fence may have no label, as those of 0.6.0.
-func withoutFences(have []Binding, fenced []string) []Binding {
-	fence := openings(have)
-	for _, topic := range fenced {
-		fence[fenceACL(topic)] = true
-	}
-	for _, b := range have {
-		if b == fenceLabel(b.Name) {
-			fence[b], fence[fenceACL(b.Name)] = true, true
-		}
-	}
-	return xslices.Filter(have, func(b Binding) bool { return !fence[b] })
+// withoutFences returns a cluster's ACLs without those of Fence.
+func withoutFences(have []Binding) []Binding {
+	opening := openings(have)
+	return xslices.Filter(have, func(b Binding) bool { return !opening[b] && !isFence(b) })
 }
 
-// ordinary returns the ACLs that another cluster may get. have has no fences.
+// ordinary returns a cluster's ACLs without the opening and closing ones and Lockstep's own ALLOWs, which no other cluster must get.
 func ordinary(have []Binding) []Binding {
-	own := ownACLs(have)
-	return xslices.Filter(have, func(b Binding) bool { return !own[b] && !b.closes() })
+	opening, own := openings(have), ownACLs(have)
+	return xslices.Filter(have, func(b Binding) bool { return !opening[b] && !own[b] && !b.closes() })
 }
 
-// readOrdinary is Read without the ACLs that Lockstep has created for itself.
+// readOrdinary is Read with only the ordinary ACLs.
 func readOrdinary(ctx context.Context, c *kafka.Cluster) ([]Binding, error) {
 	have, err := Read(ctx, c)
-	return ordinary(withoutFences(have, nil)), err
+	return ordinary(have), err
 }
 
-// readSource returns the source's ACLs that are to be synced, and all that are not a fence's.
-func (p *Part) readSource(ctx context.Context) (synced, all []Binding, err error) {
-	if all, err = Read(ctx, p.o.Source); err != nil {
+// readSource returns the source's ordinary ACLs that have an effect there, and all that are not a fence's.
+func (p *Part) readSource(ctx context.Context) (effective, all []Binding, err error) {
+	have, err := Read(ctx, p.o.Source)
+	if err != nil {
 		return nil, nil, err
 	}
-	all = withoutFences(all, p.o.Fenced())
-	synced, err = withoutUnmatched(ctx, p.o.Source, ordinary(all))
-	return synced, all, err
-}
-
-// ReadOnly returns the DENYs of a fence's form that the target gets from the source's operator.
-func (p *Part) ReadOnly() []Binding {
-	return xslices.Filter(sortedBindings(p.o.Journal.all()), isFence)
+	effective, err = withoutUnmatched(ctx, p.o.Source, ordinary(have))
+	return effective, withoutFences(have), err
 }
 
 // Unfenced returns the topics that do not have Fence's DENY yet. Only these may be unfenced later, so that an existing DENY survives.
@@ -118,32 +97,31 @@ func Fence(ctx context.Context, admin, user *kafka.Cluster, topics []string) err
 	}
 	return explainError(admin, forEachTopic(ctx, admin, Create, topics, func(topic string) []Binding {
 		if allow, label := openingACLs(topic); s.open && isBare(topic) {
-			return []Binding{allow, label, fenceLabel(topic), fenceACL(topic)}
+			return []Binding{allow, label, fenceACL(topic)}
 		}
-		return []Binding{fenceLabel(topic), fenceACL(topic)}
+		return []Binding{fenceACL(topic)}
 	}))
 }
 
-// Unfence deletes the ACLs that Fence creates on the topics, except those in keep.
-func Unfence(ctx context.Context, c *kafka.Cluster, topics []string, keep ...Binding) error {
+// Unfence deletes the ACLs that Fence created on the topics.
+func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
 	have, err := Read(ctx, c)
 	if err != nil {
 		return explainError(c, err)
 	}
 	opening := openings(have)
 	return explainError(c, forEachTopic(ctx, c, Remove, topics, func(topic string) []Binding {
-		acls := []Binding{fenceACL(topic), fenceLabel(topic)}
 		if allow, label := openingACLs(topic); opening[label] {
-			acls = append(acls, allow, label)
+			return []Binding{fenceACL(topic), label, allow}
 		}
-		return slices.DeleteFunc(acls, func(b Binding) bool { return slices.Contains(keep, b) })
+		return []Binding{fenceACL(topic)}
 	}))
 }
 
-// forEachTopic creates or removes up to four ACLs for each topic. Those of one topic share a request, so they change together.
+// forEachTopic creates or removes up to three ACLs for each topic. Those of one topic share a request, so they change together.
 func forEachTopic(ctx context.Context, c *kafka.Cluster, send func(context.Context, *kafka.Cluster, []Binding) []error, topics []string, acls func(string) []Binding) error {
 	var errs []error
-	for some := range slices.Chunk(topics, perRequest/4) {
+	for some := range slices.Chunk(topics, perRequest/3) {
 		errs = append(errs, send(ctx, c, slices.Concat(xslices.Map(some, acls)...))...)
 	}
 	return errors.Join(errs...)

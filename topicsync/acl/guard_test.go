@@ -258,7 +258,7 @@ func TestFence_TakesOnlyWritesAway(t *testing.T) {
 				t.Errorf("access behind the fence is %v, want %v", got, want)
 			}
 			synced, err := readOrdinary(t.Context(), c)
-			if err != nil || !slices.Equal(synced, before) {
+			if err != nil || !slices.Equal(slices.DeleteFunc(synced, isFence), before) {
 				t.Errorf("a link would sync %v: %v", texts(synced), err)
 			}
 			if err := Unfence(t.Context(), c, topics); err != nil {

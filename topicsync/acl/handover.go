@@ -74,8 +74,8 @@ func (j *Journal) synced() []Binding {
 	return out
 }
 
-// selects reports whether an ACL of the source may apply to a selected topic or group, or is on a transactional id. A fence, a
-// DENY of its form and a closing ACL are never selected.
+// selects reports whether an ACL of the source may apply to a selected topic or group, or is on a transactional id. A fence and
+// a closing ACL are never selected.
 func (w World) selects(b Binding) (ok bool) {
 	switch b.Type {
 	case kmsg.ACLResourceTypeTopic:

@@ -30,8 +30,8 @@ func (b Binding) closes() bool { return b == closingACL(b.Name) }
 func (in input) closingACLs(s drift.Scope, source []Binding) (out []Binding) {
 	own, wanted := ownACLs(in.target), xslices.SetOf(in.immediate)
 	guarded, now := indexOf(source), indexOf(in.target)
-	lasting := indexOf(xslices.Filter(withoutFences(in.target, nil), func(b Binding) bool {
-		return !own[b] && !b.closes() && !isFence(b) && (in.marks[b] == 0 || wanted[b])
+	lasting := indexOf(xslices.Filter(withoutFences(in.target), func(b Binding) bool {
+		return !own[b] && !b.closes() && (in.marks[b] == 0 || wanted[b])
 	}))
 	coming := indexOf(xslices.Filter(in.immediate, func(b Binding) bool { return in.marks[b] == 0 && !b.onSubnet() }))
 	stillClosed := xslices.Filter(s.Copied, func(t drift.Topic) bool {
@@ -83,7 +83,6 @@ func (p *Part) keepOwnAccess(ctx context.Context, s drift.Scope, pl plan) map[Bi
 	}
 	create := xslices.Filter(pl.create, func(b Binding) bool { return pl.unmatched[b] == nil })
 	v, err := p.guard.Check(ctx, Change{Have: pl.target, Create: create, Remove: pl.remove}, needs)
-	maps.DeleteFunc(v.Rejected, func(b Binding, _ error) bool { return isFence(b) }) // it is staged until the link has stopped writing
 	if len(v.Grants) > 0 {
 		err = errors.Join(Create(ctx, p.o.Target, v.Grants)...)
 	}

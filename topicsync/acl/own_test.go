@@ -51,7 +51,7 @@ func TestPart_AMirrorIsOpenOnlyIfItsSourceTopicIs(t *testing.T) {
 		"a closed mirror":           {source: []Binding{closingACL("orders")}},
 		"no ACL":                    {open: true},
 		"the last ACL is deleted":   {earlier: []Binding{writes}, open: true},
-		"a fence on an open topic":  {source: []Binding{opens, label, fenceACL("orders"), fenceLabel("orders")}, open: true},
+		"a fence on an open topic":  {source: []Binding{opens, label, fenceACL("orders")}, open: true},
 	} {
 		for user, super := range map[string]bool{"user": false, "super user": true} {
 			t.Run(name+"/"+user, func(t *testing.T) {

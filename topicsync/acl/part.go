@@ -24,7 +24,6 @@ type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal
 	Adoptions      drift.Adoptions // optional
-	Fenced         func() []string // optional: the source topics on which the link's runs have a fence
 	Logger         *slog.Logger
 }
 
@@ -37,9 +36,6 @@ type Part struct {
 
 // New returns a Part. It does no I/O.
 func New(o Options) *Part {
-	if o.Fenced == nil {
-		o.Fenced = func() []string { return nil }
-	}
 	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), guard: Guard{Cluster: o.Target}}
 }
 

@@ -122,14 +122,10 @@ func (p plan) markAfterRemoval(b Binding) mark {
 
 // addStaged plans an ACL that waits for the promotion. If Lockstep created it before it was staged, input.plan removes it.
 func (p *plan) addStaged(in input, b Binding, onTarget bool) {
-	m := in.marks[b]
-	if isFence(b) && (m != created || !onTarget) { // a failback or a promotion takes the target's for a fence, and removes it
-		m, onTarget = 0, false
-	}
 	if onTarget {
 		return
 	}
-	if (m == inherited || m == removedByOther) && !in.takeover { // otherwise the promotion would recreate a revoked ACL
+	if m := in.marks[b]; (m == inherited || m == removedByOther) && !in.takeover { // otherwise the promotion would recreate a revoked ACL
 		p.addWanted(in, b, onTarget)
 		return
 	}

@@ -56,7 +56,7 @@ func TestPart_PromotionNamesWhatTheTargetWillLack(t *testing.T) {
 			want: []string{"excluded: User:a loses IDEMPOTENT_WRITE on the cluster"}},
 		"created by hand since": {source: []Binding{reads, group}, before: func(r *rig) { r.scope.Link.ACLs.Groups = false },
 			after: func(r *rig) { r.holds(1, reads, group) }},
-		"a read-only topic": {source: []Binding{reads, fenceACL("orders")}},
+		"a read-only topic": {source: []Binding{reads, fenceACL("orders")}, want: []string{"excluded: User:* is no longer denied WRITE on topic orders"}},
 		"removed on the target": {source: []Binding{reads}, after: func(r *rig) { r.holds(1) },
 			want: []string{"kept: User:a loses READ on topic orders"}},
 		"denied on the target": {source: []Binding{reads}, before: func(r *rig) { r.holds(1, deny(on(topicType, "*", literal, "a", read))) },

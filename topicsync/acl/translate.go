@@ -36,28 +36,25 @@ type World struct {
 }
 
 // Translate returns the ACLs that the target should have, sorted: now are created immediately, and staged at promotion. Mode
-// migrate stages only a DENY that would lock Lockstep out, and the writes to a read-only topic. A prefixed or wildcard ACL that
-// would also cover foreign names becomes one literal ACL per copy.
+// migrate stages only a DENY that would lock Lockstep out. A prefixed or wildcard ACL that would also cover foreign names
+// becomes one literal ACL per copy.
 //
-// The result allows no principal more on a mirror or a synced group than the source does. source must have no fences.
+// The result allows no principal more on a mirror or a synced group than the source does. The one exception is the DENY with
+// which a planned failover fences a source topic. It is dropped, since on the target it would block Lockstep, and later the producers.
 func Translate(source []Binding, w World, mode string) (now, staged []Binding) {
+	source = slices.DeleteFunc(slices.Clone(source), isFence)
 	w.literalNames = w.literalNamesOf(source)
 	split := w.allowsToNarrow(source)
 	users := w.topicPrincipals(source, split)
-	var renamed []Binding
 	for _, b := range source {
-		renamed = append(renamed, w.translateOne(b, split)...)
+		renamed := w.translateOne(b, split)
 		if b.Type == kmsg.ACLResourceTypeTransactionalId && users.has(b.Principal) {
-			renamed = append(renamed, b)
+			renamed = []Binding{b}
 		}
-	}
-	readOnly := xslices.Filter(renamed, isFence)
-	for _, b := range renamed {
-		at, later := stage(b, mode)
-		if Withheld(b, readOnly) != nil {
-			at, later = stage(b, "dr")
+		for _, t := range renamed {
+			at, later := stage(t, mode)
+			now, staged = append(now, at...), append(staged, later...)
 		}
-		now, staged = append(now, at...), append(staged, later...)
 	}
 	return unique(now), unique(staged)
 }
@@ -86,9 +83,9 @@ func (w World) topicPrincipals(source []Binding, split map[resource]bool) princi
 
 // stage splits an ACL into the part that the target gets immediately and the part that waits for the promotion. A standby
 // allows only reading and describing. A DENY is immediate, since the ALLOWs would allow too much without it, unless it would
-// deny all users, and so Lockstep, its transactional id or writes to a mirror.
+// deny Lockstep its own transactional id.
 func stage(b Binding, mode string) (now, later []Binding) {
-	if isFence(b) || b.Deny && b.Principal == everyUser && b.Type == kmsg.ACLResourceTypeTransactionalId && b.resource().covers(ownPrefix) {
+	if b.Deny && b.Principal == everyUser && b.Type == kmsg.ACLResourceTypeTransactionalId && b.resource().covers(ownPrefix) {
 		return nil, []Binding{b}
 	}
 	if mode == "migrate" || b.Deny {

@@ -170,7 +170,7 @@ func TestTranslate_FenceStaysOnTheSource(t *testing.T) {
 func TestTranslate_NobodyMayMore(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		source := rapid.SliceOfN(rapid.Custom(drawBinding), 0, 8).Draw(t, "source")
+		source := rapid.SliceOfN(rapid.Custom(drawBinding).Filter(func(b Binding) bool { return !isFence(b) }), 0, 8).Draw(t, "source")
 		l := link(rapid.SampledFrom([]string{".*", "a.*", "ab|b"}).Draw(t, "include"))
 		l.Topics.Rename = rapid.SampledFrom([]string{"", "x.{topic}", "{topic}.x", "a{topic}"}).Draw(t, "rename")
 		l.Groups.Rename = rapid.SampledFrom([]string{"", "x.{group}"}).Draw(t, "rename groups")

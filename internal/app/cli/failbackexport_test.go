@@ -108,10 +108,11 @@ func TestFailbackExport_TheTailTopicExpires(t *testing.T) {
 				}
 				var own []string
 				for _, r := range kafkatest.Read(t, p.Dst, topic, 0, true) {
-					if r.Timestamp.Before(began) || r.Timestamp.After(time.Now()) {
-						t.Errorf("record %d expires by the time %s", r.Offset, r.Timestamp)
-					}
 					last := r.Headers[len(r.Headers)-1]
+					ofExport, unchanged := !r.Timestamp.Before(began) && !r.Timestamp.After(time.Now()), string(last.Value) == fmt.Sprint(r.Timestamp.UnixMilli())
+					if c.keeps > 0 && !ofExport || c.keeps == 0 && !unchanged {
+						t.Errorf("record %d has the timestamp %s", r.Offset, r.Timestamp)
+					}
 					own = append(own, last.Key+"="+string(last.Value))
 				}
 				if want := []string{fmt.Sprint("lockstep.timestamp=", old.UnixMilli()), fmt.Sprint("lockstep.timestamp=", future.UnixMilli())}; len(own) != 5 || !slices.Equal(own[3:], want) {

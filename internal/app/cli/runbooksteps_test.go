@@ -94,7 +94,7 @@ func TestOnCall_RunbookToolsRunAsPrinted(t *testing.T) {
 		"kafka-acls.sh": {"org.apache.kafka.tools.AclCommand", func(topic, _ string) bool {
 			denied, err := adm.DescribeACLs(t.Context(), kadm.NewACLs().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).
 				Deny("User:*").DenyHosts().Operations(kadm.OpWrite))
-			return err == nil && len(denied[0].Described) == 2 // the fence and its label
+			return err == nil && len(denied[0].Described) == 1
 		}},
 	}
 	for _, page := range slices.DeleteFunc(runbookNames(t), func(page string) bool { return page == "connect" }) {

@@ -51,15 +51,12 @@ type extent struct {
 	batches []byte
 }
 
-// retention removes the records that a failover, or a link that no longer runs, leaves in the pending topic.
-const retention = 30 * 24 * time.Hour
-
 // TopicSpec returns the pending topic to create, which is as durable as the state topic.
 func TopicSpec(link string, replicas int) kafka.TopicSpec {
 	return kafka.TopicSpec{Required: []string{"cleanup.policy"}, NewTopic: kafka.NewTopic{Name: Topic(link), Partitions: 1, Replication: int16(replicas),
-		Configs: map[string]string{"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(retention.Milliseconds(), 10),
-			"retention.bytes": strconv.FormatInt(2*maxBytes, 10), "segment.bytes": strconv.Itoa(64 << 20), "segment.ms": strconv.Itoa(10 * 60 * 1000),
-			"max.message.bytes": strconv.Itoa(1 << 20), "min.insync.replicas": strconv.Itoa(statelog.Durability{}.StateMinISR(replicas))}}}
+		Configs: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": strconv.FormatInt(2*maxBytes, 10),
+			"segment.bytes": strconv.Itoa(64 << 20), "segment.ms": strconv.Itoa(10 * 60 * 1000), "max.message.bytes": strconv.Itoa(1 << 20),
+			"min.insync.replicas": strconv.Itoa(statelog.Durability{}.StateMinISR(replicas))}}}
 }
 
 // bounds returns the pending topic's partition, with its log start offset and high watermark.

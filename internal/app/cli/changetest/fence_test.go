@@ -2,19 +2,15 @@ package changetest
 
 import (
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"lockstep/api"
 	"lockstep/internal/app/cli/clitest"
 	"lockstep/internal/app/ui"
-	"lockstep/internal/base/pause"
-	"lockstep/internal/test/kafkatest"
 )
 
 // liftFence removes a part of a fence, as an operator such as Strimzi's does.
@@ -32,67 +28,9 @@ func fenceOn(topic string) *kadm.ACLBuilder {
 }
 
 func (w *world) isFenced() bool {
-	return w.src.deniesWrites() || w.src.quota(orders) == 1
-}
-
-// deniesWrites reports whether a cluster has the DENY of a fence on orders.
-func (c *cluster) deniesWrites() bool {
-	got, err := c.admin.DescribeACLs(c.t.Context(), fenceOn(orders))
-	c.check(err, got[0].Err)
-	return len(got[0].Described) > 0
-}
-
-func TestFence_AReadOnlyTopicStaysSoThereAndBack(t *testing.T) {
-	simulate(t, func(w *world) {
-		_, err := w.src.admin.CreateACLs(w.t.Context(), fenceOn(orders))
-		w.src.check(err)
-		w.synced()
-		if w.dst.deniesWrites() {
-			w.t.Error("the standby denies writes to Lockstep")
-		}
-		for range 3 {
-			w.switchSides(func() {})
-			if !w.src.deniesWrites() {
-				w.t.Fatalf("the failover of %s has made the topic writable", w.reverse)
-			}
-			w.await(w.copied)
-			w.awaitPasses()
-		}
-	}, orders)
-}
-
-func TestFence_ADiscardStagesAReadOnlyTopicsDenyAgain(t *testing.T) {
-	for name, flags := range map[string][]string{"link": nil, "wave": {"--topics", orders}} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, func(w *world) {
-				_, err := w.src.admin.CreateACLs(w.t.Context(), fenceOn(orders))
-				w.src.check(err)
-				w.synced()
-				w.failOver(flags...)
-				pause.For(w.t.Context(), time.Minute) // a wave leaves the sync running
-				if !w.dst.deniesWrites() {
-					w.t.Fatal("the topic is writable")
-				}
-				w.must(w.discardFailover()...)
-				w.awaitPasses()
-				kafkatest.Eventually(w.t, time.Minute, func() (bool, string) { return !w.dst.deniesWrites(), "the standby denies writes to Lockstep" })
-			}, orders)
-		})
-	}
-}
-
-func TestFence_OneWithoutALabelIsKnownByItsRun(t *testing.T) {
-	simulate(t, func(w *world) {
-		w.failOverWithoutAccess("--fence", "acl")
-		labels := kadm.NewACLs().Topics().ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite).Deny("User:*").DenyHosts("192.0.2.0")
-		if gone, err := w.src.admin.DeleteACLs(w.t.Context(), labels); err != nil || len(gone[0].Deleted) == 0 {
-			w.t.Fatalf("the fence has no label: %v", err)
-		}
-		w.must("topics", "sync", "dr", "--yes")
-		if w.dst.deniesWrites() || !slices.Contains(w.dst.acls(orders), "ALLOW WRITE TOPIC") {
-			w.t.Errorf("the fence has followed the applications, which have %q", w.dst.acls(orders))
-		}
-	}, orders)
+	got, err := w.src.admin.DescribeACLs(w.t.Context(), fenceOn(orders))
+	w.src.check(err, got[0].Err)
+	return len(got[0].Described) > 0 || w.src.quota(orders) == 1
 }
 
 func TestFence_ARunDoesNotRelyOnOneThatHasGone(t *testing.T) {

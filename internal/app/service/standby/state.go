@@ -133,11 +133,10 @@ func (s *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, 
 	}
 	c := configs.New(configs.Options{Source: src, Target: s.Dst, Journal: s.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: s.Copied,
 		Adopted: s.Adopted, Recreated: recreated, Logger: log})
-	fenced := func() []string { return s.Runs.Fenced(s.LinkState(link)) }
 	ownClientIDs := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
 	return []drift.Part{
 		topicsync.Sizes{Target: s.Dst, Journal: s.Configs}, c,
-		acl.New(acl.Options{Source: src, Target: s.Dst, Journal: s.acls, Adoptions: s, Fenced: fenced, Logger: log}),
+		acl.New(acl.Options{Source: src, Target: s.Dst, Journal: s.acls, Adoptions: s, Logger: log}),
 		quota.New(quota.Options{Source: src, Target: s.Dst, Journal: s.quotas, Own: ownClientIDs, Adoptions: s, Logger: log}),
 		quota.NewUsers(quota.Options{Source: src, Target: s.Dst, Own: ownClientIDs, Logger: log}),
 	}, c
