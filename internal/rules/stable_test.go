@@ -47,7 +47,7 @@ func TestApply_JSONResultsAreStable(t *testing.T) {
 		if !slices.Equal(first, again) {
 			t.Errorf("seed %d: the same records gave\n%q\nand then\n%q", seed, first, again)
 		}
-		fmt.Fprint(digest, topic.Fingerprint(), strings.Join(again, "\n"))
+		digest.Write(fmt.Append(nil, topic.Fingerprint(), strings.Join(again, "\n")))
 	}
 	if got := fmt.Sprintf("%x", digest.Sum(nil)); got != want {
 		t.Errorf("the results have the digest %s, want %s", got, want)

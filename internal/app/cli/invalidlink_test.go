@@ -135,7 +135,7 @@ func TestInvalidLink_FailbackNeedsTheServicesResponse(t *testing.T) {
 	responds := func(status int, body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(status)
-			fmt.Fprint(w, body)
+			_, _ = fmt.Fprint(w, body)
 		}
 	}
 	const older = `{"schema":1,"links":[{"name":"dr"},{"name":"dr-back"}],"config":{%s}}`

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,10 +97,7 @@ before, --from must be the earlier --from or the end of the earlier --to; otherw
 			if how.Once && len(set.First.Members.Peers) > 0 {
 				return ui.Usage(errors.New("--once is for one node alone: leave cluster.peers out"))
 			}
-			if err := a.serve(cmd.Context(), set, how, timeout); err != nil || !how.Once {
-				return err
-			}
-			return a.checkHasRules(set.First)
+			return cmp.Or(a.serve(cmd.Context(), set, how, timeout), a.checkHasRules(set.First, how))
 		},
 	}
 	c.Flags().BoolVar(&how.Once, "once", false, "copy and archive up to the source's current end offsets, then exit")
@@ -113,10 +111,10 @@ before, --from must be the earlier --from or the end of the earlier --to; otherw
 	return command.TrackItself(c)
 }
 
-// checkHasRules returns an error if a staging link names no topic, so that a job which copies nothing does not pass for a success.
-func (a *app) checkHasRules(cfg *config.Config) error {
+// checkHasRules returns an error if a staging link of run --once names no topic, so that a job which copies nothing does not pass for a success.
+func (a *app) checkHasRules(cfg *config.Config, how service.Mode) error {
 	for _, l := range cfg.Links {
-		if l.Staging() && !l.HasRules() {
+		if how.Once && l.Staging() && !l.HasRules() {
 			return ui.Usage(fmt.Errorf("link %s has no rules, so it copies nothing: name harmless topics in unmasked, or draft rules with: %s",
 				l.Name, a.Line("rules", "suggest", l.Name)))
 		}
