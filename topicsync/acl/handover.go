@@ -22,7 +22,9 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 		return nil, nil
 	}
 	onOldSource, oldErr := readOrdinary(ctx, p.o.Source)
-	onNewSource, liveErr := readOrdinary(ctx, p.o.Target)
+	live, liveErr := Read(ctx, p.o.Target)
+	outdated := p.o.Journal.labelsOfSynced(live)
+	onNewSource := ordinary(xslices.Filter(live, func(b Binding) bool { return !slices.Contains(outdated, b) }))
 	forth, forthErr := newWorld(drift.Scope{Link: h.Forth}, nil, nil)
 	back, backErr := newWorld(drift.Scope{Link: h.Back, Topics: h.Topics}, nil, nil)
 	if err := errors.Join(oldErr, liveErr, forthErr, backErr); errors.Is(err, kerr.SecurityDisabled) {
@@ -53,6 +55,7 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	if err := to.store(ctx, pl.newMarks, found); err != nil {
 		return nil, err
 	}
+	_ = Remove(ctx, p.o.Target, outdated) // if one stays, the reverse link still keeps its own access
 	done := make(map[Binding]mark)
 	for n, err := range Remove(ctx, p.o.Source, pl.remove) {
 		if err != nil {
@@ -72,6 +75,17 @@ func (j *Journal) synced() []Binding {
 		}
 	}
 	return out
+}
+
+// labelsOfSynced returns the labels of those of Lockstep's own ALLOWs on the target that the source has granted too. With its label,
+// such an ALLOW would count as revoked.
+func (j *Journal) labelsOfSynced(target []Binding) []Binding {
+	synced := xslices.SetOf(j.synced())
+	return xslices.Filter(sortedBindings(ownACLs(target)), func(b Binding) bool {
+		isLabel := b.Host == labelHost
+		b.Host = wildcard
+		return isLabel && synced[b]
+	})
 }
 
 // selects reports whether an ACL of the source may apply to a selected topic or group, or is on a transactional id. A fence and

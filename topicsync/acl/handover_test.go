@@ -68,10 +68,11 @@ func TestHandOver(t *testing.T) {
 		items          []string
 		want           set
 	}{
-		"the last one is revoked":  {source: set{orders}, old: set{orders}, items: []string{item(drift.Pending, orders)}},
-		"both had it from a tool":  {source: set{orders}, target: set{orders}, old: set{orders}, items: []string{item(drift.Pending, orders)}},
-		"derived ones stay behind": {source: set{every, owner}, old: set{every, owner}, live: set{orders, payments, owner}, want: set{every, owner}},
-		"a derived one is revoked": {source: set{every}, old: set{every}, live: set{payments}, items: []string{item(drift.Missing, orders)}, want: set{every}},
+		"the last one is revoked":           {source: set{orders}, old: set{orders}, items: []string{item(drift.Pending, orders)}},
+		"Lockstep had granted it to itself": {source: set{owner}, target: withLabels(set{owner}), old: set{owner}, live: append(withLabels(set{owner}), orders), want: set{owner}},
+		"both had it from a tool":           {source: set{orders}, target: set{orders}, old: set{orders}, items: []string{item(drift.Pending, orders)}},
+		"derived ones stay behind":          {source: set{every, owner}, old: set{every, owner}, live: set{orders, payments, owner}, want: set{every, owner}},
+		"a derived one is revoked":          {source: set{every}, old: set{every}, live: set{payments}, items: []string{item(drift.Missing, orders)}, want: set{every}},
 		"a broad one is revoked at home": {source: set{every}, live: set{orders, payments},
 			items: []string{item(drift.Kept, orders), item(drift.Kept, payments)}},
 		"ALL becomes READ": {source: set{owner}, old: set{owner}, live: set{orders},
