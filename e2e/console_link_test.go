@@ -9,6 +9,14 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
+// signedIn returns a browser that has opened the link of lockstep console.
+func (s *service) signedIn() *browser {
+	s.t.Helper()
+	b := newBrowser(s.t, "http://"+s.conf.listen, "")
+	act(b, chromedp.Navigate(strings.TrimSpace(s.command("console").want(s.t, 0).stdout)))
+	return b
+}
+
 // Without api.tokens the console only reads, until a link signs it in.
 func TestConsole_SignsInByALink(t *testing.T) {
 	t.Parallel()
