@@ -22,19 +22,22 @@ func (l *loader) rejectOpenRules(link Link, at path) {
 	if l.source.File != "" && !l.source.MM2 {
 		draft += " -c " + phrase.ShellWord(l.source.File)
 	}
-	reported := 0
+	var open []int
 	for i, r := range link.Rules {
-		rule := at.add("rules", index(i))
-		leak, lines := link.openness(r)
-		if leak == "" || l.hasFaultBelow(rule) || !l.ok(at.add("unmasked")) || reported == reportedOpenRules {
-			continue
+		if link.IsOpen(r) && !l.hasFaultBelow(at.add("rules", index(i))) && l.ok(at.add("unmasked")) {
+			open = append(open, i)
 		}
-		reported++
+	}
+	for n, i := range open[:min(len(open), reportedOpenRules)] {
+		leak, lines := link.openness(link.Rules[i])
 		what := "would copy " + leak + " in clear, also those that producers add later"
+		if more := len(open) - reportedOpenRules; n == reportedOpenRules-1 && more > 0 {
+			what += " (the link has " + phrase.Count(more, "more such rule") + ")"
+		}
 		if lines != "" {
 			what += "; to keep doing so, " + lines
 		}
-		l.reject(rule, what+"; for safe lines that name each field, run: "+draft, "")
+		l.reject(at.add("rules", index(i)), what+"; for safe lines that name each field, run: "+draft, "")
 	}
 }
 
@@ -69,7 +72,10 @@ func (l Link) openness(r Rule) (fields, lines string) {
 		return "all fields that have no mask", lines
 	}
 	unmasked := l.rulePatterns().unmasked
-	lacking := xslices.Filter(r.Topics, func(pattern string) bool { return !slices.Contains(l.Unmasked, pattern) && !unmasked.Matches(pattern) })
+	lacking := xslices.Filter(r.Topics, func(pattern string) bool {
+		asName := strings.ReplaceAll(pattern, `\`, "") // Named decides about each topic
+		return !slices.Contains(l.Unmasked, pattern) && !unmasked.Matches(asName)
+	})
 	if len(lacking) == 0 {
 		return "", ""
 	}

@@ -64,8 +64,12 @@ func TestOpenRules_StopTheirLinkAndPrintLinesThatLoad(t *testing.T) {
 func TestOpenRules_ManyOfThemStopOnlyTheirLink(t *testing.T) {
 	t.Parallel()
 	text := openBase + "    rules:\n" + strings.Repeat("      - {topics: [a], sample: 0.5}\n", 2*maxFaults)
-	if cfg, err := Load(Source{Text: []byte(text), Env: []string{"MASK_KEY=" + maskKey}, Isolate: true}); err != nil || len(cfg.Links) != 1 {
-		t.Errorf("the standby does not run alone: %v", err)
+	cfg, err := Load(Source{Text: []byte(text), Env: []string{"MASK_KEY=" + maskKey}, Isolate: true})
+	if err != nil || len(cfg.Links) != 1 {
+		t.Fatalf("the standby does not run alone: %v", err)
+	}
+	if errs := cfg.Invalid.Err().Error(); !strings.Contains(errs, "197 more such rules") {
+		t.Error(errs)
 	}
 }
 
@@ -77,7 +81,8 @@ func TestLink_StagingCopiesOnlyNamedTopics(t *testing.T) {
 		"rules:":           "",
 		"unmasked: [a]":    "a",
 		"unmasked: ['.*']": "a ab b",
-		"rules: [{topics: [b], strict: true, mask: [{field: value.x, with: hash}]}]": "b",
+		"rules: [{topics: [b], strict: true, mask: [{field: value.x, with: hash}]}]":       "b",
+		`unmasked: [a, 'a\..*']` + "\n    " + `rules: [{topics: ['a\.b.*'], sample: 0.5}]`: "a",
 		// unmasked matches the pattern's text, but only some of its topics.
 		"unmasked: ['a..']\n    rules: [{topics: ['a.*'], sample: 0.5}]": "",
 	} {

@@ -74,6 +74,7 @@ func TestRulesSuggest_KeepsTheRulesOfLaterTopicsThatUnmaskedMatches(t *testing.T
 		"open":      "mask: [{field: value.email, with: hash}]",
 		"at depths": "mask: [{field: value.**.email, with: hash}]",
 		"strict":    "strict: true, allow: [value.id]",
+		"a filter":  "on_error: drop",
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.Simulate(t, func(t *testing.T) {
@@ -81,7 +82,7 @@ func TestRulesSuggest_KeepsTheRulesOfLaterTopicsThatUnmaskedMatches(t *testing.T
 				users := []*kgo.Record{keyed("1", `{"id":1,"email":"secret@mail.test"}`), keyed("2", `{"id":2,"email":"secret@mail.test"}`)}
 				p.topic("users-1", "delete", users...)
 				p.topic("users-empty", "delete")
-				const unmasked = "unmasked: ['.*']\n"
+				const unmasked = "unmasked: [clicks, 'users-[a-z0-9]+']\n"
 				rules, _ := p.run(ui.ExitOK, unmasked+"rules: [{topics: ['users-.*'], keep: value.id == 1, "+rule+"}, {topics: [clicks], keep: 'false'}]", "rules suggest")
 
 				kafkatest.Produce(t, p.src, "users-empty", 0, users)

@@ -53,13 +53,16 @@ func retainedRules(link config.Link, suggested []suggestedRule) (out []suggested
 	replaces := replacesRules(link)
 	for i, r := range link.Rules {
 		open := link.IsOpen(r)
-		needed := replaces && !open || len(link.Unmasked) > 0 && (r.NamesFields() || !open)
+		needed := replaces && !open || len(link.Unmasked) > 0
 		patterns := xslices.Filter(r.Topics, func(pattern string) bool { return !covered[pattern] })
 		if !needed || len(patterns) == 0 {
 			continue
 		}
 		kept := inherited(r)
-		kept.Topics, kept.Format, kept.KeyFormat, kept.Strict, kept.Allow = patterns, r.Format, r.KeyFormat, r.NamesFields(), r.Allow
+		kept.Topics, kept.Format, kept.KeyFormat, kept.Strict, kept.Allow = patterns, r.Format, r.KeyFormat, r.NamesFields() || open, r.Allow
+		if open && !r.NamesFields() { // a strict rule must name a field
+			kept.Mask = []suggestedMask{{Field: mask.RootKey, With: hashed}}
+		}
 		kept.origin = fmt.Sprintf("From rules[%d], for its other topics and later ones.", i)
 		out = append(out, kept.withAllow())
 	}
